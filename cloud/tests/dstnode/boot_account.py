@@ -32,7 +32,8 @@ ADDRESSES = {
 }
 ROLES = {"c": "coordinator", "s": "storage", "g": "gateway"}
 # The smallest that mkfs.xfs takes is 300 MiB.
-DISK_BYTES = 400 << 20
+# Sparse. Coordinators keep 1 GiB of theirs for deletions (decision 30).
+DISK_BYTES = 2 << 30
 # What user-data of the module says of data disks, and how the cloud's secrets are called.
 DISKS = {
     "aws": ["auto"],

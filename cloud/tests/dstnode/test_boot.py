@@ -120,7 +120,7 @@ class BootTests(unittest.TestCase):
             self.assertIn(word, mount)
         capacity = machine.run("cat /run/dstnode-disk/capacity.env").strip()
         mebibytes = int(capacity.removeprefix("CAPACITY_GB=").removesuffix("MiB"))
-        self.assertTrue(200 < mebibytes < DISK_BYTES >> 20, capacity)
+        self.assertTrue(DISK_BYTES >> 21 < mebibytes < DISK_BYTES >> 20, capacity)
 
     def check_secrets_stay_in_memory(self):
         """No file of a machine's disks holds a secret; what a node's own state holds is its own."""
