@@ -1,29 +1,38 @@
 import ClusterView
 import Core
 import Logging
+import Messages
 import Testing
+import Wire
 
 @testable import Coordinator
 
 @Suite struct NodeKeeperTests {
+    private let consensus = FakeConsensus()
+    private let keeper: NodeKeeper
+
+    init() async throws {
+        consensus.content.withLock { $0.changes.settings.replicationFactor = 3 }
+        let mirror = SystemMirror(
+            consensus: consensus, addresses: AddressBook(), clocks: SystemClocks(),
+            told: { ClusterState() })
+        try await mirror.refresh()
+        keeper = NodeKeeper(
+            consensus: consensus, mirror: mirror, changed: ChangeSignal(), clocks: SystemClocks(),
+            logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
+    }
+
+    private func set(term: UInt64, isLeader: Bool) {
+        consensus.content.withLock {
+            $0.groups[.system] = ConsensusState(
+                leader: nil, isLeader: isLeader, term: term, commitIndex: 1, appliedIndex: 1,
+                logFirstIndex: 1, voters: [], learners: [:])
+        }
+    }
+
     /// Who is elected again leads before it has heard of it: by who was up back then it would undo
     /// moves, and begin others.
     @Test func `nothing is decided by the picture of an earlier leadership`() async {
-        let consensus = FakeConsensus()
-        func set(term: UInt64, isLeader: Bool) {
-            consensus.content.withLock {
-                $0.groups[.system] = ConsensusState(
-                    leader: nil, isLeader: isLeader, term: term, commitIndex: 1, appliedIndex: 1,
-                    logFirstIndex: 1, voters: [], learners: [:])
-            }
-        }
-        let keeper = NodeKeeper(
-            consensus: consensus,
-            mirror: SystemMirror(
-                consensus: consensus, addresses: AddressBook(), clocks: SystemClocks(),
-                told: { ClusterState() }),
-            changed: ChangeSignal(), clocks: SystemClocks(),
-            logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
         set(term: 3, isLeader: true)
         await keeper.leads(term: 3)
         #expect(await keeper.currentEntries != nil)
@@ -33,5 +42,20 @@ import Testing
         #expect(await keeper.currentEntries == nil)
         await keeper.leads(term: 5)
         #expect(await keeper.currentEntries != nil)
+    }
+
+    /// A leader that stops says it to its successor, in that one's first moment.
+    @Test func `no goodbye is taken that the new picture would forget`() async throws {
+        let peer = PeerIdentity(node: NodeID(high: 1, low: 1), role: .coordinator)
+        let goodbye = ProtoHeartbeatRequest.with {
+            $0.node.id = peer.node.data
+            $0.node.role = .coordinator
+            $0.isLeaving = true
+        }
+        set(term: 3, isLeader: true)
+        #expect(try await keeper.heard(goodbye, from: peer).status == .notLeader)
+        await keeper.leads(term: 3)
+        #expect(try await keeper.heard(goodbye, from: peer).status == .done)
+        #expect(await keeper.currentEntries?[peer.node]?.state == .stopped)
     }
 }

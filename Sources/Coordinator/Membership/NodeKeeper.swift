@@ -81,6 +81,10 @@ actor NodeKeeper {
             // The first leader has yet to write the cluster down: ask again.
             return .with { $0.status = .notLeader }
         }
+        if request.isLeaving, await currentEntries == nil {
+            // The picture is about to be begun anew, and a goodbye is said once: ask again.
+            return .with { $0.status = .notLeader }
+        }
         if let refusal = await register(node, request.node, isLeaving: request.isLeaving) {
             return .with {
                 $0.status = .done
