@@ -14,6 +14,10 @@ final class FakeConsensus: Consensus {
         var failureCount = 0
         /// In force in each group.
         var rules = 1
+        /// To any question for the leader; `nil`: another one leads.
+        var answer: [UInt8]?
+        /// None of them is done.
+        var proposalCount = 0
     }
 
     struct Unreadable: Error {}
@@ -47,10 +51,15 @@ final class FakeConsensus: Consensus {
 
     func propose(
         _ range: RangeID, _ command: [UInt8], deadline: NIODeadline
-    ) async -> ConsensusOutcome { .notLeader(nil) }
+    ) async -> ConsensusOutcome {
+        content.withLock { $0.proposalCount += 1 }
+        return .notLeader(nil)
+    }
     func query(
         _ range: RangeID, _ query: [UInt8], deadline: NIODeadline
-    ) async -> ConsensusOutcome { .notLeader(nil) }
+    ) async -> ConsensusOutcome {
+        content.withLock { $0.answer }.map { .done($0) } ?? .notLeader(nil)
+    }
     func change(
         _ range: RangeID, _ step: VoterPlan.Step, deadline: NIODeadline
     ) async -> Bool { false }

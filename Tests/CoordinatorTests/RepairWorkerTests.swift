@@ -60,14 +60,14 @@ private final class RepairQueue: Consensus {
 
 private let cluster = ClusterID(high: 0, low: 9)
 
-/// A storage node that has a good copy of every chunk and says so, or has no room for any.
+/// A storage node that has, or fetches, a good copy of every chunk, or has no room for any.
 private final class Holder: Sendable {
     let node: NodeID
     let listener: PortListener
     let server: WireServer
     let askCount = Mutex(0)
 
-    init(_ number: UInt64, isFull: Bool = false) async throws {
+    init(_ number: UInt64, isFull: Bool = false, lacks: Bool = false) async throws {
         let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
         node = NodeID(high: 0, low: number)
         server = WireServer(
@@ -85,7 +85,7 @@ private final class Holder: Sendable {
             call.respond { _ in
                 ProtoPullChunksReply.with {
                     $0.status = isFull ? .full : .done
-                    $0.present = isFull ? 0 : 1
+                    $0.present = isFull || lacks ? 0 : 1
                 }
             }
         }
@@ -141,11 +141,13 @@ private final class Holder: Sendable {
         return map
     }
 
-    @Test func `where the node that lacked a copy has one, the other holders are asked`()
+    /// One of them may have copied the partition from that node.
+    @Test(arguments: [false, true])
+    func `once the node that lacked a copy has one, the other holders are asked`(stillLacks: Bool)
         async throws
     {
         let holders = [
-            try await Holder(2), try await Holder(3), try await Holder(4),
+            try await Holder(2, lacks: stillLacks), try await Holder(3), try await Holder(4),
         ]
         let queue = RepairQueue([
             .with {

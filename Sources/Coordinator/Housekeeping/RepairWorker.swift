@@ -9,7 +9,7 @@ import Wire
 struct RepairPlace {
     /// The last row looked at; 0 once the end of the queue was reached.
     var after: UInt64 = 0
-    /// Rows whose nodes had good copies when they were asked, while other holders did not answer.
+    /// Rows whose nodes have good copies since they were asked, while others did not answer.
     /// Each such question costs the reading of a chunk: it is those others that are asked again.
     var present: Set<UInt64> = []
 }
@@ -148,13 +148,13 @@ struct RepairWorker: Sendable {
             if isHolder, outcome.unable.contains(node) { continue }
             do {
                 let isKnown = !isHolder || present.contains(job.row)
-                let found = isKnown ? .present : try await pull(job.chunk, to: node, by: place)
-                var isGood = found != .missing
-                if found == .present {
-                    if isHolder { outcome.present.append(job.row) }
-                    isGood = try await areOthersGood(job, place, without: outcome.unable)
+                if !isKnown {
+                    guard try await pull(job.chunk, to: node, by: place) else { continue }
+                    outcome.present.append(job.row)
                 }
-                if isGood { outcome.good.append(job) }
+                if try await areOthersGood(job, place, without: outcome.unable) {
+                    outcome.good.append(job)
+                }
             } catch {
                 if Mutation.isOn(.repairForgetsFailure) { outcome.good.append(job) }
                 logger.debug(
@@ -169,29 +169,23 @@ struct RepairWorker: Sendable {
         return outcome
     }
 
-    private enum Found: Sendable {
-        /// It lacked the chunk, and has it now; or the chunk is deleted.
-        case copied
-        /// It had a good copy. The writer's map may have been older than the place that the node
-        /// has now, and another holder be the one that lacks it.
-        case present
-        case missing
-    }
-
+    /// The row's node need not be the only one that lacks the chunk: the writer's map may have been
+    /// old, or a later holder have copied the partition from that very node (decision 15).
     private func areOthersGood(
         _ job: Job, _ place: ClusterState.Partition, without unable: Set<NodeID>
     ) async throws(Unable) -> Bool {
         let others = place.nodes.filter { $0 != job.node }
         if others.contains(where: unable.contains) { return false }
         for holder in others {
-            if try await pull(job.chunk, to: holder, by: place) == .missing { return false }
+            guard try await pull(job.chunk, to: holder, by: place) else { return false }
         }
         return true
     }
 
+    /// - Returns: Whether the node has a good copy now, or the chunk is deleted.
     private func pull(
         _ chunk: ChunkID, to node: NodeID, by place: ClusterState.Partition
-    ) async throws(Unable) -> Found {
+    ) async throws(Unable) -> Bool {
         let request = ProtoPullChunksRequest.with {
             $0.chunks = [chunk.data]
             $0.sources = place.nodes.filter { $0 != node }.map(\.data)
@@ -206,9 +200,6 @@ struct RepairWorker: Sendable {
         if reply.status == .full || reply.status == .diskFailed {
             throw Unable(node: node, reason: "\(reply.status): \(reply.detail)")
         }
-        guard reply.status == .done && reply.failed.isEmpty || reply.status == .deleted else {
-            return .missing
-        }
-        return reply.present > 0 ? .present : .copied
+        return reply.status == .done && reply.failed.isEmpty || reply.status == .deleted
     }
 }
