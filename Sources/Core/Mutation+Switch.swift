@@ -1,12 +1,18 @@
 #if DST_MUTATIONS
+    import Foundation
     import Synchronization
 #endif
 
 #if DST_MUTATIONS
     extension Mutation {
+        /// Of the environment: names a bug that is on from the start, in a node as in tests.
+        package static let variable = "DST_BUG"
+
         private static let all = allCases
         /// Place in `all`; -1 for none.
-        private static let active = Atomic<Int>(-1)
+        private static let active = Atomic<Int>(
+            ProcessInfo.processInfo.environment[variable].flatMap(Mutation.init)
+                .flatMap(all.firstIndex) ?? -1)
         private static let passes = Atomic<Int>(0)
 
         package static func isOn(_ mutation: Mutation) -> Bool {

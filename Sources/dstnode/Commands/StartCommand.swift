@@ -23,7 +23,7 @@ struct StartCommand: AsyncParsableCommand {
         LoggingSetup.bootstrap(level: configuration.logLevel, format: configuration.logFormat)
         var base: NodeBase
         #if DST_MUTATIONS
-            try BuiltInBug.activate(
+            try BuiltInBug.announce(
                 ProcessInfo.processInfo.environment, Logger(label: configuration.role.rawValue))
         #endif
         do {

@@ -7,15 +7,12 @@
     /// that it can be seen whether tests with whole processes notice it. Other builds refuse the
     /// variable, as any that they do not know.
     enum BuiltInBug {
-        static let variable = "DST_BUG"
-
         /// - Throws: `ValidationError` where no bug has this name.
-        static func activate(_ environment: [String: String], _ logger: Logger) throws {
-            guard let name = environment[variable], !name.isEmpty else { return }
-            guard let mutation = Mutation(rawValue: name) else {
-                throw ValidationError("\(variable): no bug is called '\(name)'")
+        static func announce(_ environment: [String: String], _ logger: Logger) throws {
+            guard let name = environment[Mutation.variable], !name.isEmpty else { return }
+            guard Mutation(rawValue: name) != nil else {
+                throw ValidationError("\(Mutation.variable): no bug is called '\(name)'")
             }
-            Mutation.activate(mutation)
             logger.critical(
                 "a bug is built in, and it is on: keep data out", metadata: ["bug": "\(name)"])
         }
