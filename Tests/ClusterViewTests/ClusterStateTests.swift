@@ -14,6 +14,14 @@ import Testing
         return changes
     }
 
+    /// The leader tells who is up only where that changes.
+    @Test func `who is up outlasts a whole new state`() {
+        var state = ClusterState()
+        state.apply([.with { ($0.node, $0.state, $0.isHeard) = (node.data, .up, true) }])
+        #expect(state.apply(changes(3) { $0.isFull = true }) == true)
+        #expect(state.liveness[node]?.state == .up)
+    }
+
     @Test func `changes add up`() {
         var state = ClusterState()
         let isTaken = state.apply(

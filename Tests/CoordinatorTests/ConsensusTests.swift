@@ -144,6 +144,19 @@ struct ConsensusTests {
         }
     }
 
+    @Test func `who departs and finds no successor goes on serving`() async throws {
+        try await withCluster(TestCluster(count: 1, founderCount: 1)) { cluster in
+            try await cluster.startAll()
+            let leader = try #require(await cluster.leader())
+            await leader.handOver(.departure(staying: []))
+            // The turn that has heard of it is over.
+            _ = await leader.state(of: testRange)
+            let outcome = await leader.query(testRange, Array("x".utf8), deadline: .distantFuture)
+            #expect(outcome != .notLeader(nil))
+            #expect(await cluster.add("x", id: "1") == 1)
+        }
+    }
+
     @Test func `leaders of ranges spread over the voters`() async throws {
         let tune: @Sendable (inout RaftHost.Configuration) -> Void = { configuration in
             configuration.isBalancing = true

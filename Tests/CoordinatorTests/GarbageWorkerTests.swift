@@ -4,7 +4,6 @@ import Foundation
 import Logging
 import Messages
 import NIOCore
-import NIOPosix
 import Synchronization
 import Testing
 import Wire
@@ -32,10 +31,7 @@ import Wire
             }
         }
         let consensus = GarbageQueue(rows: rows, holder: away)
-        let mirror = SystemMirror(
-            consensus: consensus, addresses: AddressBook(), clocks: SystemClocks(),
-            told: { ClusterState() })
-        try await mirror.refresh()
+        let mirror = try await mirror(of: consensus)
         let worker = try worker(consensus, mirror)
         var place = GarbagePlace()
         let first = try await worker.round(range, &place)
@@ -45,6 +41,25 @@ import Wire
         #expect(consensus.count == hiding)
         // And from the beginning again: the node may be back.
         #expect(place.after == 0)
+    }
+
+    /// It may have copied the chunk already.
+    @Test func `garbage waits for a node that its partition has just begun to move to`()
+        async throws
+    {
+        var random = SeededRandom(seed: 1)
+        let chunk = ChunkID(
+            partition: PartitionID(rawValue: 1)!, born: WallTime(milliseconds: 1), using: &random)
+        let row = ProtoGarbageRow.with {
+            $0.row = 1
+            $0.chunks = [chunk.data]
+        }
+        let consensus = GarbageQueue(rows: [row], holder: NodeID(high: 0, low: 1))
+        let mirror = try await mirror(of: consensus)
+        consensus.isMoving.store(true, ordering: .relaxed)
+        var place = GarbagePlace()
+        #expect(try await worker(consensus, mirror).round(range, &place) == 0)
+        #expect(consensus.count == 1)
     }
 
     /// A minute of grace, and a look every half.
@@ -74,10 +89,7 @@ import Wire
             $0.isLastBatch = true
         }
         let consensus = GarbageQueue(rows: [row], holder: NodeID(high: 0, low: 1))
-        let mirror = SystemMirror(
-            consensus: consensus, addresses: AddressBook(), clocks: clocks,
-            told: { ClusterState() })
-        try await mirror.refresh()
+        let mirror = try await mirror(of: consensus)
         let worker = try worker(consensus, mirror, clocks, graceMilliseconds: 60_000)
         var place = GarbagePlace()
         consensus.isLeading.store(false, ordering: .relaxed)
@@ -110,10 +122,7 @@ import Wire
         }
         let consensus = GarbageQueue(rows: rows, holder: NodeID(high: 0, low: 1))
         let clocks = HandClocks()
-        let mirror = SystemMirror(
-            consensus: consensus, addresses: AddressBook(), clocks: clocks,
-            told: { ClusterState() })
-        try await mirror.refresh()
+        let mirror = try await mirror(of: consensus)
         let worker = try worker(consensus, mirror, clocks, graceMilliseconds: grace)
         var place = GarbagePlace()
         #expect(try await worker.round(range, &place) == 0)
@@ -124,20 +133,21 @@ import Wire
         #expect(consensus.count == 2)
     }
 
+    private func mirror(of consensus: GarbageQueue) async throws -> SystemMirror {
+        let mirror = SystemMirror(
+            consensus: consensus, addresses: AddressBook(), clocks: SystemClocks(),
+            told: { ClusterState() })
+        try await mirror.refresh()
+        return mirror
+    }
+
     private func worker(
         _ consensus: GarbageQueue, _ mirror: SystemMirror, _ clocks: any Clocks = SystemClocks(),
         graceMilliseconds: Int64 = 0
     ) throws -> GarbageWorker {
         let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
-        let certificates = try NodeCertificates(
-            identity: PeerIdentity(node: NodeID(high: 0, low: 9), role: .coordinator),
-            secrets: [[UInt8](repeating: 7, count: 32)])
-        let pool = WirePool(
-            .init(
-                certificates: certificates, group: MultiThreadedEventLoopGroup.singleton,
-                logger: logger, cluster: { nil }, addressOf: { _ in nil }))
         return GarbageWorker(
-            consensus: consensus, mirror: mirror, pool: pool, clocks: clocks,
+            consensus: consensus, mirror: mirror, pool: try .reachingNobody(logger), clocks: clocks,
             logger: logger, graceMilliseconds: graceMilliseconds)
     }
 }
@@ -146,6 +156,8 @@ import Wire
 private final class GarbageQueue: Consensus {
     private let rows: Mutex<[ProtoGarbageRow]>
     private let holder: NodeID
+    /// Whether partition 1 moves to the node.
+    let isMoving = Atomic(false)
     let isLeading = Atomic(true)
     /// Of the sweep, in seconds.
     let fence = Atomic<UInt32>(0)
@@ -210,6 +222,11 @@ private final class GarbageQueue: Consensus {
             }
         ]
         answer.changes.partitions = [.with { $0.nodes = [holder.data] }]
+        if isMoving.load(ordering: .relaxed) {
+            answer.changes.revision = 2
+            answer.changes.epoch = 2
+            answer.changes.partitions.append(.with { ($0.partition, $0.next) = (1, [holder.data]) })
+        }
         return (try? answer.serializedBytes()) ?? []
     }
 

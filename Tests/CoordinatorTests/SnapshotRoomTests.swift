@@ -140,7 +140,10 @@ import Testing
             cluster.shared.state.withLock {
                 $0.snapshotGate = {
                     guard !writer.isCancelled else { return }
+                    let applied = await cluster.leader()?.state(of: testRange)?.appliedIndex ?? 0
                     let isKept = await TestCluster.wait {
+                        let first = await cluster.leader()?.state(of: testRange)?.logFirstIndex ?? 0
+                        #expect(first <= applied + 1, "what follows the snapshot is gone")
                         let count = await cluster.leader()?.metrics.log.segmentCount ?? 0
                         return count > RaftHostLimits.segmentsKeptForSnapshots + 8
                     }

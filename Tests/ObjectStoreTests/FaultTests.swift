@@ -15,6 +15,20 @@ import Testing
         return world
     }
 
+    @Test(.timeLimit(.minutes(1)))
+    func `a reader that is held up until its chunks are gone gets the new object`() async throws {
+        let world = try await world()
+        try await world.put("k", pattern(100_000))
+        for node in world.nodes { world.chunks.set(.silent, on: node) }
+        async let read = world.get("k")
+        while world.chunks.state.withLock({ $0.fetchesBegun }) == 0 {
+            try await Task.sleep(for: .milliseconds(1))
+        }
+        try await world.put("k", [1, 2, 3])
+        for node in world.nodes { world.chunks.set(.forgetful, on: node) }
+        #expect(try await read == [1, 2, 3])
+    }
+
     @Test(arguments: [
         ModelChunks.Fault.unreachable, .full, .dies(afterBytes: 0), .dies(afterBytes: 3_000_000),
     ])

@@ -41,6 +41,7 @@ final class ModelChunks: ChunkDoor {
         var heldBytesPeak = 0
         var drainedBytes = 0
         var fetchedBytes = 0
+        var fetchesBegun = 0
     }
 
     let state: Mutex<State>
@@ -79,6 +80,7 @@ final class ModelChunks: ChunkDoor {
         _ request: ChunkFetchRequest, from node: NodeID,
         onDone: @escaping @Sendable (ChunkFetchReply) -> Void
     ) -> any ChunkFetch {
+        state.withLock { $0.fetchesBegun += 1 }
         let fetch = ModelFetch()
         Task {
             await Task.yield()

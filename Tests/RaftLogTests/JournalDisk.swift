@@ -1,4 +1,5 @@
 import Core
+import Foundation
 import Synchronization
 
 @testable import RaftLog
@@ -71,6 +72,7 @@ final class JournalDisk: LogDisk {
         if state.withLock({ $0.isFull }) {
             throw DiskError(.create, file: name, code: SystemCode.noSpace)
         }
+        guard image.names[name] == nil else { throw DiskError(.create, file: name, code: EEXIST) }
         let number = change("create \(name)") { $0.create(name, bytes: bytes) }
         return JournalFile(self, name, number)
     }

@@ -187,6 +187,20 @@ import Testing
         #expect(group.commands(3) == ["after"])
     }
 
+    @Test func `5: a snapshot brings the members of its time`() throws {
+        var group = Group(voters: 3)
+        group.elect(1)
+        group.isolated = [3]
+        let newcomer = Group.id(group.add())
+        try group.change(1, .addLearner(newcomer))
+        group.run(milliseconds: 200)
+        group.compact(1)
+        group.isolated = []
+        group.run(milliseconds: 500)
+        #expect(group.transcript.contains { $0.hasPrefix("3: installs") })
+        #expect(group[3].membership.learners == [newcomer])
+    }
+
     @Test func `5: a snapshot of what the log already has only tells what is committed`() throws {
         var group = Group(voters: 3)
         group.elect(1)

@@ -10,11 +10,15 @@ import Wire
 
 @testable import StorageNode
 
-/// What a move's taker tells the leader of holders that give it no list: who is silent is to blame,
-/// who answers is not.
+/// What a storage node makes of the answers of a partition's holders.
 @Suite(.timeLimit(.minutes(2))) struct HolderAnswersTests {
     private let cluster = ClusterID(high: 0, low: 9)
+    private let me = NodeID(high: 0, low: 1)
+    private let holder = NodeID(high: 0, low: 2)
     private let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+    private let gate: WriteGate
+
+    init() { gate = WriteGate(me: me) }
 
     private func certificates(_ node: NodeID) throws -> NodeCertificates {
         try NodeCertificates(
@@ -22,60 +26,102 @@ import Wire
             secrets: [[UInt8](repeating: 7, count: 32)])
     }
 
-    /// A holder that answers each question for a list with `status`.
+    /// Gives `body` an empty store, and a pool that reaches a holder who answers by `routes`.
     private func withHolder(
-        _ node: NodeID, _ status: ProtoChunkStatus, _ body: (_ address: String) async throws -> Void
+        _ routes: WireRoutes, _ body: (ChunkStore, WirePool) async throws -> Void
     ) async throws {
         let server = WireServer(
-            certificates: try certificates(node), logger: logger, cluster: { [cluster] in cluster })
+            certificates: try certificates(holder), logger: logger, cluster: { cluster })
+        server.setRoutes(routes)
         var settings = PortListener.Configuration(
             address: "127.0.0.1:0", group: MultiThreadedEventLoopGroup.singleton, logger: logger)
         settings.wire = server
         let listener = try await PortListener.bind(settings)
-        var routes = WireRoutes()
-        routes.on(.chunkList) { call in
-            call.respond { _ in ProtoListChunksReply.with { $0.status = status } }
-        }
-        server.setRoutes(routes)
-        do {
-            try await body("127.0.0.1:\(listener.port)")
-        } catch {
-            Issue.record(error)
-        }
-        await listener.close()
-        await server.shutdown(deadline: .now())
-    }
-
-    private func pull(
-        from holders: [NodeID], at addresses: [NodeID: String]
-    ) async throws -> ProtoPullPartitionReply {
+        let address = "127.0.0.1:\(listener.port)"
+        let pool = WirePool(
+            WirePool.Configuration(
+                certificates: try certificates(me), group: MultiThreadedEventLoopGroup.singleton,
+                logger: logger, cluster: { cluster }, addressOf: { $0 == holder ? address : nil }))
         let folder = FileManager.default.temporaryDirectory
             .appendingPathComponent("holders-\(UUID().uuidString)")
         defer { try? FileManager.default.removeItem(at: folder) }
         let store = try await ChunkStore.open(directory: folder.path, capacityBytes: 64 << 20)
-        let me = NodeID(high: 0, low: 1)
-        let book = AddressBook()
-        for (node, address) in addresses { book.set(address, of: node) }
-        let pool = WirePool(
-            WirePool.Configuration(
-                certificates: try certificates(me), group: MultiThreadedEventLoopGroup.singleton,
-                logger: logger, cluster: { [cluster] in cluster },
-                addressOf: { book.address(of: $0) }))
-        let puller = ChunkPuller(
-            store: store, gate: WriteGate(me: me), pool: pool, clocks: SystemClocks(),
-            logger: logger)
-        let reply = try await puller.pullPartition(.with { $0.sources = holders.map(\.data) })
+        do {
+            try await body(store, pool)
+        } catch {
+            Issue.record(error)
+        }
         await pool.shutdown()
         await store.close()
-        return reply
+        await listener.close()
+        await server.shutdown(deadline: .now())
     }
 
+    /// Who is silent is to blame, who answers is not.
     @Test func `a holder that has writes under way is not out of reach`() async throws {
-        let (busy, away) = (NodeID(high: 0, low: 2), NodeID(high: 0, low: 3))
-        try await withHolder(busy, .staleEpoch) { address in
-            let reply = try await pull(from: [busy, away], at: [busy: address])
+        let away = NodeID(high: 0, low: 3)
+        var routes = WireRoutes()
+        routes.on(.chunkList) { $0.reply(ProtoListChunksReply.with { $0.status = .staleEpoch }) }
+        try await withHolder(routes) { store, pool in
+            let puller = ChunkPuller(
+                store: store, gate: gate, pool: pool, clocks: SystemClocks(), logger: logger)
+            let reply = try await puller.pullPartition(
+                .with { $0.sources = [holder.data, away.data] })
             #expect(reply.status == .staleEpoch)
             #expect(reply.unreachable == [away.data])
+        }
+    }
+
+    // MARK: Strays
+
+    /// Partition 0 is the holder's.
+    private func setMap(next: [NodeID] = []) {
+        var map = ClusterState()
+        let place = ProtoPartitionNodes.with {
+            ($0.nodes, $0.next) = ([holder.data], next.map(\.data))
+        }
+        _ = map.apply(ProtoChanges.with { $0.partitions = [place] })
+        gate.take(map)
+    }
+
+    /// - Parameter fetches: Whether the holder gets what it is offered.
+    private func expectStray(
+        stays: Bool, fetches: @escaping @Sendable (ProtoPullChunksRequest) -> Bool
+    ) async throws {
+        setMap()
+        var routes = WireRoutes()
+        routes.on(.chunkPull) { call in
+            call.respond { call in
+                let request: ProtoPullChunksRequest = try call.decode()
+                return ProtoPullChunksReply.with {
+                    $0.status = .done
+                    $0.failed = fetches(request) ? [] : request.chunks
+                }
+            }
+        }
+        try await withHolder(routes) { store, pool in
+            let chunk = ChunkID(high: 0, low: 1)
+            _ = try await store.write(chunk, owner: [], payload: [1])
+            let strays = StrayChunks(
+                me: me, store: store, gate: gate, pool: pool, clocks: SystemClocks(),
+                logger: logger, graceMilliseconds: 0)
+            _ = await strays.clear([chunk.partition])
+            #expect(store.usage.chunkCount == (stays ? 1 : 0))
+        }
+    }
+
+    @Test func `a stray that is the only copy is fetched from here, and goes`() async throws {
+        try await expectStray(stays: false) { $0.sources.contains(me.data) }
+    }
+
+    @Test func `a stray that its holder could not fetch stays`() async throws {
+        try await expectStray(stays: true) { _ in false }
+    }
+
+    @Test func `a stray stays where its partition has begun to move back`() async throws {
+        try await expectStray(stays: true) { _ in
+            setMap(next: [me])
+            return true
         }
     }
 }

@@ -81,6 +81,7 @@ import Wire
             try spoil(payload, in: folder)
             let outcomes = await puller.copyAll([good: [], bad: []])
             #expect(outcomes == [good: .settled, bad: .failed])
+            #expect(store.corruptChunks == [bad], "it is tried again")
         }
     }
 

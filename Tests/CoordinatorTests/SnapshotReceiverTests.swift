@@ -1,0 +1,35 @@
+import Core
+import Foundation
+import Messages
+import NIOCore
+import Testing
+
+@testable import Coordinator
+
+@Suite struct SnapshotReceiverTests {
+    @Test func `snapshots that break off, or are not wanted, leave nothing behind`() async throws {
+        try await withCluster(TestCluster(count: 1, founderCount: 1)) { cluster in
+            try await cluster.startAll()
+            let host = try #require(await cluster.leader())
+            let bytes: [UInt8] = [1, 2, 3]
+            // Of a term that is over.
+            let header = ProtoRaftSnapshot.with {
+                $0.range = testRange.rawValue
+                $0.size = UInt64(bytes.count)
+                $0.checksum = CRC32C.of(bytes)
+            }
+            func send(_ count: Int) async throws {
+                var piece: ByteBuffer? = ByteBuffer(bytes: bytes.prefix(count))
+                try await host.receiveSnapshot(
+                    RaftCodec.bytes(of: header), from: NodeID(high: 9, low: 9)
+                ) { piece.take() }
+            }
+            await #expect(throws: SnapshotRefusal.damaged) { try await send(1) }
+            try await send(bytes.count)
+            // The second answer comes after the end of the turn that has looked at it.
+            for _ in 0..<2 { _ = await host.state(of: testRange) }
+            let folder = cluster.node(host.me).directory + "/snapshots"
+            #expect(try FileManager.default.contentsOfDirectory(atPath: folder) == [])
+        }
+    }
+}
