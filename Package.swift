@@ -187,7 +187,7 @@ let package = Package(
             [
                 "CCore", "CTasks", "Core", "Messages", "Raft", "RaftLog", "Catalogue", "ChunkStore",
                 "ClusterView", "Wire", "Coordinator", "StorageNode", "ObjectStore", "Gateway",
-                collections, grdb, logging, lifecycle, nioCore,
+                collections, grdb, logging, lifecycle, nioCore, protobuf,
             ]),
         module("NodeConfiguration", ["Core", configuration, yams, logging]),
 
@@ -238,7 +238,7 @@ let package = Package(
                 "StorageNode", "ChunkStore", "ClusterView", "Core", "Messages", "Wire", nioPosix,
                 logging,
             ]),
-        tests("Simulation", ["Simulation", "Core", grdb]),
+        tests("Simulation", ["Simulation", "Core", "Wire", grdb, nioCore]),
         tests("NodeConfiguration", ["NodeConfiguration", "Core", logging]),
         tests("Tidy", []),
         tests(

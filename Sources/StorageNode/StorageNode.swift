@@ -154,6 +154,9 @@ package final class StorageNode: Service {
     /// The store, once it is open: for whoever looks into a node from within its process.
     package var openStore: ChunkStore? { store.withLock { $0 } }
 
+    /// The cluster as this node knows it.
+    package var map: ClusterState { gate.map }
+
     /// Chunks that are being written or dropped.
     package var writesUnderWay: Int { gate.underWayCount }
 

@@ -17,18 +17,18 @@ class Simulation(unittest.TestCase):
 
     def test_a_seed_plays_the_same_world(self):
         """a seed plays the same world each time, to the last line that a node logs"""
-        world = ("--seed", 3, "--scenario", "power", "--seconds", 20, "--verbose")
+        world = ("--seed", 3, "--scenario", "logs", "--seconds", 20, "--verbose")
         first, second = (self.simulate(*world) for _ in range(2))
         self.assertEqual(first.returncode, 0, first.stderr)
-        self.assertIn("seed 3, power: ready", first.stdout)
+        self.assertIn("seed 3, logs: ready", first.stdout)
         self.assertEqual(first.stdout, second.stdout)
         lines = first.stderr.splitlines()
         self.assertGreater(len(lines), 30)
         self.assertEqual(self.of_nodes(lines), self.of_nodes(second.stderr.splitlines()))
 
     def of_nodes(self, lines):
-        """Without how long it took, and the directory, which has the process's number."""
-        return [line for line in lines if line[:1].isdigit() and "/world-" not in line]
+        """Without how long it took."""
+        return [line for line in lines if line[:1].isdigit()]
 
     def test_seeds_play_different_worlds(self):
         """another seed is another world"""

@@ -10,7 +10,7 @@ import Testing
         WorldTrial(seed: seed, try #require(Scenario.named(scenario)), milliseconds: 10_000)
     }
 
-    @Test(arguments: ["mixed", "power"])
+    @Test(arguments: ["mixed", "power", "ambush"])
     func `a cluster goes through trouble, and its clients notice nothing wrong`(
         scenario: String
     ) throws {
@@ -19,9 +19,10 @@ import Testing
         #expect(report.disasterCount > 1, "\(report)")
     }
 
-    @Test func `the same seed does the same to the last step`() throws {
-        let first = try trial("mixed", 5).play()
-        let second = try trial("mixed", 5).play()
+    @Test(arguments: ["mixed", "ambush-moves"])
+    func `the same seed does the same to the last step`(scenario: String) throws {
+        let first = try trial(scenario, 5).play()
+        let second = try trial(scenario, 5).play()
         #expect("\(first)" == "\(second)")
     }
 

@@ -33,9 +33,9 @@ import Testing
         @Test func `of each bug it is known who notices it`() {
             let noticed = Set(KnownMutation.all.map(\.mutation))
                 .union(KnownMutation.Crashes.raftLog).union(KnownMutation.Crashes.chunkStore)
-                .union(KnownMutation.Crashes.fatal)
-            #expect(noticed.union(KnownMutation.missed) == Set(Mutation.allCases))
-            #expect(noticed.isDisjoint(with: KnownMutation.missed))
+                .union(KnownMutation.Crashes.fatal).union(RareMutationTests.tests.keys)
+            // It is harmless by now: a node goes only once the cluster knows that it drains.
+            #expect(Set(Mutation.allCases).subtracting(noticed) == [.leavesUnasked])
             #expect(
                 KnownMutation.all.allSatisfy {
                     $0.isOfCore || Scenario.named($0.scenario) != nil

@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import GRDB
+import GRDBSQLite
 import Messages
 
 /// What a coordinator's file of a range holds, read past the code that keeps it.
@@ -11,8 +12,8 @@ struct RangeContent {
     private(set) var rules = 1
     /// By table; the same for the same rows.
     private(set) var digests: [String: UInt64] = [:]
-    private static let emptyDigest: UInt64 = 0xCBF2_9CE4_8422_2325
-    private var digest = Self.emptyDigest
+    /// Ids of those that the ledger remembers.
+    private(set) var commands: [Data] = []
     /// Chunks of objects and of parts of uploads.
     private(set) var referenced: Set<ChunkID> = []
     private(set) var garbage: Set<ChunkID> = []
@@ -35,25 +36,31 @@ struct RangeContent {
         static let repairCount: Int64 = 15
     }
 
+    /// - Returns: `nil` where it has no tables: the disk failed while they were made.
     /// - Throws: What SQLite says.
-    init(path: String) throws {
+    init?(_ range: RangeID, path: String) throws {
         var configuration = GRDB.Configuration()
         configuration.readonly = true
         let file = try DatabaseQueue(path: path, configuration: configuration)
         try file.read { db in
-            try read(db)
+            // GRDB notes each column that a statement reads, for observers that nobody has here.
+            sqlite3_set_authorizer(db.sqliteConnection, nil, nil)
             try digestAll(db)
+            if !digests.isEmpty { try read(range, db) }
         }
         try file.close()
+        if digests.isEmpty { return nil }
     }
 
-    private mutating func read(_ db: Database) throws {
+    private mutating func read(_ range: RangeID, _ db: Database) throws {
         var registers: [Int64: Int64] = [:]
         for row in try Row.fetchAll(db, sql: "SELECT slot, value FROM registers") {
             registers[row[0]] = row[1]
         }
         applied = registers[Slot.applied] ?? 0
         rules = Int(registers[Slot.rules] ?? 1)
+        guard range != .system else { return }
+        commands = try Data.fetchAll(db, sql: "SELECT id FROM commands")
         garbageCount = try count("garbage", db)
         repairCount = try count("repairs", db)
         incomplete = Set(
@@ -181,31 +188,26 @@ struct RangeContent {
                 WHERE type = 'table' AND name NOT LIKE 'sqlite%' ORDER BY name
                 """)
         for table in tables {
-            digest = Self.emptyDigest
-            // By all columns: the same rows in the same order, whatever the file looks like.
-            let columns = try db.columns(in: table).indices.map { "\($0 + 1)" }
-            let order = columns.joined(separator: ", ")
-            let rows = try Row.fetchCursor(db, sql: "SELECT * FROM \(table) ORDER BY \(order)")
-            while let row = try rows.next() {
-                for (_, value) in row { mix(value) }
-            }
-            digests[table] = digest
+            let statement = try db.makeStatement(sql: "SELECT * FROM \(table)")
+            let rows = try Row.fetchCursor(statement)
+            // A sum: the same for the same rows in any order, whatever the file looks like.
+            var sum: UInt64 = 0
+            while try rows.next() != nil { sum &+= Self.digest(ofRowIn: statement.sqliteStatement) }
+            digests[table] = sum
         }
     }
 
-    private mutating func mix(_ value: DatabaseValue) {
-        switch value.storage {
-        case .null: mix([0])
-        case .int64(let number): mix("i\(number)".utf8)
-        case .double(let number): mix("d\(number)".utf8)
-        case .string(let text): mix(text.utf8)
-        case .blob(let bytes): mix(bytes)
+    /// Of the bytes where SQLite has them: to copy them would take most of a look's time.
+    private static func digest(ofRowIn statement: OpaquePointer) -> UInt64 {
+        var checksum = CRC64NVME()
+        for column in 0..<sqlite3_column_count(statement) {
+            let type = sqlite3_column_type(statement, column)
+            // Numbers come as text.
+            let bytes = sqlite3_column_blob(statement, column)
+            let count = sqlite3_column_bytes(statement, column)
+            withUnsafeBytes(of: (type, count)) { checksum.update($0) }
+            checksum.update(UnsafeRawBufferPointer(start: bytes, count: Int(count)))
         }
-        mix([0xFF])
-    }
-
-    /// FNV-1a.
-    private mutating func mix(_ bytes: some Sequence<UInt8>) {
-        for byte in bytes { digest = (digest ^ UInt64(byte)) &* 0x0000_0100_0000_01B3 }
+        return checksum.value
     }
 }

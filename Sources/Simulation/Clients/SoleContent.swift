@@ -24,12 +24,8 @@ struct SoleContent: Hashable {
 
         var bytes: [UInt8] {
             var random = SeededRandom(seed: seed)
-            var bytes: [UInt8] = []
-            bytes.reserveCapacity(start + size + 8)
-            while bytes.count < start + size {
-                withUnsafeBytes(of: random.next()) { bytes.append(contentsOf: $0) }
-            }
-            return Array(bytes[start..<start + size])
+            let words = (0..<(start + size + 7) / 8).map { _ in random.next() }
+            return words.withUnsafeBytes { Array($0[start..<start + size]) }
         }
     }
 

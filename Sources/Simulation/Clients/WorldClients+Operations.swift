@@ -32,9 +32,8 @@ extension WorldClients {
         var body = Array("\(name) \(size) ".utf8)
         let seed = name.utf8.reduce(UInt64(size)) { $0 &* 31 &+ UInt64($1) }
         var random = SeededRandom(seed: seed)
-        while body.count < size {
-            withUnsafeBytes(of: random.next()) { body.append(contentsOf: $0) }
-        }
+        let words = (0..<max(0, size - body.count + 7) / 8).map { _ in random.next() }
+        words.withUnsafeBytes { body.append(contentsOf: $0) }
         body.removeLast(max(0, body.count - max(size, name.utf8.count + 8)))
         return body
     }

@@ -182,6 +182,8 @@ struct DiskState {
         counters[path, default: DiskCounters()] += more
     }
 
+    func bytesWritten(to path: String) -> Int { counters[path]?.bytesWritten ?? 0 }
+
     func counters(under directory: String) -> DiskCounters {
         var sum = DiskCounters()
         for (path, one) in counters where Self.isPath(path, below: directory) { sum += one }

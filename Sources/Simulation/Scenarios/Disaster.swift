@@ -8,7 +8,7 @@ package struct Disaster: Sendable, CustomStringConvertible {
         case fullLog, failingLog, killStorage, killCoordinator, isolate, cutLink, cutPair
         case slowCoordinator, mute, lose, stuckDisk, zone, refreshNext, relieve, retire, ahead
         case isolateCoordinator, estrange, loseSegment, stuckLog, muteStorage, stopCoordinator
-        case loseDrained, freeze
+        case loseDrained, freeze, ambush, outage, depose
     }
 
     package enum Kind: Sendable {
@@ -24,6 +24,11 @@ package struct Disaster: Sendable, CustomStringConvertible {
         case cutOffAlone(String)
         /// Two nodes lose sight of each other.
         case cutLink(String, String)
+        /// A coordinator loses sight of the other ones for a while. All other nodes reach it, and
+        /// it is back while they still wait for its answers.
+        case depose(String, lasts: UInt64)
+        /// The connections that one node has made to another break.
+        case reset(String, String)
         case mend
         /// What coordinators send to a node does not arrive, though they hear it.
         case mute(String, lasts: UInt64)
@@ -66,6 +71,10 @@ package struct Disaster: Sendable, CustomStringConvertible {
         /// The node is told that its machine is about to go, and asks to be drained; the machine
         /// stays after all, and is taken back after a restart.
         case depart(String, lasts: UInt64)
+        /// Storage nodes are away, and another's disk may be full, until the others have done all
+        /// that they can about it.
+        case outage([String], full: String?)
+        case ambush(Ambush)
     }
 
     /// Its place in the plan.
@@ -85,6 +94,8 @@ package struct Disaster: Sendable, CustomStringConvertible {
             "cut off\(isOneWay ? " one way" : ""): \(nodes.joined(separator: " "))"
         case .cutOffAlone(let node): "nobody but \(node) is cut off"
         case .cutLink(let one, let other): "\(one) and \(other) are cut off from each other"
+        case .depose(let node, let lasts): "\(node) sees no other coordinator for \(lasts) ms"
+        case .reset(let caller, let callee): "connections from \(caller) to \(callee) are reset"
         case .mend: "all links are whole"
         case .mute(let node, let lasts): "\(node) hears no coordinator for \(lasts) ms"
         case .clockJump(let node, let milliseconds):
@@ -116,6 +127,9 @@ package struct Disaster: Sendable, CustomStringConvertible {
         case .retire(let node, let away, let lasts):
             "\(node) is drained within \(lasts) ms, and away for \(away) ms of them"
         case .depart(let node, let lasts): "\(node) is to go within \(lasts) ms"
+        case .outage(let nodes, let full):
+            "outage of \(nodes.joined(separator: " "))" + (full.map { ", \($0) is full" } ?? "")
+        case .ambush(let ambush): "an ambush waits for a call: \(ambush.blow)"
         }
     }
 }

@@ -215,6 +215,27 @@ import Core
             KnownMutation(.stuckDiskWaitedFor, "stuck", seed: 2),
             KnownMutation(.olderTermUnanswered, "raft", seed: 734),
             KnownMutation(.unwrittenCounts, "raft", seed: 10),
+            KnownMutation(.movesKeepEpoch, "moves"),
+            KnownMutation(.switchReadsAgain, "ambush-streams"),
+            KnownMutation(.brokenLinkIsBadCopy, "ambush-lone"),
+            KnownMutation(.drainGivesUpCopy, "leaving", seed: 2),
+            KnownMutation(.serveBeforeApplied, "leaders", seed: 1),
+            KnownMutation(.halfMayStay, "couple"),
+            KnownMutation(.lostHolderCancelsMove, "outage", seed: 1),
+            KnownMutation(.fullHolderEndsMove, "outage"),
+            KnownMutation(.garbageWaitsForLost, "outage", seed: 1),
+            KnownMutation(.ledTermStays, "outage"),
+            KnownMutation(.roomNeverSeen, "outage"),
+            KnownMutation(.lostProposalRefused, "ambush-groups"),
+            KnownMutation(.brokenSnapshotStaysBusy, "ambush-snapshots"),
+            KnownMutation(.gatewayKeepsMap, "moves"),
+            KnownMutation(.fullForGood, "cramped"),
+            KnownMutation(.latePartReplaces, "calm"),
+            KnownMutation(.repeatedCompleteFails, "calm", seed: 1),
+            KnownMutation(.refusedPullIsDone, "cramped"),
+            KnownMutation(.onlyNewsConfirms, "still"),
+            KnownMutation(.lostCopiesGivenUp, "lone"),
+            KnownMutation(.writingIsKnown, "ambush-rot"),
         ]
 
         /// Those that the crash tests of a store notice: the power goes at any time, and the disk
@@ -223,6 +244,7 @@ import Core
             package static let raftLog: [Mutation] = [
                 .rollUnsynced, .loseLastLogRecord, .headForgetsMembers, .youngestGroupPins,
                 .segmentsGoUnsynced, .segmentClosedEarly, .tornTailIsDamage, .termBehindEntries,
+                .halfMadeSegmentStays,
             ]
             package static let chunkStore: [Mutation] = [
                 .syncOneSegment, .ackBeforeChunkSync, .tombstoneUnsynced, .recoveryForgetsDeletes,
@@ -232,33 +254,5 @@ import Core
             /// LeavingSegmentTests notice it, for it ends the process.
             package static let fatal: [Mutation] = [.segmentGoesUnderWrite]
         }
-
-        /// Those that nobody has noticed so far: what the net still lets through.
-        package static let missed: Set<Mutation> = [
-            .mapChangeAnyEpoch, .movesKeepEpoch, .newestMapNotAsked,
-            .switchReadsAgain, .discoveryGivesUp,
-            .strayIgnoresFailed, .brokenLinkIsBadCopy,
-            // Noticed once, in one of a dozen worlds; hardly since the worlds have changed.
-            .drainGivesUpCopy, .serveBeforeApplied, .returnUntold, .fullLogAcknowledges,
-            // Unit tests do: ConsensusFaultTests, DepartureTests, ListTests, RaftLogTests,
-            // DiskFaultTests.
-            .fullLogStaysFull, .halfMayStay, .fenceUnknownIsDone, .rotTakenForTornTail,
-            .walNotConfirmed,
-            // Harmless by now: a node goes only once the cluster knows that it drains.
-            .leavesUnasked,
-            // Looked for in a dozen worlds at most.
-            .lostHolderCancelsMove, .strayNotOffered, .onlyAnswersCommit, .lostProposalRefused,
-            .brokenSnapshotStaysBusy, .fullHolderEndsMove,
-            .chunkSyncRetried, .gatewayKeepsMap, .electionsCollide, .olderCopyUnnoticed,
-            .garbagePassesArriving, .fenceConfirmedFirst, .snapshotFloorForgotten,
-            .heldUpReaderFails,
-            .halfMadeSegmentStays, .fullForGood, .unwantedSnapshotStays, .departingRefuses,
-            .garbageWaitsForLost, .ledTermStays, .moveCountsAsRepair, .latePartReplaces,
-            .forgottenIsNew, .damageIsSent, .writingIsKnown, .deleteMissesWrite, .roomNeverSeen,
-            .givenUpTakesWrites, .strayByOldMap, .refusedPullIsDone, .badCopyGoesFirst,
-            .onlyNewsConfirms, .fullStateForgetsHealth, .repeatedCompleteFails, .lostCopiesGivenUp,
-            // Ends the process: an assertion in MembershipHistory notices it.
-            .installKeepsMembers,
-        ]
     }
 #endif

@@ -33,6 +33,9 @@ package struct Scenario: Sendable {
     package var clients = ClientSettings()
     /// The cluster's size and timers.
     package var settings = ClusterWorld.Settings()
+    var ambushes = Ambush.Settings()
+
+    var hasAmbushes: Bool { disasters.contains { $0.sort == .ambush } }
 
     /// Whether connections break and servers refuse calls by chance, which whoever calls must get
     /// over: in half of the worlds each.
@@ -59,6 +62,8 @@ package struct Scenario: Sendable {
         package var hasSole = true
         /// How many of its steps are about the bucket itself: that it goes, and another comes.
         package var bucketPercent = 9
+        /// Whether an operator changes access keys, so that nodes hear news every few seconds.
+        package var changesKeys = true
         /// Nothing goes wrong, so whatever is asked must be done.
         package var demandsAnswers = false
         /// Whatever stands still, a client is told so within this time.

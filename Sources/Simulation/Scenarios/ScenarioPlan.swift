@@ -67,7 +67,9 @@ struct ScenarioPlan {
         case .powerCut:
             return .powerCut(any([.coordinator, .storage], using: &random), down: while_(&random))
         case .everything: return everything(while_, using: &random)
-        case .cut: return cut(using: &random)
+        case .cut, .cutLink, .cutPair, .mute, .muteStorage, .estrange, .zone, .isolateCoordinator,
+            .isolate, .depose:
+            return partition(of: sort, while_, using: &random)
         case .mend: return .mend
         case .clockJump:
             return .clockJump(
@@ -92,14 +94,6 @@ struct ScenarioPlan {
         case .fullLog: return .fullDisk(any([.coordinator], using: &random), lasts: while_(&random))
         case .failingLog:
             return .failingDisk(any([.coordinator], using: &random), down: while_(&random))
-        case .cutLink:
-            return .cutLink(
-                any([.coordinator], using: &random), any([.coordinator], using: &random))
-        case .cutPair: return pair(using: &random)
-        case .mute: return .mute(any([.gateway], using: &random), lasts: while_(&random))
-        case .muteStorage: return .mute(any([.storage], using: &random), lasts: while_(&random))
-        case .estrange:
-            return .mute(any([.gateway], using: &random), lasts: away(using: &random))
         case .killStorage:
             return end(any([.storage], using: &random), down: while_(&random), using: &random)
         case .killCoordinator:
@@ -109,11 +103,12 @@ struct ScenarioPlan {
                 ? end(node, down: down, using: &random) : .powerCut(node, down: down)
         case .stopCoordinator:
             return .stop(any([.coordinator], using: &random), down: while_(&random))
-        case .zone: return .cut(zone(using: &random), isOneWay: false)
-        case .isolateCoordinator: return .cutOffAlone(any([.coordinator], using: &random))
-        case .isolate: return .cut([any([.storage], using: &random)], isOneWay: false)
         case .lose, .loseDrained, .rot, .loseSegment, .wipe, .wipeCoordinator:
             return loss(of: sort, while_, using: &random)
+        case .ambush:
+            return .ambush(
+                Ambush(oneOf: scenario.ambushes.blows, lasts: while_(&random), using: &random))
+        case .outage: return outage(using: &random)
         case .relieve: return relief(using: &random)
         case .replaceNext: return .replaceNext(down: while_(&random))
         case .refreshNext:
@@ -123,6 +118,30 @@ struct ScenarioPlan {
         case .retire:
             return .retire(any([.storage], using: &random), away: while_(&random), lasts: 240_000)
         case .depart: return .depart(any([.storage], using: &random), lasts: while_(&random))
+        }
+    }
+
+    /// Links that carry nothing.
+    private func partition(
+        of sort: Disaster.Sort, _ lasts: (inout SeededRandom) -> UInt64,
+        using random: inout SeededRandom
+    ) -> Disaster.Kind {
+        switch sort {
+        case .cutLink:
+            .cutLink(any([.coordinator], using: &random), any([.coordinator], using: &random))
+        case .cutPair: pair(using: &random)
+        case .mute: .mute(any([.gateway], using: &random), lasts: lasts(&random))
+        case .muteStorage: .mute(any([.storage], using: &random), lasts: lasts(&random))
+        case .estrange: .mute(any([.gateway], using: &random), lasts: away(using: &random))
+        case .zone: .cut(zone(using: &random), isOneWay: false)
+        case .isolateCoordinator: .cutOffAlone(any([.coordinator], using: &random))
+        // Longer than an election, shorter than a caller's patience.
+        case .depose:
+            .depose(
+                any([.coordinator], using: &random),
+                lasts: .random(in: 1_200...4_000, using: &random))
+        case .isolate: .cut([any([.storage], using: &random)], isOneWay: false)
+        default: cut(using: &random)
         }
     }
 
@@ -193,6 +212,13 @@ struct ScenarioPlan {
         return .relieve(
             others.randomElement(using: &random) ?? "", by: first,
             away: .random(in: 25_000...45_000, using: &random))
+    }
+
+    /// Of fewer nodes than there are copies.
+    private func outage(using random: inout SeededRandom) -> Disaster.Kind {
+        let nodes = names[.storage]?.shuffled(using: &random) ?? []
+        let count = Int.random(in: 1..<scenario.settings.replicationFactor, using: &random)
+        return .outage(Array(nodes.prefix(count)), full: .random(using: &random) ? nodes.last : nil)
     }
 
     /// Both are there for all others.

@@ -24,6 +24,16 @@ extension Scenario {
             $0.clients.keys = 3
         },
         Scenario(
+            "deposed", "leaders that are deposed with proposals and reads in their hands",
+            [(.depose, 6), (.slowCoordinator, 1), (.freeze, 1)]
+        ) {
+            $0.pauses = 1_000...4_000
+            $0.downs = 1_500...4_000
+            $0.clients.count = 10
+            $0.clients.sizes = [40, 40, 20_000]
+            $0.clients.soleSizes = [40, 3_000]
+        },
+        Scenario(
             "clocks", "clocks that jump, against leases and whoever believes them",
             [(.clockJump, 4), (.cut, 3), (.mend, 2), (.slowNode, 2), (.kill, 1)]
         ) {
@@ -41,6 +51,15 @@ extension Scenario {
         refresh(
             "refresh", "every coordinator is replaced, one after the other, as a group does it"),
         refresh("upgrade", "as refresh, and the new ones run the next release", upgrades: true),
+        Scenario(
+            "couple", "two coordinators are to be replaced, and neither can be spared",
+            [(.refreshNext, 4), (.killCoordinator, 1)]
+        ) {
+            $0.lateOneIn = nil
+            $0.clients.count = 2
+            $0.settings.coordinatorCount = 2
+            $0.settings.founderCount = 2
+        },
         Scenario(
             "relief", "two of three coordinators are there all the time, and not always the same",
             [(.relieve, 1)]

@@ -143,6 +143,18 @@ extension Scenario {
             $0.settings.replicationFactor = 2
         },
         Scenario(
+            "outage", "nodes stay away, and disks full, until the others have done what they can",
+            [(.outage, 1)]
+        ) {
+            $0.pauses = 10_000...40_000
+            $0.lateOneIn = nil
+            $0.seconds = 240
+            $0.clients.count = 2
+            $0.clients.keys = 20
+            $0.clients.pauseMax = 1_500
+            $0.settings.storageCount = 4
+        },
+        Scenario(
             "zones", "zones that are cut off as a whole, one after the other",
             [(.zone, 4), (.mend, 6), (.killStorage, 1)]
         ) {

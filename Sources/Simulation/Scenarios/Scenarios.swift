@@ -2,7 +2,7 @@ import StorageNode
 
 extension Scenario {
     /// All of them; a world whose scenario is not said has the one of its seed, in turn.
-    package static let all = ofClusters + ofCoordinators + ofMoves
+    package static let all = ofClusters + ofCoordinators + ofMoves + ofAmbushes
 
     /// What clients ask for, and what may happen to any node, its disk and its clock.
     private static let ofClusters: [Scenario] = [
@@ -205,6 +205,7 @@ extension Scenario {
             $0.demandsReads = true
             $0.clients.count = 1
             $0.clients.hasSole = false
+            $0.clients.changesKeys = false
             $0.clients.pauseMax = 20_000
             $0.clients.demandsAnswers = true
             $0.clients.putMillisecondsMax = 3_000

@@ -14,6 +14,8 @@ final class ClusterWatch: @unchecked Sendable {
     private var gaps: [String: Int] = [:]
     private static let looksMax = 4
     private var leaders: [RangeID: [UInt64: String]] = [:]
+    /// By term: the last entry that its leader has applied while it led.
+    private var appliedByLeaders: [RangeID: [UInt64: UInt64]] = [:]
     /// Nodes whose copies may be damaged, or gone since: rot is noticed by whoever reads, and a
     /// copy that is damaged where a node starts is dropped without anybody's knowing.
     var rotten: Set<String> = []
@@ -28,6 +30,8 @@ final class ClusterWatch: @unchecked Sendable {
     private let quorum: Int
     /// Copies that readers found missing or corrupt, since somebody began to count.
     var badCopies: Set<String> = []
+    /// Copies of which their own nodes have told a reader so.
+    var admittedCopies: Set<String> = []
 
     init(_ settings: ClusterWorld.Settings) { quorum = settings.replicationFactor / 2 + 1 }
 
@@ -53,11 +57,20 @@ final class ClusterWatch: @unchecked Sendable {
         }
     }
 
-    func leads(_ range: RangeID, term: UInt64, _ node: String) {
+    /// The node answers questions about the range, from what it has applied.
+    ///
+    /// - Parameter applied: `nil`: nothing since it started, and what before is not known.
+    func leads(_ range: RangeID, term: UInt64, applied: UInt64?, _ node: String) {
         if let other = leaders[range]?[term], other != node {
             note("\(other) and \(node) both led \(range) in term \(term)")
         }
         leaders[range, default: [:]][term] = node
+        guard let applied else { return }
+        let before = appliedByLeaders[range]?.filter { $0.key < term }.values.max() ?? 0
+        if applied < before {
+            note("\(node) answers for \(range) at entry \(applied), a former leader at \(before)")
+        }
+        appliedByLeaders[range, default: [:]][term] = applied
     }
 
     /// A gap that is still there at several looks is one: a single look may be by an old map.
@@ -72,10 +85,14 @@ final class ClusterWatch: @unchecked Sendable {
 }
 
 /// Tells the watch who leads, and the coordinator as well.
-struct ElectionObserver: ConsensusObserver {
+///
+/// `@unchecked Sendable`: confined to the world's thread.
+final class ElectionObserver: ConsensusObserver, @unchecked Sendable {
     private let observer: any ConsensusObserver
     private let watch: ClusterWatch
     private let node: String
+    private var appliedIndices: [RangeID: UInt64] = [:]
+    private var ledTerms: [RangeID: UInt64] = [:]
 
     init(_ observer: any ConsensusObserver, _ watch: ClusterWatch, _ node: String) {
         self.observer = observer
@@ -83,10 +100,20 @@ struct ElectionObserver: ConsensusObserver {
         self.node = node
     }
 
-    func applied(_ range: RangeID, index: UInt64) { observer.applied(range, index: index) }
+    func applied(_ range: RangeID, index: UInt64) {
+        appliedIndices[range] = index
+        tell(of: range)
+        observer.applied(range, index: index)
+    }
 
     func leadershipChanged(_ range: RangeID, isLeader: Bool, term: UInt64) {
-        if isLeader { watch.leads(range, term: term, node) }
+        ledTerms[range] = isLeader ? term : nil
+        tell(of: range)
         observer.leadershipChanged(range, isLeader: isLeader, term: term)
+    }
+
+    private func tell(of range: RangeID) {
+        guard let term = ledTerms[range] else { return }
+        watch.leads(range, term: term, applied: appliedIndices[range], node)
     }
 }

@@ -89,7 +89,7 @@ extension ClusterWorld {
         var gone: String?
         _ = runUntil(atMost: Patience.voters, asking: 1_000) {
             gone = nil
-            for number in 1...scenario.settings.rangeCount {
+            for number in 0...scenario.settings.rangeCount {
                 let range = RangeID(rawValue: UInt32(number))
                 for host in wanted.compactMap({ $0.process?.consensus }) {
                     guard let state = answer({ await host.state(of: range) }) ?? nil,
@@ -106,7 +106,7 @@ extension ClusterWorld {
     /// Coordinators that have not applied what others have; `nil`: none.
     var laggards: String? {
         var texts: [String] = []
-        for number in 1...scenario.settings.rangeCount {
+        for number in 0...scenario.settings.rangeCount {
             let range = RangeID(rawValue: UInt32(number))
             let states = wanted.compactMap { node in
                 node.process?.consensus.flatMap { host in
@@ -128,7 +128,8 @@ extension ClusterWorld {
         time.perform {
             var held: [String: Int] = [:]
             for node in wanted {
-                for (what, count) in node.process?.held ?? [] where count != 0 {
+                let all = (node.process?.held ?? []) + [("files of snapshots", node.snapshotCount)]
+                for (what, count) in all where count != 0 {
                     held["\(node.name) has \(what)"] = count
                 }
             }

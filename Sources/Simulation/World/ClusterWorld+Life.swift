@@ -38,7 +38,7 @@ extension ClusterWorld {
         } catch let broken as Broken {
             throw WorldViolation(
                 seed: seed, scenario: scenario.name, milliseconds: time.now / 1_000_000,
-                text: broken.text, diary: trouble.diary)
+                text: broken.text.replacing(home + "/", with: ""), diary: trouble.diary)
         }
     }
 
@@ -67,7 +67,7 @@ extension ClusterWorld {
         time.perform {
             clients.start(scenario.clients.count)
             if scenario.clients.hasSole { sole.start() }
-            keys.start()
+            if scenario.clients.changesKeys { keys.start() }
         }
         if isTroubled {
             time.run(until: time.now + SimulatedTime.milliseconds(10_000))
@@ -248,8 +248,7 @@ extension ClusterWorld {
 
     private func rot() {
         let stores = wanted.filter { $0.role == .storage }
-        stores.randomElement(using: &time.random)?
-            .chunkDisk.rot(pages: Self.rottenPages, using: &time.random)
+        stores.randomElement(using: &time.random)?.rot(pages: Self.rottenPages, using: &time.random)
     }
 
     /// Runs until all copies are where they belong and nothing else is anywhere.

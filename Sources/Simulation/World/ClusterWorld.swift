@@ -53,7 +53,7 @@ package final class ClusterWorld: @unchecked Sendable {
     let network: SimulatedNetwork
     let watch: ClusterWatch
     private(set) var nodes: [SimulatedNode] = []
-    private let home: String
+    let home: String
     private var settings: Settings { scenario.settings }
 
     /// A node begins so much after the first, at most.
@@ -101,6 +101,9 @@ package final class ClusterWorld: @unchecked Sendable {
         add(.coordinator, settings.coordinatorCount)
         add(.storage, settings.storageCount)
         add(.gateway, settings.gatewayCount)
+        network.callListeners = CallListeners(
+            checker: AnswerChecker(time, nodes, watch),
+            ambushes: scenario.hasAmbushes ? Ambushes(time, scenario.ambushes) : nil)
     }
 
     private func add(_ role: NodeRole, _ count: Int) {
@@ -117,6 +120,7 @@ package final class ClusterWorld: @unchecked Sendable {
     package func end() {
         for node in nodes { time.perform { node.end() } }
         time.clear()
+        network.callListeners = nil
         nodes = []
         try? FileManager.default.removeItem(atPath: home)
     }

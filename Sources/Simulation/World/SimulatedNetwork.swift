@@ -22,10 +22,13 @@ final class SimulatedNetwork: @unchecked Sendable {
         var frailOneIn = 0
         /// One in so many calls is refused by its server, as if there were too many; 0: none.
         var refusedOneIn = 0
+        /// Whether what is written at once may arrive in two parts, and so be lost by half.
+        var splitsPieces = false
         /// By how much all that leaves a node is late, at most.
         var slow: [String: UInt64] = [:]
     }
 
+    private static let packetBytes = 1_460
     private static let frailAges: [UInt64] = [2_000_000, 200_000_000, 20_000_000_000]
 
     /// Who listens at an address.
@@ -38,6 +41,8 @@ final class SimulatedNetwork: @unchecked Sendable {
 
     private let time: SimulatedTime
     var weather = Weather()
+    /// Of connections that are made from now on.
+    var callListeners: CallListeners?
     private var listeners: [String: Listener] = [:]
     /// What discovery finds, by name: where each coordinator was started last.
     private var coordinators: [String: String] = [:]
@@ -81,6 +86,14 @@ final class SimulatedNetwork: @unchecked Sendable {
         for id in connections.keys.sorted() { connections[id]?.resume() }
     }
 
+    func reset(from caller: String, to callee: String) {
+        for (id, connection) in connections.sorted(by: { $0.key < $1.key })
+        where connection.client.name == caller && connection.server.name == callee {
+            connections[id] = nil
+            connection.lose(caller, resets: true)
+        }
+    }
+
     func isCut(from: String, to: String) -> Bool {
         !cuts.isEmpty && cuts.contains("\(from)>\(to)")
     }
@@ -97,6 +110,14 @@ final class SimulatedNetwork: @unchecked Sendable {
             return .random(in: 1...weather.latenessMax, using: &time.random)
         }
         return .random(in: 50_000...max(50_001, weather.delayMax), using: &time.random)
+    }
+
+    /// Where a piece of so many bytes is split, the larger the more likely; `nil`: nowhere.
+    func split(ofBytes count: Int) -> Int? {
+        guard weather.splitsPieces,
+            count > Int.random(in: 1...Self.packetBytes, using: &time.random)
+        else { return nil }
+        return .random(in: 1..<count, using: &time.random)
     }
 
     func refusesCall() -> Bool {
@@ -202,6 +223,7 @@ private final class Connection: @unchecked Sendable {
     let server: End
     var onEnd: (() -> Void)?
     private let ways: [Way]
+    private let tap: CallTap?
     private var closedEnds = 0
 
     init(network: SimulatedNetwork, time: SimulatedTime, client: End, server: End) {
@@ -210,13 +232,25 @@ private final class Connection: @unchecked Sendable {
         self.client = client
         self.server = server
         ways = [Way(from: client, to: server), Way(from: server, to: client)]
+        tap = network.callListeners.map { CallTap(from: client.name, to: server.name, $0) }
         for way in ways {
-            way.sender.channel.carry = { [weak self] in self?.send(.bytes($0), way) }
+            way.sender.channel.carry = { [weak self] in self?.carry($0, way) }
             way.sender.channel.onClose = { [weak self] in self?.closed(way) }
         }
     }
 
     func joins(_ name: String) -> Bool { client.name == name || server.name == name }
+
+    private func carry(_ bytes: ByteBuffer, _ way: Way) {
+        if way.sender.channel === server.channel { tap?.leave(bytes) }
+        var rest = bytes
+        if let place = network.split(ofBytes: rest.readableBytes),
+            let first = rest.readSlice(length: place)
+        {
+            send(.bytes(first), way)
+        }
+        send(.bytes(rest), way)
+    }
 
     private func send(_ piece: Piece, _ way: Way) {
         way.pieces.append(piece)
@@ -246,6 +280,7 @@ private final class Connection: @unchecked Sendable {
         switch way.pieces.popFirst() {
         case .bytes(let bytes):
             receiver.loop.turn {
+                if receiver === self.server.channel, receiver.isActive { self.tap?.arrive(bytes) }
                 receiver.arrive(bytes)
                 sender.loop.turn { sender.landed(bytes.readableBytes) }
             }

@@ -28,6 +28,10 @@ final class SimulatedNode: @unchecked Sendable {
     let driftMillionths: Int64
     /// What the program on it knows of the catalogue's rules.
     private(set) var rules = CatalogueRules.current
+    /// Whether chunks on it were ever damaged.
+    private(set) var hasRotted = false
+    /// What was read last of each range's file.
+    private var contents: [RangeID: (version: DatabaseVersion, content: RangeContent?)] = [:]
     private static let restartMilliseconds: UInt64 = 2_000
     /// Segments that a small disk has room for: the log must free what it no longer needs.
     private static let logSegmentsMin = 4
@@ -64,7 +68,22 @@ final class SimulatedNode: @unchecked Sendable {
     /// Up, and not told to stop.
     var isAtWork: Bool { process?.isStopping == false }
 
-    static func exists(_ path: String) -> Bool { FileManager.default.fileExists(atPath: path) }
+    /// Snapshots that a coordinator sends, or was sent.
+    var snapshotCount: Int {
+        (try? FileManager.default.contentsOfDirectory(atPath: directory + "/snapshots").count) ?? 0
+    }
+
+    /// What a coordinator's disk has of a range; read anew only where it was written to since.
+    ///
+    /// - Returns: `nil` where there is none yet.
+    func content(of range: RangeID) throws -> RangeContent? {
+        let path = directory + "/catalogue/\(range).sqlite"
+        guard let version = DatabaseVersion(path: path) else { return nil }
+        if let known = contents[range], known.version == version { return known.content }
+        let content = try RangeContent(range, path: path)
+        contents[range] = (version, content)
+        return content
+    }
 
     /// Every third read that might be cached is not.
     private static func emptyDisk() -> SimulatedChunkDisk {
@@ -145,6 +164,11 @@ final class SimulatedNode: @unchecked Sendable {
         let faults = DiskFaults(
             failsSyncs: true, forgets: true, failsReads: .random(using: &time.random))
         SimulatedFiles.setFaults(faults, under: home)
+    }
+
+    func rot(pages: Int, using random: inout SeededRandom) {
+        hasRotted = true
+        chunkDisk.rot(pages: pages, using: &random)
     }
 
     func healDisk() {

@@ -108,15 +108,17 @@ extension SimulatedProcess {
             pool: base.pool, addresses: base.addresses, clocks: base.clocks, logger: base.logger,
             seeds: { [network = node.network] in network.seeds })
         let view = ClusterByWatch(zone: node.zone)
-        follower.observe { view.update($0) }
+        follower.observe { [watch = MapWatch(of: node.name, node.watch)] in
+            view.update($0)
+            watch.saw($0, as: view.snapshot)
+        }
         let catalogue = CatalogueOverWire(follower: follower, clocks: base.clocks)
         (self.catalogue, self.follower) = (catalogue, follower)
-        let chunks = WatchedChunks(
-            ChunksOverWire(pool: base.pool, clocks: base.clocks, logger: base.logger),
-            node.watch)
+        let chunks = ChunksOverWire(pool: base.pool, clocks: base.clocks, logger: base.logger)
         self.chunks = chunks
         let objects = ObjectService(
-            cluster: view, catalogue: WatchedCatalogue(catalogue, node.watch), chunks: chunks,
+            cluster: view, catalogue: WatchedCatalogue(catalogue, node.watch),
+            chunks: WatchedChunks(chunks, node.watch),
             keys: KeyRing(current: [UInt8](repeating: 7, count: 32), older: []),
             clocks: base.clocks, memoryBytesMax: node.settings.gatewayMemoryBytes)
         self.objects = objects
@@ -131,9 +133,8 @@ extension SimulatedProcess {
                 $0.version = "simulated"
             }, pool: base.pool, follower: follower, logger: base.logger,
             report: { Heartbeats.Report() })
-        unreadiness = { [clocks] in
+        unreadiness = {
             guard follower.isFresh else { return "the cluster's leader is not heard" }
-            _ = clocks
             let state = follower.state
             return state.partitions.allSatisfy { !$0.nodes.isEmpty } && state.replicationFactor > 0
                 ? nil : "there is no cluster map yet"

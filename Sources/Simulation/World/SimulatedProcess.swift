@@ -54,7 +54,9 @@ final class SimulatedProcess: @unchecked Sendable {
         let identity = PeerIdentity(node: directory.identity.node, role: node.role)
         self.identity = identity
         let certificates = NodeCertificates(joining: identity, clocks: clocks)
-        var logger = Logger(label: node.name) { _ in SimulatedLog(node.name, clocks) }
+        var logger = Logger(label: node.name) { _ in
+            SimulatedLog(node.name, home: node.home, clocks)
+        }
         logger.logLevel = node.settings.logLevel
         let addresses = AddressBook()
         let cluster: @Sendable () -> ClusterID? = { directory.identity.cluster }

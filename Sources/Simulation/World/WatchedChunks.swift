@@ -25,13 +25,24 @@ struct WatchedChunks: ChunkDoor {
         _ request: ChunkFetchRequest, from node: NodeID,
         onDone: @escaping @Sendable (ChunkFetchReply) -> Void
     ) -> any ChunkFetch {
-        door.fetch(request, from: node, onDone: onDone)
+        door.fetch(request, from: node) { [watch] reply in
+            switch reply.failure {
+            case .notFound, .corrupt: watch.admittedCopies.insert("\(request.chunk) on \(node)")
+            case .unreachable, nil: break
+            }
+            onDone(reply)
+        }
     }
 
     func discard(_ chunks: [ChunkID], on nodes: [NodeID]) { door.discard(chunks, on: nodes) }
 
     func report(badCopyOf chunk: ChunkID, on node: NodeID, goodSources sources: [NodeID]) {
-        watch.badCopies.insert("\(chunk) on \(node)")
+        let copy = "\(chunk) on \(node)"
+        watch.badCopies.insert(copy)
+        // The node looks at each block before it leaves, and no network here changes one.
+        if !watch.admittedCopies.contains(copy) {
+            watch.failed("a gateway takes \(copy) for bad, which that node gave as good")
+        }
         door.report(badCopyOf: chunk, on: node, goodSources: sources)
     }
 }

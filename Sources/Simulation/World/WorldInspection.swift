@@ -27,7 +27,8 @@ struct WorldInspection {
     private let settings: ClusterWorld.Settings
     private let watch: ClusterWatch
     private let now: WallTime
-    private var garbage: Set<ChunkID> = []
+    /// Chunks that are queued for removal.
+    private(set) var garbage: Set<ChunkID> = []
     private var incomplete: Set<ChunkID> = []
     /// Nodes that have a copy, for each chunk.
     private var holders: [ChunkID: Set<NodeID>] = [:]
@@ -42,7 +43,7 @@ struct WorldInspection {
         at now: WallTime, isDeep: Bool = false
     ) {
         (self.settings, self.watch, self.now) = (settings, watch, now)
-        for number in 1...settings.rangeCount {
+        for number in 0...settings.rangeCount {
             do {
                 try inspect(RangeID(rawValue: UInt32(number)), nodes)
             } catch {
@@ -57,6 +58,7 @@ struct WorldInspection {
         inspect(state, running: nodes)
         inspectCopies(nodes, state, isDeep: isDeep)
         isProtected = isFinished
+        inspectShares(state)
         if !garbage.isEmpty { unfinished.append("\(garbage.count) chunks wait for removal") }
     }
 
@@ -73,9 +75,7 @@ struct WorldInspection {
         var byApplied: [Int64: (digests: [String: UInt64], node: String)] = [:]
         var newest: RangeContent?
         for node in nodes where node.role == .coordinator && node.isUp {
-            let path = node.directory + "/catalogue/\(range).sqlite"
-            guard SimulatedNode.exists(path) else { continue }
-            let content = try RangeContent(path: path)
+            guard let content = try node.content(of: range) else { continue }
             for problem in content.problems {
                 violations.append("\(node.name), \(range): \(problem)")
             }
@@ -153,6 +153,19 @@ struct WorldInspection {
                 place.nodes.count(where: members.contains) > most
             }
             if crowded > 0 { unfinished.append("\(crowded) partitions have \(zone) for too many") }
+        }
+    }
+
+    /// Nodes are alike: whatever kept partitions from one, it gets them in the end. Half of an even
+    /// share leaves room for what zones demand.
+    private mutating func inspectShares(_ state: ClusterState) {
+        let members = state.nodes(of: .storage).filter(\.isMember)
+        let copies = state.partitions.count * min(state.replicationFactor, members.count)
+        for node in members {
+            let count = state.partitionCount(of: node.id)
+            if count < copies / members.count / 2 {
+                unfinished.append("\(node.label) has \(count) of \(copies) copies of partitions")
+            }
         }
     }
 

@@ -4,26 +4,26 @@ import Core
 ///
 /// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
 final class WorldTrouble: @unchecked Sendable {
-    private let time: SimulatedTime
+    let time: SimulatedTime
     private let network: SimulatedNetwork
-    private let nodes: [SimulatedNode]
-    private let scenario: Scenario
-    private let administrator: WorldOperator
-    private let inspect: (_ isDeep: Bool) -> WorldInspection
-    private var isOver = false
+    let nodes: [SimulatedNode]
+    let scenario: Scenario
+    let administrator: WorldOperator
+    let inspect: (_ isDeep: Bool) -> WorldInspection
+    private(set) var isOver = false
     private var nextReplaced = 0
     private var nextRefreshed = 0
     /// Nodes whose machines are about to go.
     private var departing: Set<String> = []
     private var isRetiring = false
     /// Nodes whose disks answer nothing.
-    private var stuck: Set<String> = []
-    private(set) var failure: String?
+    var stuck: Set<String> = []
+    var failure: String?
     /// What happened, a line each.
     private(set) var diary: [String] = []
     private(set) var strikeCount = 0
     /// To read a log, to elect a leader, and for clients to find it.
-    private static let reliefMilliseconds: UInt64 = 30_000
+    static let reliefMilliseconds: UInt64 = 30_000
     private static let looksMax: UInt64 = 10
     /// At ten a second, as long as `NodeService` lets nodes stop.
     private static let stopLooksMax = 250
@@ -39,6 +39,7 @@ final class WorldTrouble: @unchecked Sendable {
         self.scenario = scenario
         self.inspect = inspect
         administrator = WorldOperator(time, nodes, watch) { inspect(false) }
+        network.weather.splitsPieces = scenario.hasAmbushes
         if let late = scenario.lateOneIn, Bool.random(using: &time.random) {
             network.weather.lateOneIn = .random(in: late, using: &time.random)
         }
@@ -71,6 +72,7 @@ final class WorldTrouble: @unchecked Sendable {
     /// All links whole, all disks well, all nodes up and wanted.
     func end() {
         isOver = true
+        network.callListeners?.ambushes?.end()
         network.weather = SimulatedNetwork.Weather()
         network.mend()
         time.slowDisks = [:]
@@ -102,17 +104,17 @@ final class WorldTrouble: @unchecked Sendable {
         }
     }
 
-    private func note(_ text: String) { diary.append("\(time.now / 1_000_000) ms: \(text)") }
+    func note(_ text: String) { diary.append("\(time.now / 1_000_000) ms: \(text)") }
 
-    private func note(_ disaster: Disaster) {
+    func note(_ disaster: Disaster) {
         strikeCount += 1
         note("[\(disaster.number)] \(disaster)")
     }
 
-    private func node(_ name: String) -> SimulatedNode? { nodes.first { $0.name == name } }
+    func node(_ name: String) -> SimulatedNode? { nodes.first { $0.name == name } }
 
     /// The node where it is up and may go down.
-    private func spare(_ name: String) -> SimulatedNode? {
+    func spare(_ name: String) -> SimulatedNode? {
         guard let node = node(name), node.isAtWork else { return nil }
         let down = nodes.count { $0.role == node.role && !$0.isAtWork }
         switch node.role {
@@ -171,12 +173,21 @@ final class WorldTrouble: @unchecked Sendable {
         case .relieve(let name, let other, let away): relieve(disaster, name, by: other, away)
         case .replaceNext(let down): replaceNext(disaster, down: down)
         case .refreshNext(let lasts, let down): refreshNext(disaster, lasts: lasts, down: down)
-        default: trouble(disaster)
+        case .outage(let names, let full): outage(disaster, of: names, full: full)
+        case .ambush(let ambush): lay(ambush, disaster)
+        default: networkTrouble(disaster)
         }
     }
 
-    /// What leaves all processes running.
-    private func trouble(_ disaster: Disaster) {
+    private func lay(_ ambush: Ambush, _ disaster: Disaster) {
+        network.callListeners?.ambushes?.lay(ambush) { kind, sighting in
+            guard !self.isOver, self.failure == nil else { return }
+            self.note(sighting)
+            self.strike(Disaster(number: disaster.number, at: disaster.at, kind: kind))
+        }
+    }
+
+    private func networkTrouble(_ disaster: Disaster) {
         switch disaster.kind {
         case .cut(let inside, let isOneWay):
             note(disaster)
@@ -189,6 +200,16 @@ final class WorldTrouble: @unchecked Sendable {
             note(disaster)
             network.cut(from: one, to: other)
             network.cut(from: other, to: one)
+        case .depose(let name, let lasts):
+            let others = nodes.filter { $0.role == .coordinator && $0.name != name }.map(\.name)
+            let links = others.flatMap { [(name, $0), ($0, name)] }
+            guard !links.contains(where: network.isCut) else { return }
+            note(disaster)
+            for (from, to) in links { network.cut(from: from, to: to) }
+            later(lasts) { for (from, to) in links { self.network.mend(from: from, to: to) } }
+        case .reset(let caller, let callee):
+            note(disaster)
+            network.reset(from: caller, to: callee)
         case .mend:
             note(disaster)
             network.mend()
@@ -199,6 +220,13 @@ final class WorldTrouble: @unchecked Sendable {
             later(lasts) {
                 for coordinator in coordinators { self.network.mend(from: coordinator, to: name) }
             }
+        default: trouble(disaster)
+        }
+    }
+
+    /// What leaves all processes running, and all links whole.
+    private func trouble(_ disaster: Disaster) {
+        switch disaster.kind {
         case .clockJump(let name, let milliseconds):
             guard let process = node(name)?.process else { return }
             note(disaster)
@@ -259,90 +287,7 @@ final class WorldTrouble: @unchecked Sendable {
         Task { await self.administrator.takeAllBack { !self.departing.contains($0.label) } }
     }
 
-    private func diskTrouble(_ disaster: Disaster) {
-        switch disaster.kind {
-        case .fullDisk(let name, let lasts):
-            guard let node = node(name), node.isUp else { return }
-            note(disaster)
-            node.fillDisk()
-            later(lasts) { node.healDisk() }
-            if node.role == .coordinator, Bool.random(using: &time.random) {
-                killWhileFull(node, atMost: lasts)
-            }
-        case .failingDisk(let name, let down):
-            guard let node = spare(name) else { return }
-            note(disaster)
-            // Nobody but the node itself notices where it is one sync alone.
-            if node.role == .storage, Bool.random(using: &time.random) {
-                note("it is one sync of chunks that fails, and no other")
-                return node.failSync()
-            }
-            node.failDisk()
-            later(down) {
-                node.healDisk()
-                // An operator sees to the cable and starts the program again, or the machine: what
-                // could not be synced is lost then, so nobody may have been told that it was.
-                guard node.isUp else { return }
-                self.crash(node, losesPower: .random(using: &self.time.random))
-                self.start(node)
-            }
-        case .stuckDisk(let name, let lasts):
-            guard let node = spare(name), !stuck.contains(name) else { return }
-            let most = node.role == .storage ? scenario.storageDownMax : 1
-            guard stuck.count < most else { return }
-            note(disaster)
-            if node.role == .coordinator { expectOthersToServe(instead: name) }
-            // What is asked of it meanwhile is asked in vain, also later.
-            stuck.insert(name)
-            time.slowDisks[name] = SimulatedTime.milliseconds(86_400_000)
-            later(lasts) { self.unstick(name) }
-        case .rot(let name, let pages, let seed):
-            guard let node = node(name) else { return }
-            note(disaster)
-            var random = SeededRandom(seed: seed)
-            node.watch.rotten.insert(name)
-            node.chunkDisk.rot(pages: pages, using: &random)
-        case .loseSegment(let name, let down, let seed):
-            guard let node = spare(name) else { return }
-            note(disaster)
-            crash(node, losesPower: false)
-            var random = SeededRandom(seed: seed)
-            node.watch.rotten.insert(name)
-            node.chunkDisk.loseSegment(using: &random)
-            start(node, after: down)
-        default: failure = "nobody knows how to let it happen: \(disaster)"
-        }
-    }
-
-    /// What its log had no room for is gone with its memory. It starts again when there is room.
-    private func killWhileFull(_ node: SimulatedNode, atMost lasts: UInt64) {
-        let moment = UInt64.random(in: 0...lasts, using: &time.random)
-        later(moment) {
-            guard self.spare(node.name) != nil else { return }
-            self.note("\(node.name) is killed while its disk is full")
-            self.crash(node, losesPower: false)
-            self.start(node, after: lasts - moment + 1)
-        }
-    }
-
-    private func expectOthersToServe(instead name: String) {
-        Task {
-            if await !self.administrator.isServed(within: Self.reliefMilliseconds), !self.isOver {
-                self.failure = "\(name)'s disk answers nothing, and nobody is served"
-            }
-        }
-    }
-
-    /// The disk answers again, and the process is new.
-    private func unstick(_ name: String) {
-        guard stuck.remove(name) != nil else { return }
-        time.slowDisks[name] = nil
-        guard let node = node(name), node.isUp else { return }
-        crash(node, losesPower: false)
-        start(node)
-    }
-
-    private func later(_ milliseconds: UInt64, _ body: @escaping @Sendable () -> Void) {
+    func later(_ milliseconds: UInt64, _ body: @escaping @Sendable () -> Void) {
         time.after(SimulatedTime.milliseconds(milliseconds)) { if !self.isOver { body() } }
     }
 
@@ -426,7 +371,7 @@ final class WorldTrouble: @unchecked Sendable {
         }
     }
 
-    private func crash(_ node: SimulatedNode, losesPower: Bool) {
+    func crash(_ node: SimulatedNode, losesPower: Bool) {
         do {
             try node.crash(losesPower: losesPower)
         } catch {
@@ -455,13 +400,13 @@ final class WorldTrouble: @unchecked Sendable {
         }
     }
 
-    private func start(_ node: SimulatedNode, after milliseconds: UInt64) {
+    func start(_ node: SimulatedNode, after milliseconds: UInt64) {
         time.after(SimulatedTime.milliseconds(milliseconds)) {
             if !node.isUp, !node.watch.lost.contains(node.name) { self.start(node) }
         }
     }
 
-    private func start(_ node: SimulatedNode) {
+    func start(_ node: SimulatedNode) {
         note("\(node.name) starts")
         do {
             try node.start()

@@ -1,0 +1,86 @@
+import NIOCore
+import Wire
+
+/// What one node asks of another, or tells it, as the network sees it.
+struct SeenCall {
+    enum Moment {
+        /// The request arrives; the node has yet to read it.
+        case asked
+        /// Raw bytes pass, either way.
+        case streamed
+        /// The answer, or its head, leaves.
+        case answered
+    }
+
+    /// Names of nodes.
+    let caller: String
+    let callee: String
+    let method: Method
+    let request: ByteBuffer
+}
+
+/// Who listens in on all connections of a world.
+struct CallListeners {
+    let checker: AnswerChecker
+    /// `nil` where the scenario has none.
+    let ambushes: Ambushes?
+}
+
+/// Follows the calls of one connection.
+final class CallTap {
+    /// Behind the method, in front of the message.
+    private static let requestRestBytes = 6
+    private static let messageRestBytes = 2
+
+    private let caller: String
+    private let callee: String
+    private let listeners: CallListeners
+    private var requests = FrameReader()
+    private var answers = FrameReader()
+    private var calls: [UInt32: (call: SeenCall, check: AnswerChecker.Check?)] = [:]
+
+    init(from caller: String, to callee: String, _ listeners: CallListeners) {
+        (self.caller, self.callee, self.listeners) = (caller, callee, listeners)
+    }
+
+    /// Bytes that reach the callee.
+    func arrive(_ bytes: ByteBuffer) {
+        requests.read(bytes) { frame in
+            switch frame.kind {
+            case .request:
+                guard let call = call(in: frame, Self.requestRestBytes) else { return }
+                calls[frame.stream] = (call, listeners.checker.check(for: call))
+                listeners.ambushes?.saw(call, .asked)
+            case .message:
+                guard let ambushes = listeners.ambushes,
+                    let call = call(in: frame, Self.messageRestBytes)
+                else { return }
+                ambushes.saw(call, .asked)
+            case .data:
+                guard let call = calls[frame.stream]?.call else { return }
+                listeners.ambushes?.saw(call, .streamed)
+            case .cancel: calls[frame.stream] = nil
+            case .reply, .failure: break
+            }
+        }
+    }
+
+    /// Bytes that leave the callee.
+    func leave(_ bytes: ByteBuffer) {
+        answers.read(bytes) { frame in
+            guard let (call, check) = calls[frame.stream] else { return }
+            if frame.isEnd { calls[frame.stream] = nil }
+            if frame.kind == .reply { check?(frame.payload) }
+            listeners.ambushes?.saw(call, frame.kind == .data ? .streamed : .answered)
+        }
+    }
+
+    private func call(in frame: FrameReader.Frame, _ restBytes: Int) -> SeenCall? {
+        var payload = frame.payload
+        guard let method = payload.readInteger(endianness: .little, as: UInt16.self),
+            payload.readSlice(length: restBytes) != nil
+        else { return nil }
+        return SeenCall(
+            caller: caller, callee: callee, method: Method(rawValue: method), request: payload)
+    }
+}

@@ -1,0 +1,54 @@
+import NIOCore
+
+/// Finds the frames in one direction of a connection, by the format on Wire's page and without its
+/// code. Raw bytes of streams are passed over, not kept.
+struct FrameReader {
+    /// Those that tell of calls; all others are passed over.
+    enum Kind: UInt8 {
+        case request = 2
+        case reply = 3
+        case data = 4
+        case failure = 5
+        case cancel = 6
+        case message = 10
+    }
+
+    struct Frame: Equatable {
+        var kind: Kind
+        var stream: UInt32
+        /// The sender's last one on the stream.
+        var isEnd: Bool
+        /// Empty for `data`, which is told of where it begins.
+        var payload: ByteBuffer
+    }
+
+    private static let prefaceBytes = 8
+    private static let headerBytes = 12
+
+    /// The beginning of a frame whose end is yet to come.
+    private var rest = ByteBuffer()
+    private var bytesToPass = prefaceBytes
+
+    mutating func read(_ piece: ByteBuffer, _ found: (Frame) -> Void) {
+        if rest.readableBytes == 0 { rest = piece } else { rest.writeImmutableBuffer(piece) }
+        while true {
+            let passed = min(bytesToPass, rest.readableBytes)
+            rest.moveReaderIndex(forwardBy: passed)
+            bytesToPass -= passed
+            guard let stream: UInt32 = field(at: 8), let length: UInt32 = field(at: 0),
+                let type: UInt8 = field(at: 4), let flags: UInt8 = field(at: 5)
+            else { return }
+            if let kind = Kind(rawValue: type) {
+                let start = rest.readerIndex + Self.headerBytes
+                let kept = kind == .data ? 0 : Int(length)
+                guard let payload = rest.getSlice(at: start, length: kept) else { return }
+                found(Frame(kind: kind, stream: stream, isEnd: flags & 1 == 1, payload: payload))
+            }
+            bytesToPass = Self.headerBytes + Int(length)
+        }
+    }
+
+    private func field<Value: FixedWidthInteger>(at offset: Int) -> Value? {
+        rest.getInteger(at: rest.readerIndex + offset, endianness: .little)
+    }
+}

@@ -1,0 +1,78 @@
+import Wire
+
+extension Scenario {
+    /// Faults in the middle of calls (``Ambush``). All else is there so that rare calls are made.
+    static let ofAmbushes: [Scenario] = [
+        ambush("ambush", "faults in the middle of what clients ask for", []) {
+            $0.clients.bucketPercent = 25
+            $0.clients.uploadPercent = 25
+            $0.clients.sizes += [600_000]
+            $0.ambushes.methods = [.propose, .query, .chunkWrite, .chunkRead, .chunkDelete, .sweep]
+        },
+        ambush("ambush-streams", "connections that break in the middle of a chunk", []) {
+            $0.pauses = 150...500
+            $0.seconds = 30
+            $0.lateOneIn = nil
+            $0.clients.sizes = [200_000, 600_000]
+            $0.ambushes = .init(blows: [.reset], methods: [.chunkRead, .chunkWrite])
+        },
+        ambush("ambush-lone", "faults while the only copies move", [(.drain, 3)]) {
+            $0.clients.keys = 60
+            $0.clients.sizes = [20_000]
+            $0.ambushes.methods = [.partitionPull, .chunkList, .chunkRead, .chunkPull]
+            $0.settings.storageCount = 4
+            $0.settings.replicationFactor = 1
+        },
+        ambush(
+            "ambush-moves", "faults in the middle of moves and repairs",
+            [(.drain, 3), (.killStorage, 1)]
+        ) {
+            $0.clients.keys = 60
+            $0.clients.sizes = [20_000, 20_000, 300_000]
+        },
+        ambush(
+            "ambush-rot", "faults while bad copies are replaced, and partitions move",
+            [(.rot, 3), (.drain, 1)]
+        ) {
+            $0.clients.keys = 30
+            $0.clients.sizes = [20_000, 600_000]
+            $0.ambushes.methods = [.partitionPull, .chunkRead, .chunkPull, .chunkDelete]
+        },
+        ambush(
+            "ambush-groups", "faults in the middle of elections, snapshots and changes of members",
+            [(.killCoordinator, 3), (.isolateCoordinator, 2), (.refreshNext, 1)]
+        ) {
+            $0.clients.sizes = [40, 3_000]
+            $0.clients.soleSizes = [40, 3_000, 70_000]
+            $0.settings.keptEntries = 10
+            $0.ambushes.methods = [.raft, .raftSnapshot, .propose]
+        },
+        ambush(
+            "ambush-snapshots", "snapshots that break off, or come late", [(.isolateCoordinator, 3)]
+        ) {
+            $0.pauses = 500...1_500
+            $0.clients.sizes = [3_000]
+            $0.clients.soleSizes = [3_000]
+            $0.settings.keptEntries = 10
+            $0.ambushes = .init(
+                blows: [.reset, .reset, .slowDisk, .freeze, .powerCut], methods: [.raftSnapshot])
+        },
+        ambush("ambush-founders", "faults in the middle of forming a cluster", []) {
+            $0.troublesFormation = true
+            $0.downs = 300...4_000
+            $0.coordinatorsDownMax = 2
+            $0.seconds = 30
+        },
+    ]
+
+    private static func ambush(
+        _ name: String, _ purpose: String, _ others: [(sort: Disaster.Sort, weight: Int)],
+        _ change: (inout Scenario) -> Void
+    ) -> Scenario {
+        Scenario(name, purpose, [(.ambush, 12), (.mend, 3)] + others) {
+            $0.pauses = 500...3_000
+            $0.downs = 500...12_000
+            change(&$0)
+        }
+    }
+}

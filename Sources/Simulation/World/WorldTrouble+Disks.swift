@@ -1,0 +1,87 @@
+import Core
+
+/// Disks that fill up, fail, stand still and rot.
+extension WorldTrouble {
+    func diskTrouble(_ disaster: Disaster) {
+        switch disaster.kind {
+        case .fullDisk(let name, let lasts):
+            guard let node = node(name), node.isUp else { return }
+            note(disaster)
+            node.fillDisk()
+            later(lasts) { node.healDisk() }
+            if node.role == .coordinator, Bool.random(using: &time.random) {
+                killWhileFull(node, atMost: lasts)
+            }
+        case .failingDisk(let name, let down):
+            guard let node = spare(name) else { return }
+            note(disaster)
+            // Nobody but the node itself notices where it is one sync alone.
+            if node.role == .storage, Bool.random(using: &time.random) {
+                note("it is one sync of chunks that fails, and no other")
+                return node.failSync()
+            }
+            node.failDisk()
+            later(down) {
+                node.healDisk()
+                // An operator sees to the cable and starts the program again, or the machine: what
+                // could not be synced is lost then, so nobody may have been told that it was.
+                guard node.isUp else { return }
+                self.crash(node, losesPower: .random(using: &self.time.random))
+                self.start(node)
+            }
+        case .stuckDisk(let name, let lasts):
+            guard let node = spare(name), !stuck.contains(name) else { return }
+            let most = node.role == .storage ? scenario.storageDownMax : 1
+            guard stuck.count < most else { return }
+            note(disaster)
+            if node.role == .coordinator { expectOthersToServe(instead: name) }
+            // What is asked of it meanwhile is asked in vain, also later.
+            stuck.insert(name)
+            time.slowDisks[name] = SimulatedTime.milliseconds(86_400_000)
+            later(lasts) { self.unstick(name) }
+        case .rot(let name, let pages, let seed):
+            guard let node = node(name) else { return }
+            note(disaster)
+            var random = SeededRandom(seed: seed)
+            node.watch.rotten.insert(name)
+            node.rot(pages: pages, using: &random)
+        case .loseSegment(let name, let down, let seed):
+            guard let node = spare(name) else { return }
+            note(disaster)
+            crash(node, losesPower: false)
+            var random = SeededRandom(seed: seed)
+            node.watch.rotten.insert(name)
+            node.chunkDisk.loseSegment(using: &random)
+            start(node, after: down)
+        default: failure = "nobody knows how to let it happen: \(disaster)"
+        }
+    }
+
+    /// What its log had no room for is gone with its memory. It starts again when there is room.
+    private func killWhileFull(_ node: SimulatedNode, atMost lasts: UInt64) {
+        let moment = UInt64.random(in: 0...lasts, using: &time.random)
+        later(moment) {
+            guard self.spare(node.name) != nil else { return }
+            self.note("\(node.name) is killed while its disk is full")
+            self.crash(node, losesPower: false)
+            self.start(node, after: lasts - moment + 1)
+        }
+    }
+
+    private func expectOthersToServe(instead name: String) {
+        Task {
+            if await !self.administrator.isServed(within: Self.reliefMilliseconds), !self.isOver {
+                self.failure = "\(name)'s disk answers nothing, and nobody is served"
+            }
+        }
+    }
+
+    /// The disk answers again, and the process is new.
+    func unstick(_ name: String) {
+        guard stuck.remove(name) != nil else { return }
+        time.slowDisks[name] = nil
+        guard let node = node(name), node.isUp else { return }
+        crash(node, losesPower: false)
+        start(node)
+    }
+}

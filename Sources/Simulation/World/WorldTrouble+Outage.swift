@@ -1,0 +1,61 @@
+import ClusterView
+import Core
+
+/// Faults that stay until the cluster has made the best of them. A cluster that does nothing but
+/// wait looks well in all other worlds, where everything is mended in the end.
+extension WorldTrouble {
+    /// Storage nodes that are away, and one whose disk is full.
+    private struct Outage {
+        var away: [SimulatedNode]
+        var full: SimulatedNode?
+        /// What was queued for removal when it began.
+        var garbage: Set<ChunkID>
+    }
+
+    private static let outageLookMilliseconds: UInt64 = 5_000
+    /// The repair delay, and moves of which some must fail for a minute first.
+    private static let outageLooksMax = 30
+
+    func outage(_ disaster: Disaster, of names: [String], full: String?) {
+        guard nodes.allSatisfy(\.isAtWork) else { return }
+        note(disaster)
+        let outage = Outage(
+            away: names.compactMap(node), full: full.flatMap(node), garbage: inspect(false).garbage)
+        for node in outage.away { crash(node, losesPower: true) }
+        outage.full?.fillDisk()
+        endure(outage, looks: Self.outageLooksMax)
+    }
+
+    private func endure(_ outage: Outage, looks: Int) {
+        later(Self.outageLookMilliseconds) { [self] in
+            guard let undone = undone(in: outage) else {
+                outage.full?.healDisk()
+                for node in outage.away { start(node) }
+                return
+            }
+            guard looks == 0 else { return endure(outage, looks: looks - 1) }
+            failure = "liveness: the outage lasts, and \(undone)"
+        }
+    }
+
+    /// What could be done without those that are away; `nil`: nothing more.
+    private func undone(in outage: Outage) -> String? {
+        guard let state = OperatorDoor(nodes: nodes).newestState else {
+            return "no gateway knows the map"
+        }
+        let there = Set(nodes.filter { $0.role == .storage }.compactMap(\.process?.identity.node))
+        let full = outage.full?.process?.identity.node
+        if let full, state.liveness[full]?.refusesWrites != true {
+            return "gateways take the full disk for one that has room"
+        }
+        let short = state.partitions.count { place in
+            let possible = there.count { $0 != full || place.nodes.contains($0) }
+            return place.nodes.count(where: there.contains) < min(state.replicationFactor, possible)
+        }
+        if short > 0 { return "\(short) partitions have fewer copies than they could" }
+        // A full disk may have no room for tombstones.
+        guard outage.full == nil else { return nil }
+        let left = inspect(false).garbage.intersection(outage.garbage)
+        return left.isEmpty ? nil : "\(left.count) chunks still wait for removal"
+    }
+}
