@@ -86,7 +86,13 @@ extension RaftWorld {
     private mutating func take(_ arrival: SimulatedMember.Arrival, _ slot: Int) {
         let now = clock(slot)
         switch arrival {
-        case .message(let message): members[slot].node?.step(message, now: now)
+        case .message(let message):
+            if let sender = self.slot(of: message.from) {
+                for token in members[sender].reads.keys {
+                    members[sender].reads[token]?.witnesses.insert(message.to)
+                }
+            }
+            members[slot].node?.step(message, now: now)
         case .snapshot(let message, let state):
             // One that is being installed is not replaced.
             guard case .snapshot(let mark) = message.kind, members[slot].arrived == nil else {

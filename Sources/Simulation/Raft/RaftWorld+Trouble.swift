@@ -91,7 +91,9 @@ extension RaftWorld {
         nextToken += 1
         do throws(RaftError) {
             try members[slot].node?.readIndex(token: token, now: now)
-            members[slot].reads[token] = checker.commit
+            members[slot].reads[token] = SimulatedMember.Read(
+                floor: checker.commit, voters: members[slot].node?.membership.voters ?? [],
+                witnesses: [members[slot].id])
         } catch {
             counts.refusals += 1
         }
@@ -101,13 +103,18 @@ extension RaftWorld {
     mutating func answer(
         _ read: RaftReady.ReadState, _ slot: Int
     ) throws(RaftChecker.Failure) {
-        guard let floor = members[slot].reads.removeValue(forKey: read.token) else {
+        guard let begun = members[slot].reads.removeValue(forKey: read.token) else {
             throw RaftChecker.Failure(text: "read \(read.token) is answered twice")
         }
         guard let index = read.index else { return }
         lastReads.remove(read.token)
         counts.indexReads += 1
-        try checker.read(at: index, floor: floor, kind: "index")
+        try checker.read(at: index, floor: begun.floor, kind: "index")
+        let count = begun.voters.count(where: begun.witnesses.contains)
+        if 2 * count <= begun.voters.count, members[slot].node?.membership.voters == begun.voters {
+            throw RaftChecker.Failure(
+                text: "a read is confirmed by \(count) of \(begun.voters.count) voters")
+        }
     }
 
     private mutating func changeMembership(_ slot: Int) {

@@ -17,12 +17,21 @@ struct SimulatedMember {
     var inbox: [Arrival] = []
     var isDiskBusy = false
 
+    struct Read {
+        /// What it must see.
+        var floor: LogIndex
+        /// When it began.
+        var voters: [NodeID]
+        /// The leader, and those who have heard from it since: nobody else can confirm it (6.4).
+        var witnesses: Set<NodeID>
+    }
+
     // Lost in a crash.
     var state = MemberDisk.State()
     var toApply: Deque<RaftEntry> = []
     var isApplying = false
-    /// By token: what a read that began then must see.
-    var reads: [UInt64: LogIndex] = [:]
+    /// By token.
+    var reads: [UInt64: Read] = [:]
     /// The newest snapshot that arrived, until it is installed.
     var arrived: (mark: SnapshotMark, state: MemberDisk.State)?
     /// What the checker has seen of this process.
