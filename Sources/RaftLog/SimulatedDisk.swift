@@ -86,6 +86,18 @@ package final class SimulatedDisk: LogDisk {
         }
     }
 
+    /// Another disk, without faults, that has what was synced of this one and nothing else.
+    package func syncedCopy() -> SimulatedDisk {
+        let now = state.withLock { $0 }
+        let copy = SimulatedDisk()
+        copy.state.withLock { state in
+            (state.names, state.durableNames) = (now.durableNames, now.durableNames)
+            state.nextFile = now.nextFile
+            state.files = now.files.mapValues { File(live: $0.durable, durable: $0.durable) }
+        }
+        return copy
+    }
+
     /// Bad media: flips one bit, durably.
     package func flipBit(_ bit: Int, ofByte offset: Int, in name: String) {
         state.withLock { state in

@@ -36,6 +36,7 @@ final class AnswerChecker {
     func check(for call: SeenCall) -> Check? {
         switch call.method {
         case .propose: check(call, by: proposal)
+        case .query: check(call, by: query)
         case .chunkWrite: check(call, by: write)
         case .chunkDelete: check(call, by: deletion)
         case .chunkPull: check(call, by: pull)
@@ -89,12 +90,31 @@ final class AnswerChecker {
         }
     }
 
+    /// Who answers has applied all that any leader had when the question came, whichever keys the
+    /// question is about.
+    private func query(
+        _ request: ProtoQueryRequest, to node: SimulatedNode
+    ) -> ((ProtoQueryReply) -> Void)? {
+        let range = RangeID(rawValue: request.range)
+        let floor = watch.lastApplied(byLeadersOf: range)
+        return { [self] reply in
+            guard reply.status == .done, watch.applied[node.name]?[range] ?? 0 < floor,
+                let applied = content(of: range, on: node)?.applied, applied < floor
+            else { return }
+            watch.failed("\(node.name) reads \(range) at entry \(applied), a leader had \(floor)")
+        }
+    }
+
     private func isApplied(_ command: Data, in range: RangeID, on node: SimulatedNode) -> Bool {
+        content(of: range, on: node)?.commands.contains(command) ?? false
+    }
+
+    private func content(of range: RangeID, on node: SimulatedNode) -> RangeContent? {
         do {
-            return try node.content(of: range)?.commands.contains(command) ?? false
+            return try node.content(of: range)
         } catch {
             watch.failed("\(range) of \(node.name) can't be read: \(error)")
-            return false
+            return nil
         }
     }
 }

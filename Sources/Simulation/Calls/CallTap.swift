@@ -22,6 +22,7 @@ struct SeenCall {
 /// Who listens in on all connections of a world.
 struct CallListeners {
     let checker: AnswerChecker
+    let drill: PowerDrill
     /// `nil` where the scenario has none.
     let ambushes: Ambushes?
 }
@@ -35,12 +36,26 @@ final class CallTap {
     private let caller: String
     private let callee: String
     private let listeners: CallListeners
+    private let raftListener: ((ByteBuffer) -> Void)?
+    private var departures = FrameReader()
     private var requests = FrameReader()
     private var answers = FrameReader()
     private var calls: [UInt32: (call: SeenCall, check: AnswerChecker.Check?)] = [:]
 
     init(from caller: String, to callee: String, _ listeners: CallListeners) {
         (self.caller, self.callee, self.listeners) = (caller, callee, listeners)
+        raftListener = listeners.drill.listener(from: caller, to: callee)
+    }
+
+    /// Bytes that leave the caller.
+    func setOut(_ bytes: ByteBuffer) {
+        guard let raftListener else { return }
+        departures.read(bytes) { frame in
+            guard frame.kind == .message, let call = call(in: frame, Self.messageRestBytes),
+                call.method == .raft
+            else { return }
+            raftListener(call.request)
+        }
     }
 
     /// Bytes that reach the callee.

@@ -16,6 +16,8 @@ final class ClusterWatch: @unchecked Sendable {
     private var leaders: [RangeID: [UInt64: String]] = [:]
     /// By term: the last entry that its leader has applied while it led.
     private var appliedByLeaders: [RangeID: [UInt64: UInt64]] = [:]
+    /// By coordinator: the last entries that it has applied since it started.
+    fileprivate(set) var applied: [String: [RangeID: UInt64]] = [:]
     /// Nodes whose copies may be damaged, or gone since: rot is noticed by whoever reads, and a
     /// copy that is damaged where a node starts is dropped without anybody's knowing.
     var rotten: Set<String> = []
@@ -73,6 +75,10 @@ final class ClusterWatch: @unchecked Sendable {
         appliedByLeaders[range, default: [:]][term] = applied
     }
 
+    func lastApplied(byLeadersOf range: RangeID) -> UInt64 {
+        appliedByLeaders[range]?.values.max() ?? 0
+    }
+
     /// A gap that is still there at several looks is one: a single look may be by an old map.
     func saw(_ gaps: Set<String>) {
         self.gaps = Dictionary(uniqueKeysWithValues: gaps.map { ($0, (self.gaps[$0] ?? 0) + 1) })
@@ -98,10 +104,12 @@ final class ElectionObserver: ConsensusObserver, @unchecked Sendable {
         self.observer = observer
         self.watch = watch
         self.node = node
+        watch.applied[node] = nil
     }
 
     func applied(_ range: RangeID, index: UInt64) {
         appliedIndices[range] = index
+        watch.applied[node] = appliedIndices
         tell(of: range)
         observer.applied(range, index: index)
     }

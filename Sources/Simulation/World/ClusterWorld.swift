@@ -102,7 +102,7 @@ package final class ClusterWorld: @unchecked Sendable {
         add(.storage, settings.storageCount)
         add(.gateway, settings.gatewayCount)
         network.callListeners = CallListeners(
-            checker: AnswerChecker(time, nodes, watch),
+            checker: AnswerChecker(time, nodes, watch), drill: PowerDrill(time, nodes),
             ambushes: scenario.hasAmbushes ? Ambushes(time, scenario.ambushes) : nil)
     }
 

@@ -242,7 +242,7 @@ private final class Connection: @unchecked Sendable {
     func joins(_ name: String) -> Bool { client.name == name || server.name == name }
 
     private func carry(_ bytes: ByteBuffer, _ way: Way) {
-        if way.sender.channel === server.channel { tap?.leave(bytes) }
+        if way.sender.channel === server.channel { tap?.leave(bytes) } else { tap?.setOut(bytes) }
         var rest = bytes
         if let place = network.split(ofBytes: rest.readableBytes),
             let first = rest.readSlice(length: place)
