@@ -17,13 +17,14 @@ package struct ChunkPuller: Sendable {
     let readBack: ReadBackChunks
 
     package init(
-        store: ChunkStore, gate: WriteGate, pool: WirePool, clocks: any Clocks, logger: Logger
+        store: ChunkStore, gate: WriteGate, pool: WirePool, slots: CopySlots = CopySlots(),
+        clocks: any Clocks, logger: Logger
     ) {
         self.store = store
         self.gate = gate
         self.pool = pool
         self.logger = logger
-        slots = CopySlots(count: StorageNodeLimits.copiesAtOnce)
+        self.slots = slots
         readBack = ReadBackChunks(clocks: clocks)
     }
 

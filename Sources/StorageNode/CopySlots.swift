@@ -10,8 +10,11 @@ package final class CopySlots: Sendable {
     }
 
     private let state: Mutex<State>
+    private let count = StorageNodeLimits.copiesAtOnce
 
-    init(count: Int) { state = Mutex(State(free: count)) }
+    package init() { state = Mutex(State(free: count)) }
+
+    var takenCount: Int { count - state.withLock { $0.free } }
 
     func take() async {
         await withCheckedContinuation { continuation in

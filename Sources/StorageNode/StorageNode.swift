@@ -79,6 +79,7 @@ package final class StorageNode: Service {
     private let base: Foundation
     private let follower: ClusterFollower
     private let gate: WriteGate
+    private let copySlots = CopySlots()
     private let store = Mutex<ChunkStore?>(nil)
     private let heartbeats = Mutex<Heartbeats?>(nil)
     private let departure = Mutex<String?>(nil)
@@ -160,6 +161,9 @@ package final class StorageNode: Service {
     /// Chunks that are being written or dropped.
     package var writesUnderWay: Int { gate.underWayCount }
 
+    /// Chunks that are being copied here from other nodes.
+    package var copiesUnderWay: Int { copySlots.takenCount }
+
     /// Disk figures, once the store is open.
     package var figures: (usage: ChunkStoreUsage, counters: ChunkStoreCounters)? {
         store.withLock { $0 }.map { ($0.usage, $0.counters) }
@@ -203,7 +207,7 @@ package final class StorageNode: Service {
 
     private func serve(_ store: ChunkStore) async throws {
         let puller = ChunkPuller(
-            store: store, gate: gate, pool: base.pool, clocks: base.clocks,
+            store: store, gate: gate, pool: base.pool, slots: copySlots, clocks: base.clocks,
             logger: base.logger)
         let service = ChunkService(
             store: store, gate: gate, puller: puller, logger: base.logger)

@@ -184,6 +184,7 @@ extension SimulatedProcess {
         }
         if let storage {
             held.append(("writes under way", storage.writesUnderWay))
+            held.append(("copies under way", storage.copiesUnderWay))
             held.append(("small chunks that wait", storage.openStore?.waitingBytes ?? 0))
         }
         return held
