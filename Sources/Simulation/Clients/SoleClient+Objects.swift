@@ -17,7 +17,7 @@ extension SoleClient {
             request.conditions.ifNoneMatchAny = expectsRefusal
             request.checksum = content.checksum?.algorithm
             request.declaredChecksum = draw(0...1) == 0 ? content.checksum : nil
-            request.attributes = Self.attributes(content.note)
+            request.attributes = ObjectAttributes(note: content.note)
             let source = PacedSource(
                 ByteBuffer(bytes: bytes), clocks: clocks,
                 pauseMilliseconds: size == settings.slowSize ? settings.slowPauseMilliseconds : 0)
@@ -33,19 +33,6 @@ extension SoleClient {
 
     private static func checksum(of bytes: [UInt8]) -> ObjectChecksum {
         ObjectChecksum(algorithm: .sha256, value: Digest.of(bytes, .sha256))
-    }
-
-    private static func attributes(_ note: String?) -> ObjectAttributes {
-        var attributes = ObjectAttributes()
-        if let note {
-            attributes.userMetadata = [
-                .with {
-                    $0.name = "note"
-                    $0.value = note
-                }
-            ]
-        }
-        return attributes
     }
 
     /// A body that is not what was said of it is refused, and what was there stays.
@@ -99,13 +86,17 @@ extension SoleClient {
         do {
             var request = CopyRequest(from: try address(key), to: try address(key))
             if expectsRefusal { request.conditions.ifMatch = "another" }
-            request.replacement = Self.attributes(note)
+            request.replacement = ObjectAttributes(note: note)
             let etag = try await gateway.copy(request).etag
             if expectsRefusal { complain("\(key) was changed though it is another version") }
             bucket.objects[key]?.etag = etag
             bucket.objects[key]?.note = note
             // Written anew where it had some.
             bucket.objects[key]?.parts = [:]
+            if settings.looksTwice {
+                await read(key, gateway)
+                await list(gateway)
+            }
         } catch ObjectStoreError.preconditionFailed where expectsRefusal {
         } catch {
             self.note(error, "changing the metadata of \(key)")

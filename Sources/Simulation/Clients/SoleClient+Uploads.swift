@@ -132,6 +132,15 @@ extension SoleClient {
         return (source.pieces(in: isWhole ? 0..<source.size : first..<last + 1), part.etag)
     }
 
+    /// A completion that was refused has left them alone.
+    private func expect(_ parts: Parts, of upload: UploadAddress, _ gateway: ObjectService) async {
+        do {
+            try await judge(parts, of: upload, gateway)
+        } catch {
+            note(error, "listing the parts of \(upload.object.key)")
+        }
+    }
+
     /// The list of parts, in pages.
     private func judge(
         _ parts: Parts, of upload: UploadAddress, _ gateway: ObjectService
@@ -234,6 +243,7 @@ extension SoleClient {
             // Most have one part; borders between parts are what is of interest.
             for _ in 0..<(used.count > 1 ? 2 : 0) { await read(key, anyGateway ?? gateway) }
         } catch ObjectStoreError.preconditionFailed where expectsRefusal {
+            if settings.looksTwice, rival == nil { await expect(parts, of: upload, gateway) }
             await abandon(upload.upload, key, gateway)
         } catch ObjectStoreError.invalidPart where rival != nil {
             await abandon(upload.upload, key, gateway)

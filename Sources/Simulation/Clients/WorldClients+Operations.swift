@@ -4,14 +4,14 @@ import NIOCore
 import ObjectStore
 
 extension WorldClients {
-    private func address(_ key: String) throws(ObjectStoreError) -> ObjectAddress {
+    func address(_ key: String) throws(ObjectStoreError) -> ObjectAddress {
         ObjectAddress(bucket: Self.bucket, key: try ObjectKey(key.utf8))
     }
 
     /// Bytes that no other write has; they begin with the value's name.
     ///
     /// - Parameter isUpload: Its ETag is that of an upload of one part.
-    private func newValue(
+    func newValue(
         of size: Int? = nil, isUpload: Bool = false
     ) -> (name: String, body: [UInt8]) {
         nextValue += 1
@@ -80,7 +80,7 @@ extension WorldClients {
     }
 
     /// A write that did not work, by what was said of it.
-    private func end(
+    func end(
         _ ticket: ClientHistory.Ticket, _ key: String, _ condition: ClientOperation.Condition,
         _ error: any Error
     ) {
@@ -144,14 +144,18 @@ extension WorldClients {
 
     /// New metadata, or another checksum, for what is there: the bytes stay as they are, and what
     /// others write meanwhile stays. So the history has nothing of it.
-    func touch(_ key: String, by client: String, _ gateway: ObjectService) async {
-        guard let (_, etag) = await read(key, by: client, gateway), !etag.contains("-") else {
+    ///
+    /// - Parameter namesValue: The metadata say for which value they are meant.
+    func touch(
+        _ key: String, namesValue: Bool = false, by client: String, _ gateway: ObjectService
+    ) async {
+        guard let (name, etag) = await read(key, by: client, gateway), !etag.contains("-") else {
             // Written anew, an upload has another ETag.
             return
         }
         guard let address = try? address(key) else { return }
         var request = CopyRequest(from: address, to: address)
-        request.replacement = ObjectAttributes()
+        request.replacement = ObjectAttributes(note: namesValue ? name : nil)
         request.sourceConditions.ifMatch = [etag]
         request.checksum = [nil, .crc32, .sha256].randomElement(using: &time.random) ?? nil
         // Whatever is answered.
@@ -180,6 +184,9 @@ extension WorldClients {
             let name = written[found.info.etag] ?? "unknown \(found.info.etag)"
             if bytes != Self.body(name, Self.size(bytes)) {
                 problems.append("\(key): the bytes of \(name) are others than were written")
+            }
+            if let meant = found.info.userMetadata.first?.value, meant != name {
+                problems.append("\(key): \(name) has the metadata of \(meant)")
             }
             history.end(ticket, seeing: .read(key: key, value: name), at: now())
             return (name, found.info.etag)

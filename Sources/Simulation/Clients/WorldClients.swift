@@ -43,12 +43,17 @@ final class WorldClients: @unchecked Sendable {
         clocks = SimulatedClocks(time)
     }
 
-    /// - Returns: Whether it is there.
-    func makeBucket() async -> Bool {
+    /// - Returns: Whether they are there.
+    func makeBuckets() async -> Bool {
+        if settings.duels, await !makeBucket(Self.sourceBucket) { return false }
+        return await makeBucket(Self.bucket)
+    }
+
+    private func makeBucket(_ name: String) async -> Bool {
         for _ in 0..<20 {
             guard let gateway = gateways().first else { return false }
             do {
-                _ = try await gateway.createBucket(Self.bucket, owner: "simulation")
+                _ = try await gateway.createBucket(name, owner: "simulation")
                 return true
             } catch ObjectStoreError.bucketAlreadyOwnedByYou {
                 return true
@@ -83,6 +88,7 @@ final class WorldClients: @unchecked Sendable {
     /// One of them, drawn.
     private func operation(_ client: String, _ gateway: ObjectService) async {
         let key = keys.randomElement(using: &time.random) ?? "key"
+        if settings.duels { return await duel(for: key, by: client, gateway) }
         switch Int.random(in: 0..<100, using: &time.random) {
         case 0..<35: await put(key, by: client, gateway)
         case 35..<42: await compareAndSet(key, by: client, gateway)

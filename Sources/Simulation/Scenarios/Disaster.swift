@@ -8,7 +8,7 @@ package struct Disaster: Sendable, CustomStringConvertible {
         case fullLog, failingLog, killStorage, killCoordinator, isolate, cutLink, cutPair
         case slowCoordinator, mute, lose, stuckDisk, zone, refreshNext, relieve, retire, ahead
         case isolateCoordinator, estrange, loseSegment, stuckLog, muteStorage, stopCoordinator
-        case loseDrained, freeze, ambush, outage, depose
+        case loseDrained, freeze, ambush, outage, depose, rotOther
     }
 
     package enum Kind: Sendable {

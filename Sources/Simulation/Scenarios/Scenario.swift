@@ -45,7 +45,7 @@ package struct Scenario: Sendable {
     var losesCopies: Bool {
         disasters.contains { sort, _ in
             switch sort {
-            case .rot, .loseSegment, .wipe, .replaceNext, .lose: true
+            case .rot, .rotOther, .loseSegment, .wipe, .replaceNext, .lose: true
             default: false
             }
         }
@@ -58,8 +58,13 @@ package struct Scenario: Sendable {
         /// Milliseconds of one client between two operations, at most.
         package var pauseMax = 400
         package var sizes = [40, 3_000, 20_000, 200_000]
+        /// Whether most of what they do looks first, and writes afterwards.
+        package var duels = false
         /// Whether one more has a bucket alone.
         package var hasSole = true
+        /// Whether it asks at once what has become of new metadata, and of an upload that was not
+        /// completed.
+        package var looksTwice = false
         /// How many of its steps are about the bucket itself: that it goes, and another comes.
         package var bucketPercent = 9
         /// Whether an operator changes access keys, so that nodes hear news every few seconds.

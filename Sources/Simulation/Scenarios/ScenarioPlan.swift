@@ -103,7 +103,7 @@ struct ScenarioPlan {
                 ? end(node, down: down, using: &random) : .powerCut(node, down: down)
         case .stopCoordinator:
             return .stop(any([.coordinator], using: &random), down: while_(&random))
-        case .lose, .loseDrained, .rot, .loseSegment, .wipe, .wipeCoordinator:
+        case .lose, .loseDrained, .rot, .rotOther, .loseSegment, .wipe, .wipeCoordinator:
             return loss(of: sort, while_, using: &random)
         case .ambush:
             return .ambush(
@@ -152,7 +152,8 @@ struct ScenarioPlan {
     ) -> Disaster.Kind {
         let victim = victims[.storage] ?? ""
         switch sort {
-        case .rot: return rot(using: &random)
+        case .rot: return rot(victim, using: &random)
+        case .rotOther: return rot(names[.storage]?.first { $0 != victim } ?? "", using: &random)
         case .loseSegment: return .loseSegment(victim, down: down(&random), seed: random.next())
         case .wipe: return .wipe(victim, down: down(&random))
         case .wipeCoordinator: return .wipe(victims[.coordinator] ?? "", down: down(&random))
@@ -177,10 +178,8 @@ struct ScenarioPlan {
             node, milliseconds: .random(in: 20...3_000, using: &random), lasts: lasts(&random))
     }
 
-    private func rot(using random: inout SeededRandom) -> Disaster.Kind {
-        .rot(
-            victims[.storage] ?? "", pages: .random(in: 5...60, using: &random),
-            seed: random.next())
+    private func rot(_ node: String, using random: inout SeededRandom) -> Disaster.Kind {
+        .rot(node, pages: .random(in: 5...60, using: &random), seed: random.next())
     }
 
     /// The process ends, and half of the time it is asked to.

@@ -55,6 +55,18 @@ extension Scenario {
             $0.clients.soleSizes = [40, 70_000, 600_000, 900_000]
         },
         Scenario(
+            "last-copy", "two copies of three rot: the third serves all, and makes them good",
+            [(.rot, 1), (.rotOther, 1)]
+        ) {
+            $0.pauses = 500...3_000
+            $0.seconds = 30
+            $0.lateOneIn = nil
+            $0.demandsReads = true
+            $0.clients.keys = 12
+            $0.clients.sizes = [20_000, 200_000, 600_000]
+            $0.settings.storageCount = 3
+        },
+        Scenario(
             "neglect", "copies go bad and missing that nobody reads, and are made again",
             [(.rot, 2), (.loseSegment, 3), (.killStorage, 2), (.mend, 1)]
         ) {
@@ -195,6 +207,32 @@ extension Scenario {
             $0.demandsReads = true
             $0.clients.demandsAnswers = true
             $0.clients.putMillisecondsMax = 3_000
+        },
+        Scenario(
+            "errands", "one client asks for all that there is, in a hurry, and nothing goes wrong",
+            []
+        ) {
+            $0.lateOneIn = nil
+            $0.seconds = 40
+            $0.clients.count = 0
+            $0.clients.pauseMax = 4
+            $0.clients.soleSizes = [0, 40, 3_000, 20_000]
+            $0.clients.uploadPercent = 15
+            $0.clients.looksTwice = true
+            $0.clients.demandsAnswers = true
+            $0.settings.garbageGraceMilliseconds = 500
+        },
+        Scenario(
+            "duels", "copies, new metadata and conditions, all for the same two keys",
+            [(.slowNode, 2), (.depose, 1), (.kill, 1)]
+        ) {
+            $0.seconds = 20
+            $0.downs = 500...3_000
+            $0.clients.duels = true
+            $0.clients.hasSole = false
+            $0.clients.keys = 2
+            $0.clients.pauseMax = 80
+            $0.clients.sizes = [40, 40, 20_000]
         },
         Scenario(
             "still", "hardly anybody asks anything: nobody may wait for the request of another", []

@@ -56,7 +56,7 @@ extension ClusterWorld {
         ) { [self] in
             nodes.compactMap { $0.process?.objects }
         }
-        guard answer({ await clients.makeBucket() }) == true else {
+        guard answer({ await clients.makeBuckets() }) == true else {
             throw Broken(text: "liveness: no bucket could be made")
         }
         let sole = SoleClient(

@@ -1,0 +1,43 @@
+import Core
+import NIOCore
+import ObjectStore
+
+/// Operations that look first and write afterwards, for others to come between.
+extension WorldClients {
+    /// Of what is copied: nobody contends for its keys.
+    static let sourceBucket = "sources"
+
+    /// One of them, drawn, or of those that come between.
+    func duel(for key: String, by client: String, _ gateway: ObjectService) async {
+        switch Int.random(in: 0..<10, using: &time.random) {
+        case 0..<3: await copy(to: key, by: client, gateway)
+        case 3..<6: await touch(key, namesValue: true, by: client, gateway)
+        case 6: await compareAndSet(key, by: client, gateway)
+        case 7: await upload(key, by: client, gateway)
+        case 8: await delete(key, by: client, gateway)
+        default: await put(key, by: client, gateway)
+        }
+    }
+
+    /// On condition that the key is as it was read.
+    private func copy(to key: String, by client: String, _ gateway: ObjectService) async {
+        let (name, body) = newValue()
+        var ticket: ClientHistory.Ticket?
+        var condition = ClientOperation.Condition.absent
+        do {
+            let source = ObjectAddress(bucket: Self.sourceBucket, key: try ObjectKey(name))
+            _ = try await gateway.put(
+                PutRequest(source, length: body.count), body: BufferSource(ByteBuffer(bytes: body)))
+            let found = await read(key, by: client, gateway)
+            if let found { condition = .match(found.name) }
+            var request = CopyRequest(from: source, to: try address(key))
+            request.conditions = WriteConditions(ifMatch: found?.etag, ifNoneMatchAny: found == nil)
+            ticket = history.begin(
+                .put(key: key, value: name, if: condition), by: client, at: now())
+            _ = try await gateway.copy(request)
+            if let ticket { history.end(ticket, .ok, at: now()) }
+        } catch {
+            if let ticket { end(ticket, key, condition, error) }
+        }
+    }
+}
