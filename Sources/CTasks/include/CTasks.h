@@ -10,3 +10,6 @@ void dst_tasks_take(dst_task_sink sink);
 
 // Runs one job until it ends or waits.
 void dst_task_run(void *job);
+
+// What goes to standard error if this thread crashes; NULL: nothing. It is not copied.
+void dst_last_words(const char *line);

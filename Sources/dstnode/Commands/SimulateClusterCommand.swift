@@ -110,17 +110,17 @@ struct SimulateClusterCommand: ParsableCommand {
             milliseconds: milliseconds)
         if verbose { trial.scenario.settings.logLevel = .info }
         if let only { trial.keep(numbers(only) ?? []) }
+        let failure =
+            "error: commit \(NodeBase.commit), seed \(seed), scenario \(trial.scenario.name): "
         do {
-            let report = try trial.play()
+            let report = try LastWords.say(failure + "the process crashed", ifFatal: trial.play)
             Terminal.say("\(report)")
             return report
         } catch let violation as WorldViolation {
             Terminal.endProgress()
             Terminal.complain("\(violation)")
             if !noShrink, only == nil { try shrink(trial, violation) }
-            Terminal.complain(
-                "error: commit \(NodeBase.commit), seed \(seed), scenario \(violation.scenario): "
-                    + violation.text)
+            Terminal.complain(failure + violation.text)
             throw ExitCode(1)
         }
     }

@@ -82,7 +82,7 @@ struct CoreOptions: ParsableArguments {
             func start() {
                 let range = next..<min(end, next + Self.batch)
                 next = range.upperBound
-                group.addTask { CoreReport(of: world, seeds: range) }
+                group.addTask { Self.play(world, range) }
             }
             for _ in 0..<threads where next < end { start() }
             while let part = try await group.next() {
@@ -93,6 +93,21 @@ struct CoreOptions: ParsableArguments {
         }
         Terminal.endProgress()
         Terminal.say("\(report)")
-        if !report.violations.isEmpty { throw ExitCode(1) }
+        if let violation = report.violations.first {
+            Terminal.complain("error: commit \(NodeBase.commit), \(violation)")
+            throw ExitCode(1)
+        }
+    }
+
+    /// Up to the first that fails.
+    private static func play<World: CoreWorld>(
+        _ world: World.Type, _ seeds: Range<UInt64>
+    ) -> CoreReport<World.Counts> {
+        var report = CoreReport<World.Counts>()
+        for seed in seeds where report.violations.isEmpty {
+            let words = "error: commit \(NodeBase.commit), seed \(seed): the process crashed"
+            report += LastWords.say(words) { CoreReport(of: world, seeds: seed..<seed + 1) }
+        }
+        return report
     }
 }

@@ -1,0 +1,15 @@
+import Simulation
+import Testing
+
+@Suite struct LastWordsTests {
+    @Test func `a world that crashes is named, and no other`() async {
+        let result = await #expect(
+            processExitsWith: .failure, observing: [\.standardErrorContent]
+        ) {
+            LastWords.say("seed 6") {}
+            LastWords.say("seed 7") { precondition(CommandLine.arguments.isEmpty) }
+        }
+        let text = String(decoding: result?.standardErrorContent ?? [], as: UTF8.self)
+        #expect(text.contains("seed 7\n") && !text.contains("seed 6\n"))
+    }
+}
