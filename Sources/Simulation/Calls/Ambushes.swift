@@ -17,6 +17,8 @@ package struct Ambush: Sendable {
         var blows = Blow.allCases + [.reset, .reset, .reset]
         /// What they wait for; `nil`: any call.
         var methods: Set<Method>?
+        /// Whether they strike only who has just answered, and has yet to act on what it was sent.
+        var followAnswers = false
     }
 
     let blow: Blow
@@ -28,13 +30,13 @@ package struct Ambush: Sendable {
     let delay: UInt64
     let isForCaller: Bool
 
-    init(oneOf blows: [Blow], lasts: UInt64, using random: inout SeededRandom) {
+    init(_ settings: Settings, lasts: UInt64, using random: inout SeededRandom) {
         self.lasts = lasts
-        blow = blows.randomElement(using: &random) ?? .reset
+        blow = settings.blows.randomElement(using: &random) ?? .reset
         sightingsMax = [4, 30, 300, 3_000].randomElement(using: &random) ?? 0
         let delayMax: UInt64 = [0, 500_000, 500_000, 5_000_000].randomElement(using: &random) ?? 0
         delay = .random(in: 0...delayMax, using: &random)
-        isForCaller = .random(using: &random)
+        isForCaller = !settings.followAnswers && .random(using: &random)
     }
 
     func disaster(in call: SeenCall) -> Disaster.Kind {
@@ -69,7 +71,7 @@ final class Ambushes {
     }
 
     private let time: SimulatedTime
-    private let methods: Set<Method>?
+    private let settings: Ambush.Settings
     private var counts: [Sighting: Int] = [:]
     /// No more than the plan has.
     private var waiting: [(ambush: Ambush, strike: Strike)] = []
@@ -77,7 +79,7 @@ final class Ambushes {
 
     init(_ time: SimulatedTime, _ settings: Ambush.Settings) {
         self.time = time
-        methods = settings.methods
+        self.settings = settings
     }
 
     func lay(_ ambush: Ambush, _ strike: @escaping Strike) { waiting.append((ambush, strike)) }
@@ -86,9 +88,9 @@ final class Ambushes {
 
     func saw(_ call: SeenCall, _ moment: SeenCall.Moment) {
         // No network is between a node and itself.
-        guard !isOver, call.caller != call.callee, methods?.contains(call.method) != false else {
-            return
-        }
+        guard !isOver, call.caller != call.callee, settings.methods?.contains(call.method) != false,
+            moment == .answered || !settings.followAnswers
+        else { return }
         let sighting = Sighting(method: call.method, subject: call.subject, moment: moment)
         let count = counts[sighting, default: 0] + 1
         counts[sighting] = count

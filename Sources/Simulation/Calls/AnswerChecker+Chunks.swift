@@ -40,6 +40,18 @@ extension AnswerChecker {
         }
     }
 
+    /// A list for a move is final: by an older map the node would go on taking chunks.
+    func list(
+        _ request: ProtoListChunksRequest, on node: SimulatedNode
+    ) -> ((ProtoListChunksReply) -> Void)? {
+        guard let storage = node.process?.storage else { return nil }
+        return { [watch] reply in
+            let epoch = storage.map.epoch
+            guard reply.status == .done, epoch.rawValue < request.atEpoch else { return }
+            watch.failed("\(node.name) lists for epoch \(request.atEpoch), and is at \(epoch)")
+        }
+    }
+
     /// What is not told as failed is there, and so is what was there before, good or bad.
     func pull(
         _ request: ProtoPullChunksRequest, by node: SimulatedNode

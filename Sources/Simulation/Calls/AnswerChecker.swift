@@ -39,6 +39,7 @@ final class AnswerChecker {
         case .query: check(call, by: query)
         case .chunkWrite: check(call, by: write)
         case .chunkDelete: check(call, by: deletion)
+        case .chunkList: check(call, by: list)
         case .chunkPull: check(call, by: pull)
         case .partitionPull: check(call, by: move)
         default: nil

@@ -26,8 +26,10 @@ extension SoleClient {
     /// Gone, and there again at once: nobody may take the new one for the old.
     private func remake(_ gateway: ObjectService, _ other: ObjectService) async {
         let name = bucket.name
+        let latecomer = settings.isThorough ? beginUploadSoon(other) : nil
         do {
             try await gateway.deleteBucket(name)
+            await latecomer?.value
         } catch {
             note(error, "deleting an empty bucket")
             return takeNext()
@@ -40,6 +42,19 @@ extension SoleClient {
         }
         if !isMakingDoubtful { await expectNone(of: name, other) }
         await makeBucket(gateway)
+    }
+
+    /// It is refused, or goes with the bucket: ``RangeContent`` finds one that stays behind.
+    private func beginUploadSoon(_ gateway: ObjectService) -> Task<Void, Never> {
+        let (name, delay) = (bucket.name, draw(0...4))
+        return Task {
+            let error = await Self.outcome { [clocks] in
+                try await clocks.sleep(for: .milliseconds(delay))
+                let address = ObjectAddress(bucket: name, key: try ObjectKey("late"))
+                _ = try await gateway.createUpload(CreateUploadRequest(address, owner: Self.owner))
+            }
+            if let error, error != .noSuchBucket { note(error, "uploading while \(name) goes") }
+        }
     }
 
     /// Whoever is asked, the bucket is gone.

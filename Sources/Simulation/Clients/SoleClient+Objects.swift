@@ -93,7 +93,7 @@ extension SoleClient {
             bucket.objects[key]?.note = note
             // Written anew where it had some.
             bucket.objects[key]?.parts = [:]
-            if settings.looksTwice {
+            if settings.isThorough {
                 await read(key, gateway)
                 await list(gateway)
             }

@@ -243,7 +243,7 @@ extension SoleClient {
             // Most have one part; borders between parts are what is of interest.
             for _ in 0..<(used.count > 1 ? 2 : 0) { await read(key, anyGateway ?? gateway) }
         } catch ObjectStoreError.preconditionFailed where expectsRefusal {
-            if settings.looksTwice, rival == nil { await expect(parts, of: upload, gateway) }
+            if settings.isThorough, rival == nil { await expect(parts, of: upload, gateway) }
             await abandon(upload.upload, key, gateway)
         } catch ObjectStoreError.invalidPart where rival != nil {
             await abandon(upload.upload, key, gateway)

@@ -28,6 +28,8 @@ package struct Scenario: Sendable {
     package var demandsReads = false
     /// Nodes begin their life with trouble already there, so that forming is part of it.
     package var troublesFormation = false
+    /// In an outage a disk is not full from the start, but once partitions move to it.
+    package var fillsLate = false
     /// Seconds of trouble.
     package var seconds: UInt64 = 60
     package var clients = ClientSettings()
@@ -63,8 +65,8 @@ package struct Scenario: Sendable {
         /// Whether one more has a bucket alone.
         package var hasSole = true
         /// Whether it asks at once what has become of new metadata, and of an upload that was not
-        /// completed.
-        package var looksTwice = false
+        /// completed, and begins uploads in buckets that it is deleting.
+        package var isThorough = false
         /// How many of its steps are about the bucket itself: that it goes, and another comes.
         package var bucketPercent = 9
         /// Whether an operator changes access keys, so that nodes hear news every few seconds.

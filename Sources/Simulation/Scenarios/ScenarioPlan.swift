@@ -106,8 +106,7 @@ struct ScenarioPlan {
         case .lose, .loseDrained, .rot, .rotOther, .loseSegment, .wipe, .wipeCoordinator:
             return loss(of: sort, while_, using: &random)
         case .ambush:
-            return .ambush(
-                Ambush(oneOf: scenario.ambushes.blows, lasts: while_(&random), using: &random))
+            return .ambush(Ambush(scenario.ambushes, lasts: while_(&random), using: &random))
         case .outage: return outage(using: &random)
         case .relieve: return relief(using: &random)
         case .replaceNext: return .replaceNext(down: while_(&random))
@@ -217,7 +216,8 @@ struct ScenarioPlan {
     private func outage(using random: inout SeededRandom) -> Disaster.Kind {
         let nodes = names[.storage]?.shuffled(using: &random) ?? []
         let count = Int.random(in: 1..<scenario.settings.replicationFactor, using: &random)
-        return .outage(Array(nodes.prefix(count)), full: .random(using: &random) ? nodes.last : nil)
+        let fills = scenario.fillsLate || .random(using: &random)
+        return .outage(Array(nodes.prefix(count)), full: fills ? nodes.last : nil)
     }
 
     /// Both are there for all others.

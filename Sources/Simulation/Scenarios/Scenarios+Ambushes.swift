@@ -57,6 +57,19 @@ extension Scenario {
             $0.ambushes = .init(
                 blows: [.reset, .reset, .slowDisk, .freeze, .powerCut], methods: [.raftSnapshot])
         },
+        ambush(
+            "ambush-installs", "coordinators that end while they take a snapshot in",
+            [(.isolateCoordinator, 3)]
+        ) {
+            $0.pauses = 500...1_500
+            $0.downs = 500...3_000
+            $0.busyDisks = nil
+            $0.clients.sizes = [3_000]
+            $0.clients.hasSole = false
+            $0.settings.keptEntries = 10
+            $0.ambushes = .init(
+                blows: [.kill, .powerCut], methods: [.raftSnapshot], followAnswers: true)
+        },
         ambush("ambush-founders", "faults in the middle of forming a cluster", []) {
             $0.troublesFormation = true
             $0.downs = 300...4_000

@@ -155,6 +155,21 @@ extension Scenario {
             $0.settings.storageCount = 4
         },
         Scenario(
+            "overflow", "a disk fills up with the copies of nodes that are away, and stays full",
+            [(.outage, 1)]
+        ) {
+            $0.pauses = 10_000...30_000
+            $0.lateOneIn = nil
+            $0.seconds = 300
+            $0.fillsLate = true
+            $0.clients.count = 2
+            $0.clients.hasSole = false
+            // Few are overwritten: a move that is stuck would end with its partition's last chunk.
+            $0.clients.keys = 600
+            $0.clients.sizes = [20_000]
+            $0.clients.pauseMax = 1_500
+        },
+        Scenario(
             "zones", "zones that are cut off as a whole, one after the other",
             [(.zone, 4), (.mend, 6), (.killStorage, 1)]
         ) {

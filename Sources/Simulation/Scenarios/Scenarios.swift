@@ -218,7 +218,7 @@ extension Scenario {
             $0.clients.pauseMax = 4
             $0.clients.soleSizes = [0, 40, 3_000, 20_000]
             $0.clients.uploadPercent = 15
-            $0.clients.looksTwice = true
+            $0.clients.isThorough = true
             $0.clients.demandsAnswers = true
             $0.settings.garbageGraceMilliseconds = 500
         },

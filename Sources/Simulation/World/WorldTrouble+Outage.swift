@@ -15,6 +15,9 @@ extension WorldTrouble {
     private static let outageLookMilliseconds: UInt64 = 5_000
     /// The repair delay, and moves of which some must fail for a minute first.
     private static let outageLooksMax = 30
+    /// Shorter than a copy takes; and all of them longer than the repair delay.
+    private static let moveLookMilliseconds: UInt64 = 2
+    private static let moveLooksMax = 30_000
 
     func outage(_ disaster: Disaster, of names: [String], full: String?) {
         guard nodes.allSatisfy(\.isAtWork) else { return }
@@ -22,8 +25,23 @@ extension WorldTrouble {
         let outage = Outage(
             away: names.compactMap(node), full: full.flatMap(node), garbage: inspect(false).garbage)
         for node in outage.away { crash(node, losesPower: true) }
+        fill(in: outage, looks: scenario.fillsLate ? Self.moveLooksMax : 0)
+    }
+
+    /// When a partition moves to the disk, or after so many looks.
+    private func fill(in outage: Outage, looks: Int) {
+        if looks > 0, let full = outage.full, arrivalCount(at: full) == 0 {
+            return later(Self.moveLookMilliseconds) { self.fill(in: outage, looks: looks - 1) }
+        }
         outage.full?.fillDisk()
         endure(outage, looks: Self.outageLooksMax)
+    }
+
+    /// Partitions that move to the node, by its own map.
+    private func arrivalCount(at node: SimulatedNode) -> Int {
+        guard let process = node.process, let map = process.storage?.map else { return 0 }
+        let id = process.identity.node
+        return map.partitions.count { $0.next.contains(id) && !$0.nodes.contains(id) }
     }
 
     private func endure(_ outage: Outage, looks: Int) {
@@ -54,7 +72,9 @@ extension WorldTrouble {
         }
         if short > 0 { return "\(short) partitions have fewer copies than they could" }
         // A full disk may have no room for tombstones.
-        guard outage.full == nil else { return nil }
+        if let full = outage.full {
+            return arrivalCount(at: full) == 0 ? nil : "partitions still move to the full disk"
+        }
         let left = inspect(false).garbage.intersection(outage.garbage)
         return left.isEmpty ? nil : "\(left.count) chunks still wait for removal"
     }
