@@ -5,7 +5,9 @@ import Messages
 /// Uploads in parts.
 extension RangeChange {
     func createUpload(_ command: ProtoCreateUpload) throws(SQLiteError) -> RangeResult {
-        if try isFenced(command.bucket) { return RangeResult(.noSuchBucket) }
+        if try isFenced(command.bucket), !Mutation.isOn(.uploadIgnoresFence) {
+            return RangeResult(.noSuchBucket)
+        }
         let upload = command.upload
         if try hasUpload(command.bucket, upload.key, upload.id) {
             return RangeResult(.invalidCommand, "the upload's id is taken")
@@ -62,6 +64,7 @@ extension RangeChange {
         case .refused(let result): return result
         case .sizes(let found): sizes = found
         }
+        if Mutation.isOn(.refusalDropsParts) { try dropUnusedParts(command) }
         let old = try find(command.bucket, command.key)
         if let failure = refusal(command.precondition, old, missing: .noSuchKey) { return failure }
 

@@ -74,7 +74,8 @@ struct RangeChange {
         guard var head = try? ProtoObjectHead(serializedBytes: row.bytes(0)) else {
             throw SQLiteError.damage("a head cannot be decoded")
         }
-        guard head.etag == command.ifEtag, head.modifiedMs == command.ifModifiedMs else {
+        let isSame = head.etag == command.ifEtag && head.modifiedMs == command.ifModifiedMs
+        guard isSame || Mutation.isOn(.metadataForAnyVersion) else {
             return RangeResult(.preconditionFailed)
         }
         row.reset()

@@ -38,7 +38,7 @@ extension ObjectService {
         put.attributes =
             request.replacement
             ?? ObjectAttributes(headers: info.headers, userMetadata: info.userMetadata)
-        put.conditions = request.conditions
+        if !Mutation.isOn(.copyCommitsAnyway) { put.conditions = request.conditions }
         put.checksum =
             request.checksum ?? ObjectChecksum.Algorithm(info.head.checksum.algorithm)
         guard replacesSource, !Mutation.isOn(.selfCopyRewrites) else {

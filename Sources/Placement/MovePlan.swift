@@ -179,7 +179,7 @@ package struct MovePlan: Equatable, Sendable {
         !place.nodes.contains(where: living.contains)
             || place.next.contains {
                 isGone($0, from: place, living, lost)
-                    || full.contains($0)
+                    || full.contains($0) && !Mutation.isOn(.moveWaitsForFull)
                         && (!place.nodes.contains($0) || Mutation.isOn(.fullHolderEndsMove))
             }
     }

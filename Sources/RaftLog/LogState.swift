@@ -193,7 +193,9 @@ struct LogState {
         builder.append(field: UInt32(segments.last?.end ?? 0))
         for (range, group) in groups.sorted(by: { $0.key < $1.key }) {
             if group.firstSegment == nil, Mutation.isOn(.idleGroupLeftOut) { continue }
-            _ = builder.append(.hardState(range, group.hardState))
+            var hardState = group.hardState
+            if Mutation.isOn(.headForgetsVote) { hardState.votedFor = nil }
+            _ = builder.append(.hardState(range, hardState))
             var mark = group.mark
             if Mutation.isOn(.headForgetsMembers) { mark.membership = .none }
             _ = builder.append(.mark(range, mark))

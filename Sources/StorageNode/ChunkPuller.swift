@@ -75,7 +75,7 @@ package struct ChunkPuller: Sendable {
         _ chunk: ChunkID, from sources: [NodeID], isKnownGood: Bool = false
     ) async -> Outcome {
         await slots.take()
-        defer { slots.give() }
+        defer { if !(Mutation.isOn(.cancelledKeepsSlot) && Task.isCancelled) { slots.give() } }
         // Nobody waits for the outcome any more.
         if Task.isCancelled { return .failed }
         var replaces = false
@@ -93,6 +93,7 @@ package struct ChunkPuller: Sendable {
         for source in sources {
             switch await copy(chunk, from: source, replacing: replaces) {
             case .settled, .present: return .settled
+            case .failed where Mutation.isOn(.firstBadSourceEnds): return .failed
             case .failed: continue
             case .unreachable(let node): unasked = node
             case .refused(let status, let detail): return .refused(status, detail)

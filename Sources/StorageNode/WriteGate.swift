@@ -112,7 +112,7 @@ package final class WriteGate: Sendable {
         await wait(atMost: timeout) { state in
             let place = state.map[partition]
             let takesWrites = place.next.isEmpty && place.nodes.contains(self.me)
-            return state.map.epoch >= epoch
+            return (state.map.epoch >= epoch || Mutation.isOn(.listByOldMap))
                 && (takesWrites || state.underWay[partition] == nil
                     || Mutation.isOn(.fenceIgnoresWrites))
         }

@@ -283,7 +283,7 @@ final class GroupRunner {
         let index = applied.index
         var kept: [(index: LogIndex, request: HostRequest)] = []
         for read in waiting {
-            if read.index <= index {
+            if read.index <= index || Mutation.isOn(.readBeforeApplied) {
                 effects.reads.append((read.request, handle))
             } else {
                 kept.append(read)

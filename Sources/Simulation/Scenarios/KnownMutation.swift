@@ -236,6 +236,17 @@ import Core
             KnownMutation(.onlyNewsConfirms, "still"),
             KnownMutation(.lostCopiesGivenUp, "lone"),
             KnownMutation(.writingIsKnown, "ambush-rot", seed: 1),
+            KnownMutation(.readByLastRound, "raft"),
+            KnownMutation(.headForgetsVote, "power"),
+            KnownMutation(.readBeforeApplied, "leaders"),
+            KnownMutation(.metadataForAnyVersion, "duels"),
+            KnownMutation(.refusalDropsParts, "errands"),
+            KnownMutation(.uploadIgnoresFence, "errands"),
+            KnownMutation(.cancelledKeepsSlot, "ambush-lone"),
+            KnownMutation(.firstBadSourceEnds, "last-copy", seed: 1),
+            KnownMutation(.copyCommitsAnyway, "duels"),
+            KnownMutation(.listByOldMap, "stale"),
+            KnownMutation(.moveWaitsForFull, "overflow", seed: 1),
         ]
 
         /// Those that the crash tests of a store notice: the power goes at any time, and the disk
