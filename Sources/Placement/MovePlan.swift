@@ -110,6 +110,8 @@ package struct MovePlan: Equatable, Sendable {
                     // Never give up a living copy for want of nodes: a drain waits.
                     waitingCount += 1
                 } else {
+                    let partial = Self.partial(step, of: place, living, lost, full, upTo: replicas)
+                    let step = partial ?? step
                     candidates.append(
                         Candidate(
                             step: step, copies: copies,
@@ -161,6 +163,24 @@ package struct MovePlan: Equatable, Sendable {
         } else {
             renew.append(step)
         }
+    }
+
+    /// Where one of those who should take a partition is full, the others make missing copies
+    /// without it: the last copy must not wait for room for the third. All holders stay.
+    ///
+    /// - Returns: `nil` where none is full, or no copy would be gained.
+    private static func partial(
+        _ step: Step, of place: PartitionPlace, _ living: Set<NodeID>, _ lost: Set<NodeID>,
+        _ full: Set<NodeID>, upTo replicas: Int
+    ) -> Step? {
+        let takers = step.nodes.filter { !place.nodes.contains($0) }
+        guard takers.contains(where: full.contains) else { return nil }
+        let holders = place.nodes.filter(living.contains)
+        let able = takers.filter { !full.contains($0) }.prefix(max(0, replicas - holders.count))
+        guard !able.isEmpty else { return nil }
+        return Step(
+            partition: step.partition,
+            nodes: keeping(lost, of: place.nodes, in: holders + able, upTo: replicas))
     }
 
     /// The target with lost holders at its end, as far as there are places for them.

@@ -70,6 +70,19 @@ struct MovePlanTests {
         #expect(plan.begin == [step(1, [a, b, e])])
     }
 
+    @Test func `the last copy gets a second though there is no room for a third`() {
+        let (places, target) = ([PartitionPlace(nodes: [b, a, c])], [[a, d, e]])
+        #expect(plan(places, target, lost: [b, c], full: [d]).begin == [step(0, [a, e, b])])
+        #expect(plan(places, target, removed: [b, c], full: [d]).begin == [step(0, [a, e])])
+        // Who drains stays until there is room for its copy as well.
+        #expect(plan(places, target, lost: [c], full: [d]).begin == [step(0, [b, a, e])])
+        #expect(plan(places, target, full: [d]).isEmpty)
+
+        let then = [PartitionPlace(nodes: [a, e, b])]
+        #expect(plan(then, target, lost: [b, c], full: [d]).isEmpty)
+        #expect(plan(then, target, lost: [b, c]).begin == [step(0, [a, d, e])])
+    }
+
     @Test func `a full node keeps what it has and gets nothing`() {
         let places = [
             PartitionPlace(nodes: [a, b, d], next: [a, d, e]), PartitionPlace(nodes: [a, b, c]),
