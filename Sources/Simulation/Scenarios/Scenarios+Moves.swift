@@ -170,6 +170,22 @@ extension Scenario {
             $0.clients.pauseMax = 1_500
         },
         Scenario(
+            "archive", "objects that stay: no later write covers up what a fault has done to them",
+            [
+                (.drain, 3), (.killStorage, 3), (.powerCut, 3), (.fullDisk, 2), (.failingDisk, 1),
+                (.cutPair, 2), (.mend, 2), (.freeze, 1),
+            ]
+        ) {
+            $0.downs = 2_000...60_000
+            $0.storageDownMax = 2
+            $0.seconds = 150
+            $0.clients.count = 3
+            $0.clients.hasSole = false
+            $0.clients.keys = 600
+            $0.clients.sizes = [20_000, 20_000, 200_000]
+            $0.clients.pauseMax = 1_000
+        },
+        Scenario(
             "zones", "zones that are cut off as a whole, one after the other",
             [(.zone, 4), (.mend, 6), (.killStorage, 1)]
         ) {
