@@ -185,7 +185,7 @@ import Core
             KnownMutation(.calledOffCallIsSent, "wire", seed: 2),
             KnownMutation(.brokenCallForgetsWriter, "wire", seed: 1),
             KnownMutation(.windowLeaks, "wire", seed: 1),
-            KnownMutation(.silentPeerKept, "wire", seed: 1),
+            KnownMutation(.silentPeerKept, "wire", seed: 4),
             KnownMutation(.deleteIgnoresCondition, "calm", seed: 1),
             KnownMutation(.listSkipsPrefixItself, "calm", seed: 1),
             KnownMutation(.abortedPartsStay, "calm"),
