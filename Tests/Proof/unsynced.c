@@ -92,11 +92,9 @@ static pthread_mutex_t names_lock = PTHREAD_MUTEX_INITIALIZER;
 
 // The real calls
 
-#define REAL(result, name, ...) \
-    static result (*real_##name)(__VA_ARGS__); \
-    __attribute__((constructor(101))) static void find_##name(void) { \
-        real_##name = (result(*)(__VA_ARGS__))dlsym(RTLD_NEXT, #name); \
-    }
+// Found when first needed: constructors of other libraries, Swift's among them, run before ours.
+#define REAL(result, name, ...) static result (*_Atomic next_##name)(__VA_ARGS__);
+#define real(name) (next_##name ?: (next_##name = dlsym(RTLD_NEXT, #name)))
 REAL(int, open64, const char *, int, ...)
 REAL(int, openat64, int, const char *, int, ...)
 REAL(int, close, int)
@@ -134,12 +132,12 @@ static void complain(const char *what, const char *path) {
     fputs(line, stderr);
     char name[PATH_MAX + 20];
     snprintf(name, sizeof name, "%s/complaints", my.state);
-    int file = real_open64(name, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
-    if (file < 0 || real_write(file, line, strlen(line)) < 0) abort();
-    real_close(file);
+    int file = real(open64)(name, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+    if (file < 0 || real(write)(file, line, strlen(line)) < 0) abort();
+    real(close)(file);
 }
 
-__attribute__((constructor(102))) static void begin(void) {
+__attribute__((constructor)) static void begin(void) {
     const char *root = getenv("UNSYNCED_ROOT"), *state = getenv("UNSYNCED_STATE");
     if (!root || !state) return;
     snprintf(my.root, sizeof my.root, "%s", root);
@@ -149,13 +147,13 @@ __attribute__((constructor(102))) static void begin(void) {
     my.control = &nothing;
     char name[PATH_MAX + 20];
     snprintf(name, sizeof name, "%s/control", my.state);
-    int file = real_open64(name, O_RDWR | O_CLOEXEC);
+    int file = real(open64)(name, O_RDWR | O_CLOEXEC);
     if (file >= 0) {
-        void *shared = real_mmap64(
+        void *shared = real(mmap64)(
             NULL, sizeof nothing, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
         if (shared == MAP_FAILED) abort();
         my.control = shared;
-        real_close(file);
+        real(close)(file);
     }
     my.is_on = true;
 }
@@ -234,13 +232,13 @@ static struct tracked *track(const struct stat *status, const char *path, const 
         char there[PATH_MAX];
         if (!found->is_directory) {
             state_path(there, found->inode, "file");
-            if (real_linkat(AT_FDCWD, path, AT_FDCWD, there, 0) != 0 && errno != EEXIST)
+            if (real(linkat)(AT_FDCWD, path, AT_FDCWD, there, 0) != 0 && errno != EEXIST)
                 complain("no link to", path);
-            found->plain = real_open64(there, O_RDWR | O_CLOEXEC);
+            found->plain = real(open64)(there, O_RDWR | O_CLOEXEC);
             if (found->plain < 0) complain("can't open", there);
         }
         state_path(there, found->inode, "journal");
-        found->journal = real_open64(there, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+        found->journal = real(open64)(there, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
         if (found->journal < 0) complain("can't open", there);
         found->end = journal_end(found->journal);
         found->next = all;
@@ -290,7 +288,7 @@ static void append(struct tracked *entry, struct record *record, const void *byt
     struct iovec pieces[2] = {
         {record, sizeof *record}, {(void *)bytes, (size_t)record->stored}};
     ssize_t want = (ssize_t)(sizeof *record + (size_t)record->stored);
-    if (real_pwritev64(entry->journal, pieces, record->stored ? 2 : 1, entry->end) != want) {
+    if (real(pwritev64)(entry->journal, pieces, record->stored ? 2 : 1, entry->end) != want) {
         complain("can't remember a change of", entry->name);
         abort();
     }
@@ -319,7 +317,7 @@ static void remember_bytes(
         return;
     }
     // Not by malloc, which would keep up to a whole segment: what the process takes is judged.
-    char *bytes = real_mmap64(
+    char *bytes = real(mmap64)(
         NULL, (size_t)old, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (bytes == MAP_FAILED) abort();
     if (pread64(entry->plain, bytes, (size_t)old, offset) == old && !is_zero(bytes, old))
@@ -365,8 +363,8 @@ static void forget_file(ino_t inode) {
     pthread_mutex_lock(&all_lock);
     for (struct tracked *entry = all; entry; entry = entry->next)
         if (entry->inode == inode) entry->is_gone = true;
-    real_unlinkat(AT_FDCWD, link, 0);
-    real_unlinkat(AT_FDCWD, journal, 0);
+    real(unlinkat)(AT_FDCWD, link, 0);
+    real(unlinkat)(AT_FDCWD, journal, 0);
     pthread_mutex_unlock(&all_lock);
 }
 
@@ -376,7 +374,7 @@ static void forget_directory(ino_t inode) {
     pthread_mutex_lock(&all_lock);
     for (struct tracked *entry = all; entry; entry = entry->next)
         if (entry->inode == inode) entry->is_gone = true;
-    real_unlinkat(AT_FDCWD, journal, 0);
+    real(unlinkat)(AT_FDCWD, journal, 0);
     pthread_mutex_unlock(&all_lock);
 }
 
@@ -410,11 +408,11 @@ static void forget_synced(struct tracked *entry, int64_t mark) {
     if (entry->is_directory) for_each(entry, mark, forget_replaced, entry);
     int64_t first = 0;
     if (mark == entry->end) {
-        if (real_ftruncate64(entry->journal, 0) != 0) abort();
+        if (real(ftruncate64)(entry->journal, 0) != 0) abort();
         entry->end = HEADER_BYTES;
         entry->emptied++;
     } else if (pread64(entry->journal, &first, sizeof first, 0) != sizeof first || first < mark) {
-        if (real_pwrite64(entry->journal, &mark, sizeof mark, 0) != sizeof mark) abort();
+        if (real(pwrite64)(entry->journal, &mark, sizeof mark, 0) != sizeof mark) abort();
     }
 }
 
@@ -439,7 +437,7 @@ static void take_back(struct tracked *entry) {
         struct record record;
         int64_t at = offsets.at[--offsets.count];
         if (pread64(entry->journal, &record, sizeof record, at) != sizeof record) abort();
-        if (real_ftruncate64(entry->plain, record.size_before) != 0) abort();
+        if (real(ftruncate64)(entry->plain, record.size_before) != 0) abort();
         int64_t old = record.size_before - record.offset;
         if (old > record.length) old = record.length;
         if (record.kind == SIZE || old <= 0) continue;
@@ -447,7 +445,7 @@ static void take_back(struct tracked *entry) {
         if (record.stored
             && pread64(entry->journal, bytes, (size_t)old, at + (int64_t)sizeof record) != old)
             abort();
-        if (real_pwrite64(entry->plain, bytes, (size_t)old, record.offset) != old) abort();
+        if (real(pwrite64)(entry->plain, bytes, (size_t)old, record.offset) != old) abort();
         free(bytes);
     }
     free(offsets.at);
@@ -465,9 +463,9 @@ static int fails(int64_t *left) {
     return count < 0;
 }
 
-static int sync_file(int file, int (*real)(int)) {
+static int sync_file(int file, int (*sync)(int)) {
     struct tracked *entry = of_file(file);
-    if (!entry) return real(file);
+    if (!entry) return sync(file);
     my.control->syncs++;
     if (entry->lies) return 0;
     pthread_mutex_lock(&entry->lock);
@@ -487,7 +485,7 @@ static int sync_file(int file, int (*real)(int)) {
         errno = EIO;
         return -1;
     }
-    int result = real(file);
+    int result = sync(file);
     if (result != 0) return result;
     pthread_mutex_lock(&entry->lock);
     if (!entry->is_gone && emptied == entry->emptied) forget_synced(entry, mark);
@@ -495,12 +493,12 @@ static int sync_file(int file, int (*real)(int)) {
     return 0;
 }
 
-int fsync(int file) { return sync_file(file, real_fsync); }
-int fdatasync(int file) { return sync_file(file, real_fdatasync); }
+int fsync(int file) { return sync_file(file, real(fsync)); }
+int fdatasync(int file) { return sync_file(file, real(fdatasync)); }
 
 int syncfs(int file) {
     if (my.is_on) complain("syncfs", "");
-    return real_syncfs(file);
+    return real(syncfs)(file);
 }
 
 // Writes
@@ -526,14 +524,14 @@ static ssize_t write_pieces(
     bool is_here = offset < 0;
     int64_t size = size_of(entry), length = length_of(pieces, count);
     if (is_here) {
-        bool is_at_end = real_fcntl64(file, F_GETFL) & O_APPEND;
+        bool is_at_end = real(fcntl64)(file, F_GETFL) & O_APPEND;
         offset = is_at_end ? size : lseek64(file, 0, SEEK_CUR);
     }
     ssize_t result = -1;
     if (!is_full(entry, offset + length)) {
         if (length > 0) remember_bytes(entry, WRITE, offset, length, size);
-        result = is_here ? real_writev(file, pieces, count)
-                         : real_pwritev64(file, pieces, count, offset);
+        result = is_here ? real(writev)(file, pieces, count)
+                         : real(pwritev64)(file, pieces, count, offset);
     }
     pthread_mutex_unlock(&entry->lock);
     return result;
@@ -541,20 +539,20 @@ static ssize_t write_pieces(
 
 ssize_t write(int file, const void *bytes, size_t count) {
     struct tracked *entry = of_file(file);
-    if (!entry) return real_write(file, bytes, count);
+    if (!entry) return real(write)(file, bytes, count);
     struct iovec piece = {(void *)bytes, count};
     return write_pieces(entry, file, &piece, 1, -1);
 }
 
 ssize_t writev(int file, const struct iovec *pieces, int count) {
     struct tracked *entry = of_file(file);
-    if (!entry) return real_writev(file, pieces, count);
+    if (!entry) return real(writev)(file, pieces, count);
     return write_pieces(entry, file, pieces, count, -1);
 }
 
 ssize_t pwrite64(int file, const void *bytes, size_t count, off_t offset) {
     struct tracked *entry = of_file(file);
-    if (!entry) return real_pwrite64(file, bytes, count, offset);
+    if (!entry) return real(pwrite64)(file, bytes, count, offset);
     struct iovec piece = {(void *)bytes, count};
     return write_pieces(entry, file, &piece, 1, offset);
 }
@@ -564,7 +562,7 @@ ssize_t pwrite(int file, const void *bytes, size_t count, off_t offset) {
 
 ssize_t pwritev64(int file, const struct iovec *pieces, int count, off_t offset) {
     struct tracked *entry = of_file(file);
-    if (!entry) return real_pwritev64(file, pieces, count, offset);
+    if (!entry) return real(pwritev64)(file, pieces, count, offset);
     return write_pieces(entry, file, pieces, count, offset);
 }
 ssize_t pwritev(int file, const struct iovec *pieces, int count, off_t offset) {
@@ -573,7 +571,7 @@ ssize_t pwritev(int file, const struct iovec *pieces, int count, off_t offset) {
 
 ssize_t pwritev64v2(int file, const struct iovec *pieces, int count, off_t offset, int flags) {
     struct tracked *entry = of_file(file);
-    if (!entry) return real_pwritev64v2(file, pieces, count, offset, flags);
+    if (!entry) return real(pwritev64v2)(file, pieces, count, offset, flags);
     if (flags) complain("pwritev2 with flags", entry->name);
     return write_pieces(entry, file, pieces, count, offset);
 }
@@ -586,7 +584,7 @@ static int set_size(struct tracked *entry, int file, off_t size) {
     int result = -1;
     if (!is_full(entry, size)) {
         remember_size(entry, size_of(entry), size);
-        result = real_ftruncate64(file, size);
+        result = real(ftruncate64)(file, size);
     }
     pthread_mutex_unlock(&entry->lock);
     return result;
@@ -594,7 +592,7 @@ static int set_size(struct tracked *entry, int file, off_t size) {
 
 int ftruncate64(int file, off_t size) {
     struct tracked *entry = of_file(file);
-    return entry ? set_size(entry, file, size) : real_ftruncate64(file, size);
+    return entry ? set_size(entry, file, size) : real(ftruncate64)(file, size);
 }
 int ftruncate(int file, off_t size) { return ftruncate64(file, size); }
 
@@ -611,17 +609,17 @@ int truncate(const char *path, off_t size) { return truncate64(path, size); }
 
 int fallocate64(int file, int mode, off_t offset, off_t length) {
     struct tracked *entry = of_file(file);
-    if (!entry) return real_fallocate64(file, mode, offset, length);
+    if (!entry) return real(fallocate64)(file, mode, offset, length);
     pthread_mutex_lock(&entry->lock);
     int64_t size = size_of(entry), end = offset + length;
     int result = -1;
     if (mode == (FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE)) {
         if (offset < size) remember_bytes(entry, PUNCH, offset, length, size);
-        result = real_fallocate64(file, mode, offset, length);
+        result = real(fallocate64)(file, mode, offset, length);
     } else if (mode == 0 || mode == FALLOC_FL_KEEP_SIZE) {
         if (!is_full(entry, end)) {
             if (mode == 0 && end > size) remember_size(entry, size, end);
-            result = real_fallocate64(file, mode, offset, length);
+            result = real(fallocate64)(file, mode, offset, length);
         }
     } else {
         complain("fallocate in another mode", entry->name);
@@ -636,7 +634,7 @@ int fallocate(int file, int mode, off_t offset, off_t length) {
 
 int posix_fallocate64(int file, off_t offset, off_t length) {
     struct tracked *entry = of_file(file);
-    if (!entry) return real_posix_fallocate64(file, offset, length);
+    if (!entry) return real(posix_fallocate64)(file, offset, length);
     int before = errno;
     int result = fallocate64(file, 0, offset, length) == 0 ? 0 : errno;
     errno = before;
@@ -650,18 +648,18 @@ int posix_fallocate(int file, off_t offset, off_t length) {
 
 static int open_below(int directory, const char *path, int flags, mode_t mode, const char *name) {
     struct stat status;
-    if (is_memory(name)) return real_openat64(directory, path, flags, mode);
+    if (is_memory(name)) return real(openat64)(directory, path, flags, mode);
     bool may_write = (flags & O_ACCMODE) != O_RDONLY;
     bool is_new = false;
     int file = -1;
     if (flags & O_CREAT) pthread_mutex_lock(&names_lock);
     if (!(flags & O_CREAT) || fstatat(directory, path, &status, 0) == 0) {
-        file = real_openat64(directory, path, flags & ~O_TRUNC, mode);
+        file = real(openat64)(directory, path, flags & ~O_TRUNC, mode);
     } else if (my.control->full) {
         my.control->refused_writes++;
         errno = ENOSPC;
     } else {
-        file = real_openat64(directory, path, flags & ~O_TRUNC, mode);
+        file = real(openat64)(directory, path, flags & ~O_TRUNC, mode);
         is_new = file >= 0;
     }
     int error = errno;
@@ -687,7 +685,7 @@ static int open_file(int directory, const char *path, int flags, mode_t mode) {
     char room[PATH_MAX];
     // Opened for its name alone, or without one: nothing to follow.
     const char *name = flags & O_PATH ? NULL : below(directory, path, room);
-    if (!name) return real_openat64(directory, path, flags, mode);
+    if (!name) return real(openat64)(directory, path, flags, mode);
     if ((flags & O_TMPFILE) == O_TMPFILE || flags & O_DSYNC) complain("open flags of", path);
     return open_below(directory, path, flags, mode, name);
 }
@@ -725,9 +723,9 @@ int creat(const char *path, mode_t mode) { return creat64(path, mode); }
 
 static int make_temporary(char *pattern, int suffix_bytes, int flags) {
     char room[PATH_MAX];
-    if (!below(AT_FDCWD, pattern, room)) return real_mkostemps64(pattern, suffix_bytes, flags);
+    if (!below(AT_FDCWD, pattern, room)) return real(mkostemps64)(pattern, suffix_bytes, flags);
     pthread_mutex_lock(&names_lock);
-    int file = real_mkostemps64(pattern, suffix_bytes, flags);
+    int file = real(mkostemps64)(pattern, suffix_bytes, flags);
     const char *name = below(AT_FDCWD, pattern, room);
     struct stat status;
     if (file >= 0 && fstat(file, &status) == 0) {
@@ -745,29 +743,29 @@ int mkostemp(char *pattern, int flags) { return make_temporary(pattern, 0, flags
 FILE *fopen64(const char *path, const char *mode) {
     char room[PATH_MAX];
     if (strpbrk(mode, "wa+") && below(AT_FDCWD, path, room)) complain("fopen to write", path);
-    return real_fopen64(path, mode);
+    return real(fopen64)(path, mode);
 }
 FILE *fopen(const char *path, const char *mode) { return fopen64(path, mode); }
 
 int close(int file) {
     if (file >= 0 && file < FILES_MAX) files[file] = NULL;
-    return real_close(file);
+    return real(close)(file);
 }
 
 static int copied(int from, int to) {
     if (to >= 0 && to < FILES_MAX) note_file(to, of_file(from));
     return to;
 }
-int dup(int file) { return copied(file, real_dup(file)); }
-int dup2(int file, int to) { return copied(file, real_dup2(file, to)); }
-int dup3(int file, int to, int flags) { return copied(file, real_dup3(file, to, flags)); }
+int dup(int file) { return copied(file, real(dup)(file)); }
+int dup2(int file, int to) { return copied(file, real(dup2)(file, to)); }
+int dup3(int file, int to, int flags) { return copied(file, real(dup3)(file, to, flags)); }
 
 int fcntl64(int file, int command, ...) {
     va_list arguments;
     va_start(arguments, command);
     void *argument = va_arg(arguments, void *);
     va_end(arguments);
-    int result = real_fcntl64(file, command, argument);
+    int result = real(fcntl64)(file, command, argument);
     return command == F_DUPFD || command == F_DUPFD_CLOEXEC ? copied(file, result) : result;
 }
 int fcntl(int file, int command, ...) {
@@ -783,7 +781,7 @@ int fcntl(int file, int command, ...) {
 int renameat2(int from_at, const char *from, int to_at, const char *to, unsigned flags) {
     char from_room[PATH_MAX], to_room[PATH_MAX];
     const char *old = below(from_at, from, from_room), *new = below(to_at, to, to_room);
-    if (!old && !new) return real_renameat2(from_at, from, to_at, to, flags);
+    if (!old && !new) return real(renameat2)(from_at, from, to_at, to, flags);
     struct stat status, replaced;
     pthread_mutex_lock(&names_lock);
     if (!old || !new || fstatat(from_at, from, &status, 0) != 0 || !S_ISREG(status.st_mode)
@@ -793,7 +791,7 @@ int renameat2(int from_at, const char *from, int to_at, const char *to, unsigned
         track(&status, from, old);
     bool replaces = fstatat(to_at, to, &replaced, 0) == 0;
     if (replaces) track(&replaced, to, new);
-    int result = real_renameat2(from_at, from, to_at, to, flags);
+    int result = real(renameat2)(from_at, from, to_at, to, flags);
     if (result == 0 && old && new)
         remember_names(
             track_directory(new), RENAME, status.st_ino, old, new, replaces ? replaced.st_ino : 0);
@@ -808,12 +806,12 @@ int rename(const char *from, const char *to) { return renameat2(AT_FDCWD, from, 
 int unlinkat(int directory, const char *path, int flags) {
     char room[PATH_MAX];
     const char *name = below(directory, path, room);
-    if (!name || is_memory(name)) return real_unlinkat(directory, path, flags);
+    if (!name || is_memory(name)) return real(unlinkat)(directory, path, flags);
     struct stat status;
     pthread_mutex_lock(&names_lock);
     bool is_there = fstatat(directory, path, &status, AT_SYMLINK_NOFOLLOW) == 0;
     if (is_there && S_ISREG(status.st_mode)) track(&status, path, name);
-    int result = real_unlinkat(directory, path, flags);
+    int result = real(unlinkat)(directory, path, flags);
     if (result == 0 && is_there && S_ISDIR(status.st_mode)) forget_directory(status.st_ino);
     if (result == 0 && is_there)
         remember_names(
@@ -834,10 +832,10 @@ int mkdirat(int directory, const char *path, mode_t mode) {
     char room[PATH_MAX];
     const char *name = below(directory, path, room);
     // The root itself is taken to be there for good.
-    if (!name || !*name) return real_mkdirat(directory, path, mode);
+    if (!name || !*name) return real(mkdirat)(directory, path, mode);
     struct stat status;
     pthread_mutex_lock(&names_lock);
-    int result = real_mkdirat(directory, path, mode);
+    int result = real(mkdirat)(directory, path, mode);
     if (result == 0 && fstatat(directory, path, &status, 0) == 0)
         remember_names(track_directory(name), MKDIR, status.st_ino, name, NULL, 0);
     pthread_mutex_unlock(&names_lock);
@@ -848,13 +846,13 @@ int mkdir(const char *path, mode_t mode) { return mkdirat(AT_FDCWD, path, mode);
 int linkat(int from_at, const char *from, int to_at, const char *to, int flags) {
     char room[PATH_MAX];
     if (below(to_at, to, room)) complain("a link", to);
-    return real_linkat(from_at, from, to_at, to, flags);
+    return real(linkat)(from_at, from, to_at, to, flags);
 }
 int link(const char *from, const char *to) { return linkat(AT_FDCWD, from, AT_FDCWD, to, 0); }
 int symlinkat(const char *from, int to_at, const char *to) {
     char room[PATH_MAX];
     if (below(to_at, to, room)) complain("a symbolic link", to);
-    return real_symlinkat(from, to_at, to);
+    return real(symlinkat)(from, to_at, to);
 }
 int symlink(const char *from, const char *to) { return symlinkat(from, AT_FDCWD, to); }
 
@@ -864,7 +862,7 @@ void *mmap64(void *at, size_t length, int protection, int flags, int file, off_t
     struct tracked *entry = of_file(file);
     if (entry && protection & PROT_WRITE && (flags & MAP_TYPE) != MAP_PRIVATE)
         complain("memory shared by way of", entry->name);
-    return real_mmap64(at, length, protection, flags, file, offset);
+    return real(mmap64)(at, length, protection, flags, file, offset);
 }
 void *mmap(void *at, size_t length, int protection, int flags, int file, off_t offset) {
     return mmap64(at, length, protection, flags, file, offset);
@@ -876,7 +874,7 @@ static void not_followed(const char *what, int file) {
 }
 ssize_t sendfile64(int to, int from, off_t *offset, size_t count) {
     not_followed("sendfile", to);
-    return real_sendfile64(to, from, offset, count);
+    return real(sendfile64)(to, from, offset, count);
 }
 ssize_t sendfile(int to, int from, off_t *offset, size_t count) {
     return sendfile64(to, from, offset, count);
@@ -884,11 +882,11 @@ ssize_t sendfile(int to, int from, off_t *offset, size_t count) {
 ssize_t copy_file_range(
     int from, off_t *from_at, int to, off_t *to_at, size_t count, unsigned flags) {
     not_followed("copy_file_range", to);
-    return real_copy_file_range(from, from_at, to, to_at, count, flags);
+    return real(copy_file_range)(from, from_at, to, to_at, count, flags);
 }
 ssize_t splice(int from, off_t *from_at, int to, off_t *to_at, size_t count, unsigned flags) {
     not_followed("splice", to);
-    return real_splice(from, from_at, to, to_at, count, flags);
+    return real(splice)(from, from_at, to, to_at, count, flags);
 }
 
 long syscall(long number, ...) {
@@ -907,5 +905,5 @@ long syscall(long number, ...) {
         if (my.is_on) complain("a bare system call", "");
         break;
     }
-    return real_syscall(number, words[0], words[1], words[2], words[3], words[4], words[5]);
+    return real(syscall)(number, words[0], words[1], words[2], words[3], words[4], words[5]);
 }
