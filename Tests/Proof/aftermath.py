@@ -3,6 +3,7 @@ nodes give back what they took."""
 
 import sqlite3
 import unittest
+from contextlib import contextmanager
 
 from audit import Audit
 from cluster import wait_until
@@ -15,6 +16,8 @@ LATER_SECONDS = 50 * 60
 SWEEP_AGE = "8s"
 AGREE_SECONDS_MAX = 75
 REPLACED_SECONDS_MAX = 40
+# Well within the minute after which former holders hand on what a move has left with them.
+IN_PLACE_SECONDS_MAX = 30
 # Gateways close what a client has left open after 75 s.
 GIVEN_BACK_SECONDS_MAX = 90
 
@@ -33,15 +36,27 @@ def restart_later(trial):
     cluster.wait_well()
 
 
-def repair(trial):
+def repair(trial, among=None, seconds=AGREE_SECONDS_MAX):
     """Until each chunk has its copies: also of objects that were overwritten since, for a while."""
 
     def are_there():
-        missing = list(_audit(trial).missing())
+        missing = list(_audit(trial).missing(among))
         assert not missing, missing[:4]
         return True
 
-    wait_until("missing copies are made", are_there, AGREE_SECONDS_MAX, 0.5)
+    wait_until("missing copies are made", are_there, seconds, 0.5)
+
+
+@contextmanager
+def copies_in_place(trial):
+    """What is written meanwhile, without a fault, has all its copies where the map says."""
+
+    def named():
+        return wait_until("an audit", lambda: _audit(trial)).named()
+
+    before = named()
+    yield
+    repair(trial, named() - before, IN_PLACE_SECONDS_MAX)
 
 
 def settle(trial):

@@ -135,10 +135,10 @@ class Audit:
                 if count:
                     yield f"{file}: {count} rows wait to be {what}"
 
-    def missing(self):
-        """Copies that are not where the map says."""
+    def missing(self, among=None):
+        """Copies that are not where the map says: of all chunks, or of some."""
         named, places, missing = self.named(), self.places(), {}
-        for chunk in named:
+        for chunk in named if among is None else named & among:
             for node in self.holders(chunk, places):
                 if chunk not in self.held[node]:
                     missing.setdefault(node, []).append(chunk.hex())

@@ -4,6 +4,7 @@ import json
 import mmap
 import re
 import struct
+import subprocess
 
 from audit import applied
 from cluster import DSTNODE, Cluster, clock_library, http_get, wait_until
@@ -11,6 +12,7 @@ from network import PORT, Network
 from power import Disk, build
 from usage import greed
 
+PARTITIONS = 4096
 LEADING = re.compile(r": leading a group group=(\S+) .*term=(\d+)")
 
 
@@ -30,12 +32,12 @@ class Clock:
 class ProofCluster(Cluster):
     """`lie`: patterns of files whose syncs do nothing, as an error in the product would.
 
-    `newcomer`: one more storage node, which has a machine and joins when told to.
+    `newcomers`: more storage nodes, which have machines and join when told to.
     """
 
     def __init__(self, name, lie="", program=DSTNODE, **settings):
         super().__init__(f"proof-{name}", **settings)
-        self.newcomer = self.add_storage("s6")
+        self.newcomers = [self.add_storage(name) for name in ("s6", "s7")]
         self.network = Network()
         # Of nodes that have ended by themselves, what they ended with.
         self.ended = []
@@ -63,19 +65,45 @@ class ProofCluster(Cluster):
         seeds = ",".join(node.address for node in self.of("coordinator"))
         for node in self.nodes:
             node.environment["SEED_NODES"] = seeds
-        self.nodes.remove(self.newcomer)
+        for node in self.newcomers:
+            self.nodes.remove(node)
 
     def open(self):
         """The machines, without nodes; the test is among them from here on."""
         self.network.build()
-        for node in [*self.nodes, self.newcomer]:
+        for node in [*self.nodes, *self.newcomers]:
             self.network.plug_in(node.name, node.host)
         self.network.enter()
         return self
 
     def grow(self):
-        """The newcomer joins, and partitions move to it."""
-        self.nodes.append(self.newcomer.start())
+        """The next newcomer joins, and partitions move to it. Answers which."""
+        self.nodes.append(self.newcomers.pop(0).start())
+        return self.nodes[-1]
+
+    def wait_for_share(self, node, seconds):
+        """Until it holds a quarter of the partitions, which is less than it will."""
+
+        def has_them():
+            reports = (each for each in self.status()["nodes"] if each["label"] == node.name)
+            return any(report.get("partitions", 0) >= PARTITIONS // 4 for report in reports)
+
+        wait_until(f"partitions move to {node.name}", has_them, seconds, 0.5)
+
+    def retire(self, node, seconds):
+        """Drains a storage node, and ends it for good as soon as `dstnode drain` allows it."""
+        self._operate("drain", node.name, "--wait", f"{seconds}s", seconds=seconds + 30)
+        self.kill([node])
+        self.nodes.remove(node)
+        wait_until("it is removed", lambda: self._operate("node", "remove", node.name), 60, 0.5)
+
+    def _operate(self, *arguments, seconds=30):
+        done = subprocess.run(
+            [DSTNODE, *arguments], env=self.client_environment(), capture_output=True, text=True,
+            timeout=seconds,
+        )
+        assert done.returncode == 0, f"{' '.join(arguments)}: {done.stdout}{done.stderr}"
+        return True
 
     # Faults
 

@@ -4,6 +4,8 @@ None takes a disk away for good, so whatever they do together, everything acknow
 afterwards.
 """
 
+import time
+
 from power import MOODS
 
 # S3 refuses requests whose time is 15 minutes off; certificates begin an hour in the past.
@@ -118,6 +120,38 @@ class Island(Partition):
         for node in self.cut_off:
             self.cluster.network.block(node.name, others)
         return names(self.cut_off)
+
+
+class LostAnswers(Nemesis):
+    """Commands wait for slow syncs, and when they are applied no gateway hears of it. It asks
+    again, and must be answered as the first time."""
+
+    # Longer than a gateway waits for one try.
+    seconds_min = 5.5
+    SYNC_SECONDS = 0.5
+
+    def begin(self):
+        coordinators = self.cluster.of("coordinator")
+        for node in coordinators:
+            node.disk.set(sync_delay_ms=int(self.SYNC_SECONDS * 1000))
+        # By then most who write are waiting for one.
+        time.sleep(2 * self.SYNC_SECONDS)
+        for node in self.cluster.of("gateway"):
+            self.cluster.network.block(node.name, [each.host for each in coordinators], ["INPUT"])
+        for node in coordinators:
+            node.disk.mend()
+        return "gateways hear no coordinator"
+
+    def end(self):
+        for node in self.cluster.of("gateway"):
+            self.cluster.network.unblock(node.name)
+        super().end()
+
+
+class NoAnswers(LostAnswers):
+    """The same until gateways give up: what they could not name may have been named."""
+
+    seconds_min = Silence.seconds_min
 
 
 class Election(Nemesis):
@@ -253,3 +287,5 @@ ALL = (
 )
 # Those that need clients who are served, one after another at the end of a trial.
 CHOSEN = (Election, Island, Straggler, Refusal, Silence)
+# Those that need many requests under way.
+CROWDED = (LostAnswers, NoAnswers)

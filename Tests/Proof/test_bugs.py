@@ -6,7 +6,7 @@ import unittest
 from cluster import DSTNODE
 from on_request import on_request
 from test_power import deleted_stays_deleted
-from trial import knows_bugs, run
+from trial import NotBegun, knows_bugs, run
 
 # A build that knows bugs (DST_TESTS).
 PROGRAM = os.environ.get("DSTNODE_BUGS") or DSTNODE
@@ -20,6 +20,7 @@ class Bugs(unittest.TestCase):
     def notices(self, bug, seed=1):
         with self.assertRaises(AssertionError, msg=f"{bug} goes unnoticed") as raised:
             run(seed, SECONDS, bug, PROGRAM)
+        self.assertNotIsInstance(raised.exception, NotBegun, f"{raised.exception}")
         return f"{raised.exception}"
 
     def test_skip_if_match(self):
@@ -40,6 +41,16 @@ class Bugs(unittest.TestCase):
     def test_ack_before_chunk_sync(self):
         """a chunk is acknowledged before its segment is synced: a power cut takes it"""
         self.notices("ack-before-chunk-sync")
+
+    @on_request
+    def test_apply_twice(self):
+        """a command whose answer was lost is applied again: its writer is refused for its own"""
+        self.assertRegex(self.notices("apply-twice"), "key-|once-|miss their copy")
+
+    @on_request
+    def test_unknown_is_unavailable(self):
+        """a gateway that gives up removes chunks that were named: objects can't be read"""
+        self.notices("unknown-is-unavailable")
 
     @on_request
     def test_overwrite_leaks_chunks(self):

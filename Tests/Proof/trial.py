@@ -15,17 +15,22 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE), str(HERE.parent / "Integration")]
 
-from aftermath import repair, rest, restart_later, rot, settle
+from aftermath import copies_in_place, repair, rest, restart_later, rot, settle
 from cluster import DSTNODE, LOGS
+from crowd import Crowd
 from load import Load
 from machines import ProofCluster
-from nemeses import ALL, CHOSEN
+from nemeses import ALL, CHOSEN, CROWDED
 from usage import held
 from writers import Writers, verify
 
 # Requests to whatever hangs are given up after so long: later than a gateway gives up.
 READ_TIMEOUT = 15
 WELL_SECONDS_MAX = 120
+
+
+class NotBegun(AssertionError):
+    """There was no cluster to try anything on: that shows no bug that was looked for."""
 
 
 class Trial:
@@ -37,7 +42,7 @@ class Trial:
         self.cluster = ProofCluster(name, lie, **settings)
         # What happened, with seconds since the beginning.
         self.told = []
-        self.load = self.writers = None
+        self.load = self.writers = self.crowd = None
         # Kinds of nemeses that are yet to have their turn.
         self.deck = []
         self.began = time.monotonic()
@@ -47,10 +52,12 @@ class Trial:
             self.cluster.open().start()
             self.cluster.wait_well()
             client = self.cluster.s3(attempts=10)
-            for bucket in ("contended", "kept"):
+            for bucket in ("contended", "kept", "once"):
                 client.create_bucket(Bucket=bucket)
-        except BaseException:
+        except BaseException as error:
             self.cluster.close(keep=True)
+            if isinstance(error, AssertionError):
+                raise NotBegun(error) from error
             raise
         return self
 
@@ -93,6 +100,7 @@ class Trial:
             self.cluster, "kept", count=writers, large=large, overwrite=True, pause_seconds=0.05,
             read_timeout=READ_TIMEOUT, parts=True, delete=True,
         )
+        self.crowd = Crowd(clients, "once")
         self.load.__enter__()
         self.writers.__enter__()
         self.wait_for_clients()
@@ -132,6 +140,22 @@ class Trial:
             nemesis.end()
         self.tell("ended", " ".join(type(nemesis).__name__ for nemesis in nemeses))
 
+    def replace(self):
+        """A storage node is drained, and gone the moment that it may be: what it alone has by then,
+        it can hand to nobody. Another joins while many write."""
+        cluster = self.cluster
+        cluster.wait_well(WELL_SECONDS_MAX)
+        node = self.random.choice(cluster.of("storage"))
+        cluster.retire(node, WELL_SECONDS_MAX)
+        # Time passes between the copying of a partition and the map that tells of it.
+        for coordinator in cluster.of("coordinator"):
+            coordinator.disk.set(sync_delay_ms=150)
+        with copies_in_place(self), self.crowd.writing():
+            newcomer = cluster.grow()
+            cluster.wait_for_share(newcomer, WELL_SECONDS_MAX)
+            cluster.mend()
+        self.tell("replaced", f"{node.name} by {newcomer.name}")
+
     def cut_power(self, nodes, mood=None):
         cut = self.cluster.cut_power(nodes, self.random.getrandbits(32), mood)
         for name, told in cut.items():
@@ -141,11 +165,14 @@ class Trial:
 
     def finish(self):
         """Mends everything, waits until all is well, and verifies all that was acknowledged."""
+        self.recover()
+        self.verify()
+
+    def recover(self):
         self.cluster.mend()
         self.cluster.wait_well(WELL_SECONDS_MAX)
         self.tell("well", "again")
         self.wait_for_clients(requests=5)
-        self.verify()
 
     def verify(self):
         self.stop_clients()
@@ -153,6 +180,7 @@ class Trial:
         self.load.verify(case)
         for gateway in (0, 1):
             verify(case, self.cluster, self.writers, gateway)
+        self.crowd.verify(self.cluster.s3())
         case.assertEqual([], self.cluster.complaints(), "what the disks could not follow")
         several = {led: who for led, who in self.cluster.leaders().items() if len(who) > 1}
         case.assertEqual({}, several, "terms with two leaders")
@@ -162,7 +190,7 @@ class Trial:
         case.assertEqual([], self.cluster.greed, "more than a node may take of its machine")
         self.cluster.wait_well(WELL_SECONDS_MAX)
         counts = self.load.history.counts()
-        objects, operations = len(self.writers.acked), sum(counts.values())
+        objects, operations = len(self.writers.acked) + len(self.crowd.acked), sum(counts.values())
         self.tell("verified", f"{objects} objects, {operations} operations")
 
     def operations(self):
@@ -173,13 +201,13 @@ class Trial:
         found = {}
         for line in self.told:
             kind = line.split()[1].rstrip(":")
-            if kind in {nemesis.__name__ for nemesis in (*ALL, *CHOSEN)}:
+            if kind in {nemesis.__name__ for nemesis in (*ALL, *CHOSEN, *CROWDED)}:
                 found[kind] = found.get(kind, 0) + 1
         return " ".join(f"{kind}*{count}" for kind, count in sorted(found.items()))
 
 
 def run(seed, seconds, bug="", program=DSTNODE):
-    """A whole trial: mixed nemeses while a node joins, ended by a power cut of all under load."""
+    """A whole trial: mixed nemeses while nodes join and go, and then a power cut of all."""
     # At times what is deleted goes at once, and with it room on the disks.
     grace = random.Random(f"grace {seed}").choice(["1s", "15m"])
     settings = {"DST_BUG": bug} if bug else {}
@@ -193,9 +221,17 @@ def run(seed, seconds, bug="", program=DSTNODE):
         for kind in CHOSEN:
             trial.wait_for_clients(requests=10)
             trial.disturb_once([kind])
+        for kind in CROWDED:
+            trial.wait_for_clients(requests=10)
+            with trial.crowd.writing():
+                trial.disturb_once([kind])
+        trial.replace()
         trial.cut_power(cluster.nodes)
-        trial.finish()
+        trial.recover()
+        trial.stop_clients()
+        # Before everything is read: a reader has copies made that nobody else had missed.
         repair(trial)
+        trial.verify()
         # Again, with nobody writing: what a restart has read must be as durable as what it wrote.
         trial.cut_power(cluster.nodes)
         restart_later(trial)
