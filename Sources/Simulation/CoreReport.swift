@@ -4,22 +4,19 @@ package struct CoreReport<Counts: CoreCounts>: Sendable, CustomStringConvertible
     package private(set) var counts = Counts()
     package private(set) var violations: [CoreViolation] = []
 
-    private static var violationsMax: Int { 10 }
-
     package init() {}
 
-    /// Plays each seed; goes on after a violation, but ends with the tenth.
+    /// Plays each seed, up to the first that fails.
     package init<World: CoreWorld>(
         of _: World.Type, seeds range: Range<UInt64>
     ) where World.Counts == Counts {
-        for seed in range {
+        for seed in range where violations.isEmpty {
             var world = World(seed: seed)
             seeds += 1
             do throws(CoreViolation) {
                 try world.run()
             } catch {
                 violations.append(error)
-                if violations.count >= Self.violationsMax { return }
             }
             counts += world.counts
         }
