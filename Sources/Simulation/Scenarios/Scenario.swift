@@ -36,6 +36,8 @@ package struct Scenario: Sendable {
     /// The cluster's size and timers.
     package var settings = ClusterWorld.Settings()
     var ambushes = Ambush.Settings()
+    /// Draws whatever of all this each seed has of its own.
+    var variation: (@Sendable (inout Scenario, inout SeededRandom) -> Void)?
 
     var hasAmbushes: Bool { disasters.contains { $0.sort == .ambush } }
 
@@ -106,6 +108,14 @@ package struct Scenario: Sendable {
     }
 
     // MARK: Planning
+
+    /// As it is in the world of `seed`.
+    func varied(seed: UInt64) -> Scenario {
+        var scenario = self
+        var random = SeededRandom(seed: seed ^ 0x73_7761_726d)
+        variation?(&scenario, &random)
+        return scenario
+    }
 
     /// What happens in the world of `seed`, in order. Drawn from random numbers of its own, so that
     /// leaving out a disaster changes none of the others.

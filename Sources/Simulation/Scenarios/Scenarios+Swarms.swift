@@ -1,0 +1,55 @@
+import Core
+
+/// Scenarios that nobody has thought of: each seed has a few sorts of disasters, a cluster and
+/// clients of its own (Groce et al., "Swarm Testing", 2012). A few, not all: each sort covers up
+/// what some other does, as a restart does with whatever is stuck.
+extension Scenario {
+    static let ofSwarms: [Scenario] = [
+        Scenario("swarm", "any few disasters that lose no disk, in a cluster of any shape", []) {
+            $0.variation = { $0.drawSwarm(copies: [1, 2, 3, 3, 3, 5], using: &$1) }
+        },
+        Scenario("swarm-loss", "the same, while one storage node's disk rots or is lost", []) {
+            $0.variation = { scenario, random in
+                scenario.drawSwarm(copies: [3, 3, 5], using: &random)
+                scenario.disasters.append((.random(using: &random) ? .rot : .wipe, 2))
+            }
+        },
+    ]
+
+    /// Those that expect nothing of a cluster while they last, and so go with any other.
+    private static let sociable: [Disaster.Sort] = [
+        .kill, .killStorage, .killCoordinator, .stopCoordinator, .powerCut, .everything, .freeze,
+        .cut, .cutLink, .cutPair, .zone, .isolate, .isolateCoordinator, .depose, .mute,
+        .muteStorage, .slowNode, .slowCoordinator, .clockJump, .slowDisk, .fullDisk, .failingDisk,
+        .stuckDisk, .fullLog, .failingLog, .drain, .depart, .ambush,
+    ]
+
+    private mutating func drawSwarm(copies: [Int], using random: inout SeededRandom) {
+        let sorts = Self.sociable.shuffled(using: &random)
+        func any<Value>(of values: [Value]) -> Value {
+            values[.random(in: values.indices, using: &random)]
+        }
+        // What is lost is mostly lost while it moves.
+        let drawn = sorts.prefix(any(of: [2, 3, 4, 6])) + any(of: [[.mend], [.mend, .drain]])
+        disasters = drawn.map { ($0, any(of: [1, 2, 6])) }
+        pauses = 500...6_000
+        downs = 500...any(of: [4_000, 20_000, 80_000])
+
+        settings.coordinatorCount = any(of: [1, 3, 3, 3, 5])
+        settings.founderCount = min(3, settings.coordinatorCount)
+        settings.replicationFactor = any(of: copies)
+        settings.storageCount = settings.replicationFactor + any(of: [0, 1, 1, 2, 3])
+        settings.rangeCount = any(of: [1, 2, 4])
+        settings.keptEntries = any(of: [10, settings.keptEntries])
+        settings.sweepAgeMilliseconds = any(of: [5_000, 60_000])
+        coordinatorsDownMax = any(of: [1, settings.coordinatorCount])
+        storageDownMax = any(of: [1, 2, settings.storageCount])
+
+        clients.count = any(of: [2, 4])
+        clients.keys = any(of: [3, 20, 200])
+        clients.sizes = any(of: [[40, 3_000], [20_000], [40, 20_000, 600_000]])
+        clients.uploadPercent = any(of: [0, 8, 25])
+        clients.bucketPercent = any(of: [0, 9, 40])
+        clients.isThorough = true
+    }
+}
