@@ -195,7 +195,7 @@ let package = Package(
         .executableTarget(
             name: "dstnode",
             dependencies: [
-                "CBuild", "Core", "Messages", "Raft", "Catalogue", "ChunkStore", "Wire",
+                "CBuild", "CTasks", "Core", "Messages", "Raft", "Catalogue", "ChunkStore", "Wire",
                 "ClusterView", "Cloud", "Discovery",
                 "Gateway", "Coordinator", "StorageNode", "Simulation", "S3", "NodeConfiguration",
                 "AdminAPI", argumentParser,

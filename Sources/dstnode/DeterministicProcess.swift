@@ -6,7 +6,9 @@ import Foundation
 /// process begins. And what the suspended tasks of a world hold is never freed, some sixty
 /// megabytes and two hundred open files a world: who plays many goes on in a new process.
 enum DeterministicProcess {
-    private static let variable = "SWIFT_DETERMINISTIC_HASHING"
+    static let variable = "SWIFT_DETERMINISTIC_HASHING"
+    /// This very one, also where its file has been replaced since.
+    static let program = "/proc/self/exe"
     /// Worlds after which to go on anew.
     static let worldsMax = 16
 
@@ -28,7 +30,7 @@ enum DeterministicProcess {
         fflush(nil)
         var words = (CommandLine.arguments.prefix(1) + arguments).map { strdup($0) }
         words.append(nil)
-        execv("/proc/self/exe", words)
+        execv(program, words)
         throw CannotRestart(reason: String(cString: strerror(errno)))
     }
 

@@ -13,3 +13,7 @@ void dst_task_run(void *job);
 
 // What goes to standard error if this thread crashes; NULL: nothing. It is not copied.
 void dst_last_words(const char *line);
+
+// This process is killed after so many seconds of processors, and on Linux when the thread that
+// started it ends. 0, or -1 and `errno`.
+int dst_limit_life(unsigned long long seconds);

@@ -11,7 +11,8 @@ struct SimulateCommand: AsyncParsableCommand {
 
     private static var subcommands: [any ParsableCommand.Type] {
         let always: [any ParsableCommand.Type] = [
-            SimulateClusterCommand.self, Raft.self, Formation.self, Wire.self,
+            SimulateClusterCommand.self, SimulateWorldCommand.self, Raft.self, Formation.self,
+            Wire.self,
         ]
         #if DST_MUTATIONS
             return always + [SimulateMutationsCommand.self]

@@ -1,0 +1,80 @@
+import CTasks
+import Foundation
+import Simulation
+
+/// A process for one world, so that whoever asked outlives a precondition that fails in it, a loop
+/// without an end, and the memory that it never frees.
+struct WorldProcess {
+    enum Outcome: Codable {
+        case well(simulatedSeconds: UInt64)
+        /// A promise did not hold, or the process crashed: look for a smaller world that fails.
+        case broken(String)
+        /// No verdict, and another try would take as long to give none.
+        case undecided(String)
+    }
+
+    /// For the world's files, and its outcome.
+    let directory: String
+    private var outcomeFile: String { directory + "/outcome.json" }
+
+    /// Of a processor. Optimized builds need a hundredth of it, debug builds a tenth.
+    private static func secondsMax(_ trial: WorldTrial) -> UInt64 {
+        900 + trial.milliseconds / 500
+    }
+
+    // MARK: Who asks
+
+    /// - Parameter isSilent: What the world prints goes nowhere.
+    /// - Throws: Why there is no directory, or no process.
+    static func play(_ trial: WorldTrial, isSilent: Bool = false) throws -> Outcome {
+        let world = WorldProcess(directory: "\(ClusterWorld.defaultDirectory)/world-\(UUID())")
+        let files = FileManager.default
+        try files.createDirectory(atPath: world.directory, withIntermediateDirectories: false)
+        defer { try? files.removeItem(atPath: world.directory) }
+        let process = world.process(for: trial, isSilent: isSilent)
+        try process.run()
+        process.waitUntilExit()
+        let status = process.terminationStatus
+        if process.terminationReason == .uncaughtSignal {
+            guard status == SIGKILL else { return .broken("the process crashed, signal \(status)") }
+            return .undecided(
+                "the process was killed, as it is without memory, or when it has not ended after "
+                    + "\(secondsMax(trial)) s of a processor")
+        }
+        guard let told = files.contents(atPath: world.outcomeFile) else {
+            return .undecided("the world could not be played: its process ended with \(status)")
+        }
+        return try JSONDecoder().decode(Outcome.self, from: told)
+    }
+
+    private func process(for trial: WorldTrial, isSilent: Bool) -> Process {
+        let process = Process()
+        process.executableURL = URL(fileURLWithPath: DeterministicProcess.program)
+        process.arguments =
+            ["simulate", "world", "--directory", directory] + WorldOptions.arguments(of: trial)
+        var environment = ProcessInfo.processInfo.environment
+        environment[DeterministicProcess.variable] = "1"
+        process.standardInput = FileHandle.nullDevice
+        if isSilent {
+            process.standardOutput = FileHandle.nullDevice
+            process.standardError = FileHandle.nullDevice
+            // It takes longer than the world.
+            environment["SWIFT_BACKTRACE"] = "enable=no"
+        }
+        process.environment = environment
+        return process
+    }
+
+    // MARK: Who plays
+
+    /// From here on this process ends with the one that asked, and when its time is up.
+    func begin(_ trial: WorldTrial) throws {
+        guard dst_limit_life(Self.secondsMax(trial)) == 0 else {
+            throw POSIXError(POSIXErrorCode(rawValue: errno) ?? .EINVAL)
+        }
+    }
+
+    func tell(_ outcome: Outcome) throws {
+        try JSONEncoder().encode(outcome).write(to: URL(fileURLWithPath: outcomeFile))
+    }
+}

@@ -1,0 +1,36 @@
+import Testing
+
+@testable import Simulation
+
+@Suite struct TrialShrinkingTests {
+    private let whole = WorldTrial(seed: 7, .of(seed: 0), milliseconds: 120_000)
+
+    private func shrink(failing fails: @escaping (WorldTrial) -> Bool) throws -> TrialShrinking {
+        var shrinking = TrialShrinking(whole, failure: "first") { fails($0) ? "again" : nil }
+        try shrinking.run()
+        return shrinking
+    }
+
+    @Test func `two disasters that fail together stay, and no time behind them`() throws {
+        let shrunk = try shrink { Set($0.plan.map(\.number)).isSuperset(of: [2, 9]) }
+        #expect(shrunk.smallest.plan.map(\.number) == [2, 9])
+        #expect((1...1_000).contains(shrunk.smallest.milliseconds - whole.plan[9].at))
+        #expect(shrunk.failure == "again")
+    }
+
+    @Test func `what needs time and no disaster keeps enough of it`() throws {
+        let smallest = try shrink { $0.milliseconds >= 20_000 }.smallest
+        #expect(smallest.plan.isEmpty)
+        #expect((20_000..<40_000).contains(smallest.milliseconds))
+    }
+
+    @Test func `what fails only as it is stays so, after a bounded number of tries`() throws {
+        var tries = 0
+        let shrunk = try shrink { _ in
+            tries += 1
+            return false
+        }
+        #expect(shrunk.smallest.isWhole && shrunk.failure == "first")
+        #expect(tries <= TrialShrinking.attemptsMax + 1)
+    }
+}
