@@ -1,9 +1,12 @@
 """`dstnode simulate cluster`: a seed is a whole world, and the same one each time."""
 
+import os
+import signal
 import subprocess
 import unittest
+from pathlib import Path
 
-from cluster import DSTNODE
+from cluster import DSTNODE, wait_until
 
 
 class Simulation(unittest.TestCase):
@@ -40,12 +43,47 @@ class Simulation(unittest.TestCase):
         self.assertEqual(len(fingerprints), 2)
 
     def test_many_seeds_are_played(self):
-        """more seeds than one process plays, and their sum at the end"""
-        played = self.simulate("--seeds", 18, "--scenario", "calm", "--ticks", 20)
+        """one seed after the other, and their sum at the end"""
+        played = self.simulate("--seeds", 3, "--scenario", "calm", "--ticks", 20)
         self.assertEqual(played.returncode, 0, played.stderr)
         seeds = [line for line in played.stdout.splitlines() if line.startswith("seed")]
-        self.assertEqual([line.split(",")[0] for line in seeds], [f"seed {n}" for n in range(18)])
-        self.assertIn("played 18 of 18 seeds", played.stderr)
+        self.assertEqual([line.split(",")[0] for line in seeds], [f"seed {n}" for n in range(3)])
+        self.assertIn("played 3 of 3 seeds", played.stderr)
+
+    def test_a_world_is_the_same_in_a_process_of_its_own(self):
+        """`simulate world` plays what `simulate cluster` has played"""
+        world = ["--seed", "4", "--scenario", "swarm", "--seconds", "10", "--only", "0,1"]
+        alone = subprocess.run(
+            [DSTNODE, "simulate", "world", *world], capture_output=True, text=True, timeout=300
+        )
+        self.assertIn("seed 4, swarm: ready", alone.stdout)
+        self.assertEqual(alone.stdout, self.simulate(*world).stdout)
+
+    def test_a_crash_names_its_seed_and_is_made_smaller(self):
+        """a world whose process crashes names its seed, and smaller ones are tried"""
+        command = [DSTNODE, "simulate", "--seed", "9", "--scenario", "calm", "--seconds", "20"]
+        environment = {**os.environ, "SWIFT_BACKTRACE": "enable=no"}
+        with subprocess.Popen(command, env=environment, stderr=subprocess.PIPE, text=True) as run:
+            world, directory = wait_until("a world begins", lambda: self.world_of(run), 60, 0.005)
+            os.kill(world, signal.SIGILL)
+            told = run.communicate(timeout=300)[1]
+        self.assertEqual(run.returncode, 1, told)
+        self.assertIn("dstnode simulate world --seed 9 --scenario calm --ticks 200", told)
+        self.assertRegex(told, r"error: commit \S+, seed 9, scenario calm: the process crashed")
+        self.assertFalse(os.path.exists(directory))
+
+    def world_of(self, process):
+        """The id and the directory of the process that plays for it, if there is one."""
+        for folder in Path("/proc").glob("[0-9]*"):
+            try:
+                is_child = f"\nPPid:\t{process.pid}\n" in (folder / "status").read_text()
+                words = (folder / "cmdline").read_text().split("\0") if is_child else []
+            except OSError:
+                # It has ended meanwhile.
+                continue
+            if "--directory" in words:
+                return int(folder.name), words[words.index("--directory") + 1]
+        return None
 
     def test_scenarios_are_listed_and_chosen(self):
         """scenarios are listed, and played without the disasters that are left out"""

@@ -36,6 +36,15 @@ import Testing
         #expect(trial.plan.map { "\($0)" } == [all[0], all[2]].map { "\($0)" })
     }
 
+    @Test func `each seed of a swarm has a cluster and disasters of its own`() throws {
+        func shape(_ seed: UInt64) throws -> String {
+            let scenario = try trial("swarm", seed).scenario
+            return "\(scenario.settings) \(scenario.disasters)"
+        }
+        #expect(try Set((0..<20).map(shape)).count == 20)
+        #expect(try shape(3) == shape(3))
+    }
+
     @Test func `each scenario has a name of its own and plans what it says`() {
         #expect(Set(Scenario.all.map(\.name)).count == Scenario.all.count)
         for scenario in Scenario.all where !scenario.disasters.isEmpty {
