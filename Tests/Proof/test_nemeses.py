@@ -20,10 +20,10 @@ class Disks(unittest.TestCase):
                 storage, leader = cluster.node("s1"), cluster.leader()
                 for node in (storage, leader):
                     node.disk.set(sync_errors=-1)
-                # It must not go on as if it could still promise anything.
-                wait_until("the coordinator stops", lambda: not leader.is_running, 30)
-                self.assertEqual(leader.process.returncode, 1, leader.tail())
-                wait_until("the storage node is sick", lambda: cluster._is_sick(storage), 30)
+                # Neither may go on as if it could still promise anything.
+                for node in (storage, leader):
+                    wait_until(f"{node.name} stops", lambda: not node.is_running, 30)
+                    self.assertEqual(node.process.returncode, 1, node.tail())
                 trial.wait_for_clients()
                 self.mend(trial)
             with self.subTest("full"):
