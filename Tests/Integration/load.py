@@ -25,6 +25,7 @@ SIZES = [40, 3 * KIB, 8 * KIB, 64 * KIB + 1, 200 * KIB]
 PAGE_KEYS = 7
 # The pace of one client. The load is there to see, not to wear the machine down.
 PAUSE_SECONDS_MAX = 0.06
+WITNESS_PAUSE_SECONDS = 0.3
 # How often a client has a rival change the same version at the same moment.
 DUELS = 0.04
 # Two loads may work on the same keys: their clients, and so their bytes, have names of their own.
@@ -36,9 +37,12 @@ class Load:
 
     They contend for the keys on purpose. No client tries again by itself: each attempt is an
     operation of the history, and each goes to a gateway drawn at random.
+
+    `witnesses`: each gateway has a reader and a writer of its own besides. Where writes hang at one
+    gateway, all others soon wait there: nobody would read from it, or write elsewhere.
     """
 
-    def __init__(self, clients, bucket, seed=1, threads=6, keys=16):
+    def __init__(self, clients, bucket, seed=1, threads=6, keys=16, witnesses=False):
         self.clients, self.bucket = clients, bucket
         self.number = next(_numbers)
         self.keys = [f"key-{number:02d}" for number in range(keys)]
@@ -51,10 +55,10 @@ class Load:
         self._avoided = None
         self._lock = threading.Lock()
         self._stop = threading.Event()
-        self._threads = [
-            threading.Thread(target=self._run, args=(number, seed), daemon=True)
-            for number in range(threads)
-        ]
+        self._threads = [self._thread(self._contend, number, seed) for number in range(threads)]
+        if witnesses:
+            for gateway, ask in itertools.product(range(len(clients)), (_Client.head, _Client.put)):
+                self._threads.append(self._thread(self._witness, gateway, ask, seed))
 
     def __enter__(self):
         for thread in self._threads:
@@ -109,21 +113,33 @@ class Load:
         silent = [str(operation) for operation in last if operation.answer != OK]
         case.assertEqual([], silent, "the cluster should serve everything by now")
 
-    def _run(self, number, seed):
+    def _thread(self, work, *arguments):
+        def run():
+            try:
+                work(*arguments)
+            except Exception:
+                # A client that falls must not look like one that was satisfied.
+                self.unexpected.append(traceback.format_exc())
+
+        return threading.Thread(target=run, daemon=True)
+
+    def _contend(self, number, seed):
         name = f"{self.number}.{number}"
         worker, rival = (
             _Client(self, who, random.Random(f"{seed}/{who}"), self.clients)
             for who in (name, f"{name}-rival")
         )
-        try:
-            while not self._stop.is_set():
-                if worker.random.random() < DUELS:
-                    worker.duel(rival)
-                worker.work()
-                self._stop.wait(worker.random.uniform(0, PAUSE_SECONDS_MAX))
-        except Exception:
-            # A client that falls must not look like one that was satisfied.
-            self.unexpected.append(traceback.format_exc())
+        while not self._stop.is_set():
+            if worker.random.random() < DUELS:
+                worker.duel(rival)
+            worker.work()
+            self._stop.wait(worker.random.uniform(0, PAUSE_SECONDS_MAX))
+
+    def _witness(self, gateway, ask, seed):
+        name = f"{self.number}.{ask.__name__}-at-{gateway}"
+        witness = _Client(self, name, random.Random(f"{seed}/{name}"), [self.clients[gateway]])
+        while not self._stop.wait(WITNESS_PAUSE_SECONDS):
+            ask(witness, self.keys[0])
 
 
 class _Client:

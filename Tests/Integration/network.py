@@ -118,6 +118,14 @@ class Network:
                     "iptables", "-w", "-A", way, which, address, "-j", "DROP",
                 )
 
+    def refuse(self, machine, addresses):
+        """Connections from the addresses to the machine are reset: who calls knows at once."""
+        for address in addresses:
+            ip(
+                "netns", "exec", self._name(machine), "iptables", "-w", "-A", "INPUT",
+                "-s", address, "-p", "tcp", "-j", "REJECT", "--reject-with", "tcp-reset",
+            )
+
     def unblock(self, machine):
         ip("netns", "exec", self._name(machine), "iptables", "-w", "-F")
 

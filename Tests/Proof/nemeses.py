@@ -119,6 +119,9 @@ class Island(Partition):
         others = [node.host for node in self.cluster.of("coordinator") if node is not leader]
         for node in self.cut_off:
             self.cluster.network.block(node.name, others)
+        # They would wait for it until the gateway beside it knows that it is out of date.
+        gateways = [node.host for node in self.cluster.of("gateway") if node is not gateway]
+        self.cluster.network.refuse(leader.name, gateways)
         return names(self.cut_off)
 
 

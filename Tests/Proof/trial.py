@@ -95,7 +95,7 @@ class Trial:
         clients = [
             self.cluster.s3(gateway, attempts=1, read_timeout=READ_TIMEOUT) for gateway in (0, 1)
         ]
-        self.load = Load(clients, "contended", seed=self.seed, threads=threads)
+        self.load = Load(clients, "contended", seed=self.seed, threads=threads, witnesses=True)
         self.writers = Writers(
             self.cluster, "kept", count=writers, large=large, overwrite=True, pause_seconds=0.05,
             read_timeout=READ_TIMEOUT, parts=True, delete=True,
