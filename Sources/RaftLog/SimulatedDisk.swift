@@ -179,7 +179,8 @@ extension [UInt8] {
         if count < self.count {
             removeLast(self.count - count)
         } else {
-            append(contentsOf: repeatElement(0, count: count - self.count))
+            // Not `repeatElement`: unoptimized and under a sanitizer it takes seconds a megabyte.
+            append(contentsOf: [UInt8](repeating: 0, count: count - self.count))
         }
     }
 }

@@ -55,8 +55,12 @@ final class CounterHistory: Sendable {
             }
         }
         // A read cannot see an add that had not begun.
+        var lastBegins = adds.map(\.begin)
+        for place in lastBegins.indices.dropFirst() {
+            lastBegins[place] = max(lastBegins[place], lastBegins[place - 1])
+        }
         for read in all where !read.isAdd && read.value > 0 {
-            if adds[..<read.value].contains(where: { $0.begin > read.end }) {
+            if read.value > adds.count || lastBegins[read.value - 1] > read.end {
                 return "\(read) saw the future"
             }
         }
