@@ -44,11 +44,11 @@ class Simulation(unittest.TestCase):
 
     def test_many_seeds_are_played(self):
         """one seed after the other, and their sum at the end"""
-        played = self.simulate("--seeds", 3, "--scenario", "calm", "--ticks", 20)
+        played = self.simulate("--seeds", 18, "--scenario", "calm", "--ticks", 20)
         self.assertEqual(played.returncode, 0, played.stderr)
         seeds = [line for line in played.stdout.splitlines() if line.startswith("seed")]
-        self.assertEqual([line.split(",")[0] for line in seeds], [f"seed {n}" for n in range(3)])
-        self.assertIn("played 3 of 3 seeds", played.stderr)
+        self.assertEqual([line.split(",")[0] for line in seeds], [f"seed {n}" for n in range(18)])
+        self.assertIn("played 18 of 18 seeds", played.stderr)
 
     def test_a_world_is_the_same_in_a_process_of_its_own(self):
         """`simulate world` plays what `simulate cluster` has played"""
