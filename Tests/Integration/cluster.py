@@ -256,14 +256,18 @@ class Cluster:
         """0 where `dstnode status` finds all well, 2 where something is wrong."""
         return self._status().returncode
 
-    def _status(self):
+    def dstnode(self, *arguments, gateway=0, seconds=180):
+        """An operator's command, as it has ended: well or not."""
         return subprocess.run(
-            [DSTNODE, "status", "--json", "--endpoint", self.endpoint],
-            env=self.client_environment(),
+            [DSTNODE, *arguments],
+            env=self.client_environment(gateway),
             capture_output=True,
             text=True,
-            timeout=30,
+            timeout=seconds,
         )
+
+    def _status(self):
+        return self.dstnode("status", "--json", "--endpoint", self.endpoint, seconds=30)
 
     def status(self):
         answer = self._status()

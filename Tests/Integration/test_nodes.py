@@ -1,9 +1,8 @@
 """What an operator decides about nodes: drain, undrain, remove."""
 
-import subprocess
 import unittest
 
-from cluster import DSTNODE, Cluster, free_ports, wait_until
+from cluster import Cluster, free_ports, wait_until
 from cluster_case import ClusterCase
 from writers import Writers, verify
 
@@ -12,13 +11,7 @@ class NodeCase(ClusterCase):
     """What the classes share."""
 
     def dstnode(self, *arguments):
-        return subprocess.run(
-            [DSTNODE, *arguments],
-            env=self.cluster.client_environment(),
-            capture_output=True,
-            text=True,
-            timeout=180,
-        )
+        return self.cluster.dstnode(*arguments)
 
     def report(self, label):
         nodes = self.cluster.status()["nodes"]

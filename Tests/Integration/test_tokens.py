@@ -21,13 +21,7 @@ from content import content
 
 class JoiningCase(ClusterCase):
     def dstnode(self, *arguments, gateway=0):
-        return subprocess.run(
-            [DSTNODE, *arguments],
-            env=self.cluster.client_environment(gateway),
-            capture_output=True,
-            text=True,
-            timeout=60,
-        )
+        return self.cluster.dstnode(*arguments, gateway=gateway, seconds=60)
 
     def token(self, role, *arguments):
         answer = self.dstnode("token", "create", "--role", role, *arguments)

@@ -4,7 +4,6 @@ import json
 import mmap
 import re
 import struct
-import subprocess
 
 from audit import applied
 from cluster import DSTNODE, Cluster, clock_library, http_get, wait_until
@@ -98,10 +97,7 @@ class ProofCluster(Cluster):
         wait_until("it is removed", lambda: self._operate("node", "remove", node.name), 60, 0.5)
 
     def _operate(self, *arguments, seconds=30):
-        done = subprocess.run(
-            [DSTNODE, *arguments], env=self.client_environment(), capture_output=True, text=True,
-            timeout=seconds,
-        )
+        done = self.dstnode(*arguments, seconds=seconds)
         assert done.returncode == 0, f"{' '.join(arguments)}: {done.stdout}{done.stderr}"
         return True
 
