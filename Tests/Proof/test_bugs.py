@@ -11,6 +11,9 @@ from trial import NotBegun, knows_bugs, run
 # A build that knows bugs (DST_TESTS).
 PROGRAM = os.environ.get("DSTNODE_BUGS") or DSTNODE
 SECONDS = 10
+# What is told of bytes that were acknowledged and are gone, by whoever looks first: the audit, the
+# history, the writers, the crowd.
+LOST = r"miss their copy|key-|\d+ of \d+ objects|once-"
 
 
 @unittest.skipUnless(knows_bugs(PROGRAM), "needs a build that knows bugs: DSTNODE_BUGS")
@@ -35,12 +38,12 @@ class Bugs(unittest.TestCase):
     @on_request
     def test_ack_before_log_sync(self):
         """entries are acknowledged before the log is synced: a power cut takes them"""
-        self.notices("ack-before-log-sync")
+        self.assertRegex(self.notices("ack-before-log-sync"), LOST)
 
     @on_request
     def test_ack_before_chunk_sync(self):
         """a chunk is acknowledged before its segment is synced: a power cut takes it"""
-        self.notices("ack-before-chunk-sync")
+        self.assertRegex(self.notices("ack-before-chunk-sync"), LOST)
 
     @on_request
     def test_apply_twice(self):
@@ -50,7 +53,7 @@ class Bugs(unittest.TestCase):
     @on_request
     def test_unknown_is_unavailable(self):
         """a gateway that gives up removes chunks that were named: objects can't be read"""
-        self.notices("unknown-is-unavailable")
+        self.assertRegex(self.notices("unknown-is-unavailable"), LOST)
 
     @on_request
     def test_overwrite_leaks_chunks(self):
