@@ -1,6 +1,8 @@
 """`dstnode simulate cluster`: a seed is a whole world, and the same one each time."""
 
 import os
+import re
+import resource
 import signal
 import subprocess
 import unittest
@@ -60,20 +62,57 @@ class Simulation(unittest.TestCase):
         self.assertEqual(alone.stdout, self.simulate(*world).stdout)
 
     def test_a_crash_names_its_seed_and_is_made_smaller(self):
-        """a world whose process crashes names its seed, and smaller ones are tried"""
-        command = [DSTNODE, "simulate", "--seed", "9", "--scenario", "calm", "--seconds", "20"]
+        """of a world that crashes whenever one disaster is in it, that disaster is left"""
+
+        def crash(world, options):
+            if "1" in options.get("--only", "1").split(","):
+                os.kill(world, signal.SIGILL)
+
+        told = self.interfere(crash, "--seed", 9, "--scenario", "leaders", "--seconds", 30)
+        self.assertRegex(told, r"fails with 1 of ([2-9]|\d\d+) disasters")
+        smallest = re.search(r"world --seed 9 --scenario leaders --ticks (\d+) --only 1\n", told)
+        self.assertTrue(smallest and int(smallest[1]) < 300, told)
+        self.assertRegex(told, r"error: commit \S+, seed 9, scenario leaders: the process crashed")
+
+    def test_a_world_without_an_end_is_killed_and_named(self):
+        """a world limits its time on the processor, and is not played again when that is up"""
+
+        def shorten(world, _options):
+            def is_limited():
+                return resource.prlimit(world, resource.RLIMIT_CPU)[1] != resource.RLIM_INFINITY
+
+            wait_until("it has a limit", is_limited, 60, 0.01)
+            resource.prlimit(world, resource.RLIMIT_CPU, (1, 1))
+
+        told = self.interfere(shorten, "--seed", 9, "--scenario", "calm", "--seconds", 3600)
+        self.assertRegex(told, r"error: commit \S+, seed 9, scenario calm: the process was killed")
+        self.assertNotIn("smaller", told)
+
+    def interfere(self, act, *arguments):
+        """What a run tells that fails as `act(id, options)` is done to each world's process."""
+        command = [DSTNODE, "simulate", *map(str, arguments)]
         environment = {**os.environ, "SWIFT_BACKTRACE": "enable=no"}
+        directories = set()
+
+        def world_or_end():
+            world = self.world_of(run)
+            is_new = world and world[1]["--directory"] not in directories
+            return world if is_new else run.poll() is not None
+
         with subprocess.Popen(command, env=environment, stderr=subprocess.PIPE, text=True) as run:
-            world, directory = wait_until("a world begins", lambda: self.world_of(run), 60, 0.005)
-            os.kill(world, signal.SIGILL)
-            told = run.communicate(timeout=300)[1]
+            try:
+                while (world := wait_until("a world begins", world_or_end, 300, 0.01)) is not True:
+                    directories.add(world[1]["--directory"])
+                    act(*world)
+            finally:
+                run.kill()
+            told = run.stderr.read()
         self.assertEqual(run.returncode, 1, told)
-        self.assertIn("dstnode simulate world --seed 9 --scenario calm --ticks 200", told)
-        self.assertRegex(told, r"error: commit \S+, seed 9, scenario calm: the process crashed")
-        self.assertFalse(os.path.exists(directory))
+        self.assertEqual([], [*filter(os.path.exists, directories)])
+        return told
 
     def world_of(self, process):
-        """The id and the directory of the process that plays for it, if there is one."""
+        """The id and the options of the process that plays for it, if there is one."""
         for folder in Path("/proc").glob("[0-9]*"):
             try:
                 is_child = f"\nPPid:\t{process.pid}\n" in (folder / "status").read_text()
@@ -82,7 +121,7 @@ class Simulation(unittest.TestCase):
                 # It has ended meanwhile.
                 continue
             if "--directory" in words:
-                return int(folder.name), words[words.index("--directory") + 1]
+                return int(folder.name), dict(zip(words, words[1:]))
         return None
 
     def test_scenarios_are_listed_and_chosen(self):
