@@ -85,7 +85,7 @@ struct FileChange: Equatable {
     private static func resize(_ content: inout [UInt8], to count: Int) {
         if content.count > count { content.removeLast(content.count - count) }
         if content.count < count {
-            content.append(contentsOf: repeatElement(0, count: count - content.count))
+            content.append(contentsOf: [UInt8](repeating: 0, count: count - content.count))
         }
     }
 }

@@ -67,8 +67,8 @@ struct TrackedFile {
         for start in stride(from: 0, to: content.count, by: Self.pageBytes) {
             let range = start..<min(start + Self.pageBytes, content.count)
             var old = Array(onDisk[range.clamped(to: onDisk.indices)])
-            old += repeatElement(0, count: range.count - old.count)
-            if !old.elementsEqual(content[range]) { forgotten[start / Self.pageBytes] = old }
+            old += [UInt8](repeating: 0, count: range.count - old.count)
+            if old[...] != content[range] { forgotten[start / Self.pageBytes] = old }
         }
         changes = []
     }
