@@ -15,7 +15,25 @@ import Testing
         @Test(arguments: Self.quick)
         func `a bug that is built in is noticed`(mutation: Mutation) throws {
             let known = try #require(KnownMutation.all.first { $0.mutation == mutation })
-            #expect(try known.hunt() != nil, "\(mutation)")
+            #expect(try known.hunt(play: playHere) != nil, "\(mutation)")
+        }
+
+        private func playHere(_ trial: WorldTrial, _ mutation: Mutation?) throws -> WorldOutcome {
+            Mutation.activate(mutation)
+            defer { Mutation.activate(nil) }
+            do {
+                return .well(simulatedSeconds: try trial.play().simulatedSeconds)
+            } catch let violation as WorldViolation {
+                return .broken(violation.text)
+            }
+        }
+
+        @Test(arguments: [WorldOutcome.broken("with and without the bug"), .undecided("killed")])
+        func `a world that is never well has noticed nothing`(outcome: WorldOutcome) {
+            let hunt = MutationHunt(.skipIfMatch, scenarios: ["calm"])
+            #expect(throws: MutationHunt.Inconclusive.self) {
+                try hunt.run(from: 1 << 40, worlds: 1) { _, _ in outcome }
+            }
         }
 
         @Test func `no bug is built in where none was asked for`() {

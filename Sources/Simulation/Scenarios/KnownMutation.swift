@@ -25,12 +25,11 @@ import Core
         ///
         /// - Returns: `nil`: nobody noticed.
         /// - Throws: Why a world could not be played.
-        package func hunt() throws -> MutationHunt.Found? {
+        package func hunt(play: MutationHunt.Play) throws -> MutationHunt.Found? {
             let hunt = MutationHunt(mutation, scenarios: [scenario])
-            return try hunt.run(from: seed, worlds: Self.worldsThere)
+            return try hunt.run(from: seed, worlds: Self.worldsThere, play: play)
                 ?? hunt.run(
-                    from: 0,
-                    worlds: isOfCore ? Self.worldsOfCoresMax : Self.worldsMax)
+                    from: 0, worlds: isOfCore ? Self.worldsOfCoresMax : Self.worldsMax, play: play)
         }
 
         package static let all = [

@@ -19,6 +19,20 @@ import Core
             }
         }
 
+        /// A world that says nothing of the bug: play it by itself, and see what is wrong with it.
+        package struct Inconclusive: Error, CustomStringConvertible {
+            package let description: String
+
+            init(_ trial: WorldTrial, with mutation: Mutation?, _ text: String) {
+                description =
+                    "seed \(trial.seed), scenario \(trial.scenario.name), "
+                    + "with \(mutation?.rawValue ?? "no bug"): \(text)"
+            }
+        }
+
+        /// Plays a whole cluster with this bug built in, or with none.
+        package typealias Play = (WorldTrial, Mutation?) throws -> WorldOutcome
+
         /// What is no scenario of whole clusters: worlds of one core alone, which are so short that
         /// there are ``coreFactor`` of them for one of the others.
         package static func core(_ name: String) -> (any CoreWorld.Type)? {
@@ -46,11 +60,9 @@ import Core
 
         /// - Parameter worlds: At most so many are played, the scenarios in turn.
         /// - Returns: `nil`: nobody noticed.
-        /// - Throws: Why a world could not be played; ``WorldViolation`` of a world that is not
-        ///   well without the bug either, and so shows nothing.
-        package func run(
-            from first: UInt64, worlds: Int, progress: (String) -> Void = { _ in }
-        ) throws -> Found? {
+        /// - Throws: What `play` throws; ``Inconclusive``, or a core's violation, for a world that
+        ///   is not well without the bug either, or has no verdict.
+        package func run(from first: UInt64, worlds: Int, play: Play) throws -> Found? {
             if let core, let world = Self.core(core) {
                 return try hunt(
                     in: world, named: core, from: first, worlds: worlds * Self.coreFactor)
@@ -58,13 +70,15 @@ import Core
             for number in 0..<worlds {
                 let scenario = scenarios[number % scenarios.count]
                 let seed = first + UInt64(number / scenarios.count)
-                progress("\(scenario.name) \(seed)")
                 let trial = WorldTrial(seed: seed, scenario)
-                guard let violation = try playWithBug(trial) else { continue }
-                try Self.expectSound(trial)
-                return Found(
-                    worlds: number + 1, scenario: scenario.name, seed: seed,
-                    text: violation.text)
+                switch try play(trial, mutation) {
+                case .well: continue
+                case .undecided(let text): throw Inconclusive(trial, with: mutation, text)
+                case .broken(let text):
+                    try Self.expectSound(trial, play: play)
+                    return Found(
+                        worlds: number + 1, scenario: scenario.name, seed: seed, text: text)
+                }
             }
             return nil
         }
@@ -88,21 +102,12 @@ import Core
         /// Worlds that this process has found to be well: many bugs share one.
         private static let sound = Mutex<Set<String>>([])
 
-        private static func expectSound(_ trial: WorldTrial) throws {
+        private static func expectSound(_ trial: WorldTrial, play: Play) throws {
             let name = "\(trial.scenario.name) \(trial.seed)"
             if sound.withLock({ $0.contains(name) }) { return }
-            _ = try trial.play()
-            sound.withLock { _ = $0.insert(name) }
-        }
-
-        private func playWithBug(_ trial: WorldTrial) throws -> WorldViolation? {
-            Mutation.activate(mutation)
-            defer { Mutation.activate(nil) }
-            do {
-                _ = try trial.play()
-                return nil
-            } catch let violation as WorldViolation {
-                return violation
+            switch try play(trial, nil) {
+            case .well: sound.withLock { _ = $0.insert(name) }
+            case .broken(let text), .undecided(let text): throw Inconclusive(trial, with: nil, text)
             }
         }
     }

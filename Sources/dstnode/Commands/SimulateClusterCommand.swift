@@ -1,5 +1,4 @@
 import ArgumentParser
-import Core
 import Simulation
 
 /// `dstnode simulate cluster`: worlds of the real code, one seed each.
@@ -48,15 +47,13 @@ struct SimulateClusterCommand: ParsableCommand {
     private func live(_ trial: WorldTrial) throws -> UInt64 {
         let failure: String
         switch try WorldProcess.play(trial) {
-        case .well(let seconds): return seconds
+        case .well(let seconds, _): return seconds
         case .undecided(let text): failure = text
         case .broken(let text):
             failure = text
             if !noShrink, trial.isWhole { try shrink(trial, failure: text) }
         }
-        Terminal.complain(
-            "error: commit \(NodeBase.commit), seed \(trial.seed), "
-                + "scenario \(trial.scenario.name): \(failure)")
+        SimulateWorldCommand.complain(of: trial, failure)
         throw ExitCode(1)
     }
 

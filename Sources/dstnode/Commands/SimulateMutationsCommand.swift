@@ -22,12 +22,6 @@
         var worlds = 30
         @Option(help: "The first seed.")
         var seed: UInt64 = 0
-        @Option(help: .hidden)
-        var from = 0
-        @Option(help: .hidden)
-        var missed: [String] = []
-        @Option(help: .hidden)
-        var end: Int64?
         @Option(help: "Scenarios in turn, instead of those that suit the bug.")
         var scenario: [String] = []
 
@@ -51,34 +45,16 @@
 
         func run() throws {
             try DeterministicProcess.ensure()
-            let all = known ? KnownMutation.all.map(Hunt.init) : try unknown()
-            let hunts = all[(first % all.count)...] + all[..<(first % all.count)]
-            let clock = SystemClocks()
-            let end = self.end ?? atMost.map { clock.wall.milliseconds + $0 * 1_000 }
-            var missed = self.missed
-            var played = 0
-            for (number, hunt) in hunts.enumerated().dropFirst(from) {
-                if let end, clock.wall.milliseconds >= end {
-                    Terminal.say("looked for \(number) of \(hunts.count) bugs in the time given")
+            let all = wanted
+            let bugs = all[(first % all.count)...] + all[..<(first % all.count)]
+            let begun = ContinuousClock.now
+            var missed: [String] = []
+            for (number, bug) in bugs.enumerated() {
+                if let atMost, .now - begun >= .seconds(atMost) {
+                    Terminal.say("looked for \(number) of \(bugs.count) bugs in the time given")
                     break
                 }
-                if played >= DeterministicProcess.worldsMax {
-                    let rest = ["--from", "\(number)"] + missed.flatMap { ["--missed", $0] }
-                    try DeterministicProcess.become(
-                        arguments + rest + (end.map { ["--end", "\($0)"] } ?? []))
-                }
-                let name = hunt.mutation.rawValue
-                let passesBefore = Mutation.passCount
-                let found = try hunt.run { Terminal.progress("\(name): \($0)") }
-                Terminal.endProgress()
-                if found == nil { missed.append(name) }
-                // Those of one core leave nothing behind.
-                if found.map({ MutationHunt.core($0.scenario) == nil }) ?? true {
-                    played += (found?.worlds ?? worlds) + 1
-                }
-                let passes = Mutation.passCount - passesBefore
-                Terminal.say(
-                    "\(name): \(found?.description ?? "not noticed, passed \(passes) times")")
+                if try !isNoticed(bug) { missed.append(bug.rawValue) }
             }
             guard missed.isEmpty else {
                 Terminal.complain("error: not noticed: \(missed.joined(separator: ", "))")
@@ -86,41 +62,37 @@
             }
         }
 
-        private func unknown() throws -> [Hunt] {
-            let wanted = mutation.compactMap { Mutation(rawValue: $0) }
-            return (wanted.isEmpty ? Mutation.allCases : wanted).map { mutation in
-                Hunt(mutation: mutation) { progress in
-                    try MutationHunt(mutation, scenarios: scenario.isEmpty ? nil : scenario)
-                        .run(from: seed, worlds: worlds, progress: progress)
-                }
-            }
+        private var wanted: [Mutation] {
+            guard mutation.isEmpty else { return mutation.compactMap(Mutation.init) }
+            return known ? KnownMutation.all.map(\.mutation) : Mutation.allCases
         }
 
-        private struct Hunt {
-            let mutation: Mutation
-            let run: (_ progress: (String) -> Void) throws -> MutationHunt.Found?
-
-            init(
-                mutation: Mutation,
-                run: @escaping (_ progress: (String) -> Void) throws -> MutationHunt.Found?
-            ) {
-                self.mutation = mutation
-                self.run = run
+        /// Prints its line.
+        private func isNoticed(_ bug: Mutation) throws -> Bool {
+            // Worlds of one core are played in this process, and count here.
+            var passes = -Mutation.passCount
+            let found = try hunt(bug) { trial, builtIn in
+                Terminal.progress("\(bug.rawValue): \(trial.scenario.name) \(trial.seed)")
+                let outcome = try WorldProcess.play(
+                    trial, isSilent: true, variables: [Mutation.variable: builtIn?.rawValue ?? ""])
+                if case .well(_, let count) = outcome { passes += count }
+                return outcome
             }
-
-            init(_ known: KnownMutation) {
-                self.init(mutation: known.mutation) { _ in try known.hunt() }
-            }
+            passes += Mutation.passCount
+            Terminal.endProgress()
+            Terminal.say(
+                "\(bug.rawValue): \(found?.description ?? "not noticed, passed \(passes) times")")
+            return found != nil
         }
 
-        /// What was said to this process, but for where it began.
-        private var arguments: [String] {
-            var arguments = ["simulate", "mutations"]
-            if known { arguments.append("--known") }
-            arguments += mutation.flatMap { ["--mutation", $0] }
-            arguments += ["--worlds", "\(worlds)", "--seed", "\(seed)", "--first", "\(first)"]
-            arguments += scenario.flatMap { ["--scenario", $0] }
-            return arguments
+        private func hunt(
+            _ bug: Mutation, play: MutationHunt.Play
+        ) throws -> MutationHunt.Found? {
+            if known, let place = KnownMutation.all.first(where: { $0.mutation == bug }) {
+                return try place.hunt(play: play)
+            }
+            return try MutationHunt(bug, scenarios: scenario.isEmpty ? nil : scenario)
+                .run(from: seed, worlds: worlds, play: play)
         }
     }
 #endif

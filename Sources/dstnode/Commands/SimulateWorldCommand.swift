@@ -1,4 +1,5 @@
 import ArgumentParser
+import Core
 import Simulation
 
 /// `dstnode simulate world`: what `simulate cluster` starts for each of its seeds.
@@ -20,11 +21,28 @@ struct SimulateWorldCommand: ParsableCommand {
         do {
             let report = try trial.play(in: directory ?? ClusterWorld.defaultDirectory)
             Terminal.say("\(report)")
-            try process?.tell(.well(simulatedSeconds: report.simulatedSeconds))
+            try process?.tell(
+                .well(simulatedSeconds: report.simulatedSeconds, passCount: passCount))
         } catch let violation as WorldViolation {
             Terminal.complain("\(violation)")
             try process?.tell(.broken(violation.text))
+            if process == nil { Self.complain(of: trial, violation.text) }
             throw ExitCode(1)
         }
+    }
+
+    /// The last line of a failure: all that somebody else needs to see it too.
+    static func complain(of trial: WorldTrial, _ failure: String) {
+        Terminal.complain(
+            "error: commit \(NodeBase.commit), seed \(trial.seed), "
+                + "scenario \(trial.scenario.name): \(failure)")
+    }
+
+    private var passCount: Int {
+        #if DST_MUTATIONS
+            Mutation.passCount
+        #else
+            0
+        #endif
     }
 }

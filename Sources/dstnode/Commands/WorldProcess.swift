@@ -3,16 +3,9 @@ import Foundation
 import Simulation
 
 /// A process for one world, so that whoever asked outlives a precondition that fails in it, a loop
-/// without an end, and the memory that it never frees.
+/// without an end, and what its suspended tasks never free: some sixty megabytes and two hundred
+/// open files.
 struct WorldProcess {
-    enum Outcome: Codable {
-        case well(simulatedSeconds: UInt64)
-        /// A promise did not hold, or the process crashed: look for a smaller world that fails.
-        case broken(String)
-        /// No verdict, and another try would take as long to give none.
-        case undecided(String)
-    }
-
     /// For the world's files, and its outcome.
     let directory: String
     private var outcomeFile: String { directory + "/outcome.json" }
@@ -24,14 +17,19 @@ struct WorldProcess {
 
     // MARK: Who asks
 
-    /// - Parameter isSilent: What the world prints goes nowhere.
+    /// - Parameters:
+    ///   - isSilent: What the world prints goes nowhere.
+    ///   - variables: Of its environment, in place of those of this process.
     /// - Throws: Why there is no directory, or no process.
-    static func play(_ trial: WorldTrial, isSilent: Bool = false) throws -> Outcome {
+    static func play(
+        _ trial: WorldTrial, isSilent: Bool = false, variables: [String: String] = [:]
+    ) throws -> WorldOutcome {
         let world = WorldProcess(directory: "\(ClusterWorld.defaultDirectory)/world-\(UUID())")
         let files = FileManager.default
         try files.createDirectory(atPath: world.directory, withIntermediateDirectories: false)
         defer { try? files.removeItem(atPath: world.directory) }
         let process = world.process(for: trial, isSilent: isSilent)
+        process.environment?.merge(variables) { $1 }
         try process.run()
         process.waitUntilExit()
         let status = process.terminationStatus
@@ -44,7 +42,7 @@ struct WorldProcess {
         guard let told = files.contents(atPath: world.outcomeFile) else {
             return .undecided("the world could not be played: its process ended with \(status)")
         }
-        return try JSONDecoder().decode(Outcome.self, from: told)
+        return try JSONDecoder().decode(WorldOutcome.self, from: told)
     }
 
     private func process(for trial: WorldTrial, isSilent: Bool) -> Process {
@@ -74,7 +72,7 @@ struct WorldProcess {
         }
     }
 
-    func tell(_ outcome: Outcome) throws {
+    func tell(_ outcome: WorldOutcome) throws {
         try JSONEncoder().encode(outcome).write(to: URL(fileURLWithPath: outcomeFile))
     }
 }
