@@ -46,12 +46,14 @@ final class ChunkFanOut: Sendable {
         var cancelled: [any ChunkWriteStream] = []
     }
 
+    let chunk: ChunkID
     private let state: Mutex<State>
     private let ackedCountMin: Int
     private let clocks: any Clocks
     private let avoided: AvoidedNodes
 
-    init(choice: PartitionChoice, clocks: any Clocks, avoided: AvoidedNodes) {
+    init(of chunk: ChunkID, choice: PartitionChoice, clocks: any Clocks, avoided: AvoidedNodes) {
+        self.chunk = chunk
         self.clocks = clocks
         self.avoided = avoided
         ackedCountMin = choice.ackedCountMin

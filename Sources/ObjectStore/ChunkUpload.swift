@@ -60,7 +60,7 @@ struct ChunkUpload {
         let chunk = ChunkID(
             partition: choice.partition, born: writing.clocks.wall, using: &random)
         let fanOut = ChunkFanOut(
-            choice: choice, clocks: writing.clocks, avoided: writing.avoided)
+            of: chunk, choice: choice, clocks: writing.clocks, avoided: writing.avoided)
         writing.watch.add(fanOut)
         let deadline = MonotonicTime(
             milliseconds: now.milliseconds + ObjectStoreLimits.chunkWrite)

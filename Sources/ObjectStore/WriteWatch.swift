@@ -5,14 +5,14 @@ import Synchronization
 /// own.
 final class WriteWatch: Sendable {
     // At most two chunks a stream: bounded by the memory budget.
-    private let watched = Mutex<[ObjectIdentifier: ChunkFanOut]>([:])
+    private let watched = Mutex<[ChunkID: ChunkFanOut]>([:])
 
     func add(_ fanOut: ChunkFanOut) {
-        watched.withLock { $0[ObjectIdentifier(fanOut)] = fanOut }
+        watched.withLock { $0[fanOut.chunk] = fanOut }
     }
 
     func remove(_ fanOut: ChunkFanOut) {
-        watched.withLock { _ = $0.removeValue(forKey: ObjectIdentifier(fanOut)) }
+        watched.withLock { _ = $0.removeValue(forKey: fanOut.chunk) }
     }
 
     var count: Int { watched.withLock { $0.count } }

@@ -38,6 +38,8 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
     var ownHello: ProtoHello?
     var peerCluster: ClusterID?
     var ownCluster: ClusterID?
+    /// Server: its number among those that were let in, from 1; 0 until then.
+    var admission: UInt64 = 0
     /// Of the beginning, and of the end of a connection that drains.
     var handshakeTimer: Scheduled<Void>?
 

@@ -9,7 +9,9 @@ import Synchronization
 package final class WireServer: Sendable {
     private struct State {
         var routes: WireRoutes
-        var connections: [ObjectIdentifier: WireConnection] = [:]
+        /// By ``WireConnection/admission``.
+        var connections: [UInt64: WireConnection] = [:]
+        var admissionCount: UInt64 = 0
         var isStopping = false
         var expelled: Set<NodeID> = []
         var whenEmpty: [EventLoopPromise<Void>] = []
@@ -137,7 +139,9 @@ package final class WireServer: Sendable {
             if state.expelled.contains(peer.node), !tellsExpelled {
                 return Self.expulsion(of: peer)
             }
-            state.connections[ObjectIdentifier(connection)] = connection
+            state.admissionCount += 1
+            connection.admission = state.admissionCount
+            state.connections[connection.admission] = connection
             return nil
         }
         if let refusal { throw HandshakeRefusal(text: refusal) }
@@ -145,7 +149,7 @@ package final class WireServer: Sendable {
 
     func closed(_ connection: WireConnection) {
         let waiting = state.withLock { state -> [EventLoopPromise<Void>] in
-            state.connections[ObjectIdentifier(connection)] = nil
+            state.connections[connection.admission] = nil
             guard state.connections.isEmpty else { return [] }
             defer { state.whenEmpty = [] }
             return state.whenEmpty

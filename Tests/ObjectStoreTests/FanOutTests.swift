@@ -44,6 +44,7 @@ import Testing
         let avoided = AvoidedNodes()
         let partition = try #require(PartitionID(rawValue: 0))
         let fanOut = ChunkFanOut(
+            of: ChunkID(high: 0, low: 1),
             choice: PartitionChoice(
                 partition: partition, replicas: nodes, absent: [], ackedCountMin: 2),
             clocks: clocks, avoided: avoided)
