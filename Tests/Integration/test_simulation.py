@@ -31,6 +31,24 @@ class Simulation(unittest.TestCase):
         self.assertGreater(len(lines), 30)
         self.assertEqual(self.of_nodes(lines), self.of_nodes(second.stderr.splitlines()))
 
+    def test_a_seed_replays_where_writes_wait_and_nodes_stop(self):
+        """writes that are given up together, and connections of a node that stops, keep an order"""
+        for seed, scenario in ((12, "slow"), (30, "refresh")):
+            played = self.simulate("--seed", seed, "--scenario", scenario, "--replay-every", 1)
+            self.assertEqual(played.returncode, 0, played.stderr)
+
+    def test_a_seed_that_does_not_replay_fails(self):
+        """a world that ends otherwise the second time is named"""
+        worlds = []
+
+        def crash_the_second(world, _options):
+            worlds.append(world)
+            if len(worlds) == 2:
+                os.kill(world, signal.SIGILL)
+
+        told = self.interfere(crash_the_second, "--scenario", "calm", "--replay-every", 1)
+        self.assertRegex(told, r"error: commit \S+, seed 0, scenario calm: the seed does not replay")
+
     def of_nodes(self, lines):
         """Without how long it took."""
         return [line for line in lines if line[:1].isdigit()]
@@ -139,6 +157,7 @@ class Simulation(unittest.TestCase):
             ("--seeds", 0),
             ("--seed", 2**64 - 1, "--seeds", 2),
             ("--seconds", -1),
+            ("--replay-every", 0),
             ("--seconds", 5, "--ticks", 100),
             ("--scenario", "bliss"),
             ("--only", "1,x"),

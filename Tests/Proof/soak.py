@@ -50,6 +50,8 @@ class Worlds:
     jobs_max = 64
     # To heal, to settle, and to look for the fewest disasters that a world fails with.
     more_seconds_max = 3_600
+    # One seed in so many is played twice: a failure that does not replay is of little use.
+    REPLAYED = 10
     RESULT = re.compile(r"^seed \d+, (\S+): .* (\d+) operations, ", re.MULTILINE)
 
     def __init__(self, seconds):
@@ -57,6 +59,7 @@ class Worlds:
 
     def command(self, seed, _):
         told = ["--seconds", str(int(self.seconds))] if self.seconds else []
+        told += ["--replay-every", str(self.REPLAYED)]
         return [os.environ["DSTNODE"], "simulate", "cluster", "--seed", str(seed), *told]
 
     def told(self, output, _):

@@ -22,7 +22,7 @@ import Testing
             Mutation.activate(mutation)
             defer { Mutation.activate(nil) }
             do {
-                return .well(simulatedSeconds: try trial.play().simulatedSeconds)
+                return .well(try trial.play())
             } catch let violation as WorldViolation {
                 return .broken(violation.text)
             }

@@ -1,7 +1,7 @@
 import Core
 
 /// What one world went through.
-package struct WorldReport: Sendable, CustomStringConvertible {
+package struct WorldReport: Codable, Equatable, Sendable, CustomStringConvertible {
     package var seed: UInt64
     package var scenario: String
     package var readyMilliseconds: UInt64

@@ -15,6 +15,11 @@ struct SimulateClusterCommand: ParsableCommand {
     var seeds: UInt64 = 1
     @Option(help: "Stop after so many real seconds.")
     var atMost: UInt32?
+    @Option(
+        help: ArgumentHelp(
+            "Play seeds that are multiples of n twice, and fail where they go two ways.",
+            valueName: "n"))
+    var replayEvery: UInt64?
     @Flag(help: "Print the scenarios.")
     var list = false
     @Flag(help: "Print the first failure without looking for fewer disasters.")
@@ -24,6 +29,7 @@ struct SimulateClusterCommand: ParsableCommand {
         guard seeds > 0, options.seed <= .max - seeds else {
             throw ValidationError("--seeds is 1 or more, and no more than there are behind --seed")
         }
+        guard replayEvery != 0 else { throw ValidationError("--replay-every is 1 or more") }
     }
 
     func run() throws {
@@ -47,7 +53,14 @@ struct SimulateClusterCommand: ParsableCommand {
     private func live(_ trial: WorldTrial) throws -> UInt64 {
         let failure: String
         switch try WorldProcess.play(trial) {
-        case .well(let seconds, _): return seconds
+        case .well(let report, _):
+            guard let replayEvery, trial.seed.isMultiple(of: replayEvery) else {
+                return report.simulatedSeconds
+            }
+            guard let other = try replay(trial, expecting: report) else {
+                return 2 * report.simulatedSeconds
+            }
+            failure = "the seed does not replay: the second time, \(other)"
         case .undecided(let text): failure = text
         case .broken(let text):
             failure = text
@@ -55,6 +68,15 @@ struct SimulateClusterCommand: ParsableCommand {
         }
         SimulateWorldCommand.complain(of: trial, failure)
         throw ExitCode(1)
+    }
+
+    /// - Returns: What came of it instead; `nil`: the same.
+    private func replay(_ trial: WorldTrial, expecting report: WorldReport) throws -> String? {
+        switch try WorldProcess.play(trial, isSilent: true) {
+        case .well(report, _): nil
+        case .well(let other, _): "\(other.stepCount) steps instead of \(report.stepCount)"
+        case .broken(let text), .undecided(let text): text
+        }
     }
 
     private func shrink(_ trial: WorldTrial, failure: String) throws {

@@ -21,8 +21,7 @@ struct SimulateWorldCommand: ParsableCommand {
         do {
             let report = try trial.play(in: directory ?? ClusterWorld.defaultDirectory)
             Terminal.say("\(report)")
-            try process?.tell(
-                .well(simulatedSeconds: report.simulatedSeconds, passCount: passCount))
+            try process?.tell(.well(report, passCount: passCount))
         } catch let violation as WorldViolation {
             Terminal.complain("\(violation)")
             try process?.tell(.broken(violation.text))
