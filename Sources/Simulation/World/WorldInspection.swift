@@ -32,6 +32,9 @@ struct WorldInspection {
     private var incomplete: Set<ChunkID> = []
     /// Nodes that have a copy, for each chunk.
     private var holders: [ChunkID: Set<NodeID>] = [:]
+    /// Nodes whose disks rot: what they lack of their partitions they may have had, and nobody can
+    /// know before it is read.
+    private var rotting: Set<NodeID> = []
     private var isComplete = false
     private var map: ClusterState?
 
@@ -182,7 +185,8 @@ struct WorldInspection {
                 identity.map { state[chunk.partition].nodes.contains($0) } ?? false
             }
             let isRotten = watch.rotten.contains(name)
-            for chunk in referenced.sorted() {
+            if isRotten, let identity { rotting.insert(identity) }
+            for chunk in chunks {
                 switch Self.look(at: chunk, in: store, isDeep: isDeep) {
                 case .whole(let copy):
                     if let other = whole[chunk], other.copy != copy {
@@ -253,12 +257,12 @@ struct WorldInspection {
     ///
     /// - Returns: `nil` as well where not all disks can be looked at.
     func loss(without nodes: Set<NodeID>) -> String? {
-        guard isComplete else { return nil }
+        guard isComplete, let map else { return nil }
         for chunk in referenced.subtracting(incomplete).sorted() {
             let all = holders[chunk] ?? []
-            let others = all.subtracting(nodes).count
-            if others < settings.replicationFactor, let map {
-                let place = map[chunk.partition]
+            let place = map[chunk.partition]
+            let others = all.union(rotting.intersection(place.nodes)).subtracting(nodes).count
+            if others < settings.replicationFactor {
                 return "chunk \(chunk) of an object has \(others) copies elsewhere: it is on "
                     + "[\(map.labels(all))], its partition is held by [\(map.labels(place.nodes))]"
                     + (place.next.isEmpty ? "" : " and moves to [\(map.labels(place.next))]")
