@@ -238,7 +238,7 @@ let package = Package(
                 "StorageNode", "ChunkStore", "ClusterView", "Core", "Messages", "Wire", nioPosix,
                 logging,
             ]),
-        tests("Simulation", ["Simulation", "Core", "Wire", grdb, nioCore]),
+        tests("Simulation", ["Simulation", "Core", "Messages", "Wire", grdb, nioCore]),
         tests("NodeConfiguration", ["NodeConfiguration", "Core", logging]),
         tests("Tidy", []),
         tests(

@@ -164,16 +164,14 @@ struct LogRecovery {
         case .removal(let range):
             groups[range] = nil
         case .entry(let range, let entry):
-            guard var group = groups.removeValue(forKey: range),
-                entry.index > group.mark.position.index
+            guard let slot = groups.index(forKey: range),
+                entry.index > groups.values[slot].mark.position.index
             else { return false }
             let place = EntryPlace(
                 term: entry.term, segment: segment, offset: UInt32(offset), bytes: UInt32(bytes))
-            if !group.append(entry, at: place) {
-                group.skip(to: entry.index)
-                guard group.append(entry, at: place) else { return false }
-            }
-            groups[range] = group
+            if groups.values[slot].append(entry, at: place) { return true }
+            groups.values[slot].skip(to: entry.index)
+            return groups.values[slot].append(entry, at: place)
         }
         return true
     }

@@ -134,20 +134,18 @@ package final class RaftLog: Sendable {
 
     // MARK: Reading
 
-    package var groups: [RangeID: Group] {
-        state.withLock { state in
-            state.groups.mapValues {
-                Group(hardState: $0.hardState, mark: $0.mark, last: $0.last)
-            }
-        }
-    }
+    package var groups: [RangeID: Group] { state.withLock { $0.groups.mapValues(Group.init) } }
 
     package func group(_ range: RangeID) -> Group? {
-        state.withLock { state in
-            state.groups[range].map {
-                Group(hardState: $0.hardState, mark: $0.mark, last: $0.last)
-            }
-        }
+        state.withLock { $0.groups[range].map(Group.init) }
+    }
+
+    /// What a log that was opened on `disk` would hold, without opening one: no segment is begun.
+    /// A last one that was left half made is removed.
+    ///
+    /// - Throws: As ``init(disk:segmentBytes:seed:)`` does for what it reads.
+    package static func groups(on disk: any LogDisk) throws(RaftLogError) -> [RangeID: Group] {
+        try LogRecovery(disk: disk).groups.mapValues(Group.init)
     }
 
     /// Entries from `from` to the last, in order, as far as `bytesMax` goes; one may exceed it.
@@ -183,4 +181,10 @@ package final class RaftLog: Sendable {
     }
 
     package var metrics: RaftLogMetrics { state.withLock { $0.metrics } }
+}
+
+extension RaftLog.Group {
+    fileprivate init(_ log: GroupLog) {
+        self.init(hardState: log.hardState, mark: log.mark, last: log.last)
+    }
 }

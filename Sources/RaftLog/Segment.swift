@@ -120,13 +120,31 @@ struct SegmentReader {
         return false
     }
 
+    /// Zeros are passed over by so many at once.
+    private static let strideBytes = 128
+
+    private static func areZeros(_ bytes: UnsafeRawBufferPointer, from start: Int) -> Bool {
+        guard start + strideBytes <= bytes.count else { return false }
+        var bits: UInt64 = 0
+        for word in 0..<strideBytes / 8 {
+            bits |= bytes.loadUnaligned(fromByteOffset: start &+ word &* 8, as: UInt64.self)
+        }
+        return bits == 0
+    }
+
     /// The next place in the window, from `start`, that holds its own offset where a record does;
     /// where the search stopped if there is none.
     private func candidate(from start: Int) -> (position: Int, isFound: Bool) {
         window.withUnsafeBytes { bytes in
             var position = start
             while position + RecordHeader.byteCount <= bytes.count {
-                let offset = bytes.loadUnaligned(fromByteOffset: position + 16, as: UInt32.self)
+                let field = position + 16
+                // Most of what is behind the last record was never written.
+                if Self.areZeros(bytes, from: field) {
+                    position += Self.strideBytes
+                    continue
+                }
+                let offset = bytes.loadUnaligned(fromByteOffset: field, as: UInt32.self)
                 if Int(UInt32(littleEndian: offset)) == windowStart + position {
                     return (position, true)
                 }

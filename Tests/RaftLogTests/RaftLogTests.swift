@@ -204,6 +204,31 @@ struct RaftLogTests {
         }
     }
 
+    @Test(arguments: Array(stride(from: 256, to: 512, by: RecordHeader.alignment)))
+    func `a good record is found behind any run of zeros`(zeros: Int) throws {
+        let log = try open()
+        var zeroed = entries(1...1)
+        zeroed[0].payload = .command([9, 9, 9, 9, 9] + [UInt8](repeating: 0, count: zeros))
+        for entries in [zeroed, entries(2...2)] {
+            try log.append([GroupWrite(range: a, entries: entries)])
+            try log.sync()
+        }
+        let name = try #require(disk.list().last)
+        let bytes = try #require(disk.bytes(of: name))
+        let place = try #require(bytes.firstRange(of: [9, 9, 9, 9, 9])).lowerBound
+        disk.flipBit(0, ofByte: place, in: name)
+        #expect(throws: RaftLogError.self) { try RaftLog.groups(on: disk) }
+    }
+
+    @Test func `what a log holds can be read without beginning a segment`() throws {
+        let log = try open()
+        try log.append([GroupWrite(range: a, entries: entries(1...3))])
+        try log.sync()
+        let names = try disk.list()
+        #expect(try RaftLog.groups(on: disk) == log.groups)
+        #expect(try disk.list() == names)
+    }
+
     @Test func `a corrupt entry is not read`() throws {
         let log = try open()
         try log.append([GroupWrite(range: a, entries: entries(1...3))])

@@ -45,11 +45,35 @@ final class PowerDrill {
             let peer = coordinators.first(where: { $0.name == callee })?.process?.identity.node
         else { return nil }
         return { [self, weak process = node.process] bytes in
-            guard let process, process === node.process else { return }
+            guard !Self.areHeartbeats(bytes), let process, process === node.process else { return }
             guard let batch: ProtoRaftBatch = bytes.decoded() else {
                 return node.watch.failed("\(caller) sends \(callee) no batch of Raft's messages")
             }
             saw(batch, from: node, to: peer, &records[process.identity.node, default: Record()])
+        }
+    }
+
+    /// Whether a batch is heartbeats and their answers alone, as most are: these promise nothing,
+    /// and need not be decoded. By the tags of raft.proto; in doubt it is not.
+    static func areHeartbeats(_ batch: ByteBuffer) -> Bool {
+        let (envelope, range, term, heartbeat, reply): (UInt8, UInt8, UInt8, UInt8, UInt8) =
+            (1 << 3 | 2, 1 << 3, 2 << 3, 7 << 3 | 2, 8 << 3 | 2)
+        return batch.withUnsafeReadableBytes { bytes in
+            var place = 0
+            while place + 1 < bytes.count, bytes[place] == envelope, bytes[place + 1] < 0x80 {
+                let end = place + 2 + Int(bytes[place + 1])
+                guard end <= bytes.count else { return false }
+                place += 2
+                while place < end, bytes[place] == range || bytes[place] == term {
+                    repeat { place += 1 } while place < end && bytes[place] >= 0x80
+                    place += 1
+                }
+                guard place < end, bytes[place] == heartbeat || bytes[place] == reply else {
+                    return false
+                }
+                place = end
+            }
+            return place == bytes.count
         }
     }
 
@@ -85,9 +109,7 @@ final class PowerDrill {
     }
 
     private func loss(of node: SimulatedNode, _ record: inout Record) throws -> String? {
-        let groups = try RaftLog(
-            disk: node.logDisk.syncedCopy(), segmentBytes: node.logSegmentBytes, seed: 0
-        ).groups
+        let groups = try RaftLog.groups(on: node.logDisk.syncedCopy())
         for (range, promise) in record.promises.sorted(by: { $0.key < $1.key }) {
             guard let group = groups[range], group.hardState.term.rawValue >= promise.term else {
                 return "term \(promise.term) of \(range)"
