@@ -4,6 +4,7 @@ import NIOCore
 import Raft
 import RaftLog
 import Testing
+import Wire
 
 @testable import Coordinator
 
@@ -69,7 +70,7 @@ struct ConsensusPartsTests {
         }
         for batch in [empty, badNode, overflow] {
             #expect(throws: RaftCodec.Malformed.self) {
-                try RaftCodec.decode(RaftCodec.bytes(of: batch), from: from, to: to)
+                try RaftCodec.decode(ByteBuffer(message: batch), from: from, to: to)
             }
         }
         #expect(throws: RaftCodec.Malformed.self) {
@@ -93,7 +94,7 @@ struct ConsensusPartsTests {
         for (number, change) in changes.enumerated() {
             let batch = ProtoRaftBatch.with { $0.messages = [.with { change(&$0) }] }
             #expect(throws: RaftCodec.Malformed.self, "change \(number)") {
-                try RaftCodec.decode(RaftCodec.bytes(of: batch), from: from, to: to)
+                try RaftCodec.decode(ByteBuffer(message: batch), from: from, to: to)
             }
         }
         #expect(throws: RaftCodec.Malformed.self) {
@@ -113,7 +114,7 @@ struct ConsensusPartsTests {
                 ]
             }
             #expect(throws: RaftCodec.Malformed.self) {
-                try RaftCodec.decode(RaftCodec.bytes(of: batch), from: from, to: to)
+                try RaftCodec.decode(ByteBuffer(message: batch), from: from, to: to)
             }
         }
     }

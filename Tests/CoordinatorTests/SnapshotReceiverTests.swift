@@ -3,6 +3,7 @@ import Foundation
 import Messages
 import NIOCore
 import Testing
+import Wire
 
 @testable import Coordinator
 
@@ -21,7 +22,7 @@ import Testing
             func send(_ count: Int) async throws {
                 var piece: ByteBuffer? = ByteBuffer(bytes: bytes.prefix(count))
                 try await host.receiveSnapshot(
-                    RaftCodec.bytes(of: header), from: NodeID(high: 9, low: 9)
+                    ByteBuffer(message: header), from: NodeID(high: 9, low: 9)
                 ) { piece.take() }
             }
             await #expect(throws: SnapshotRefusal.damaged) { try await send(1) }

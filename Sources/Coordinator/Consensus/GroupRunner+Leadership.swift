@@ -32,15 +32,17 @@ extension GroupRunner {
     /// Whether much is committed that is not here. Unknown is yes: whoever takes the next machine
     /// away would count on this one.
     var isBehind: Bool {
-        if node.isLeader { return false }
-        guard let told = node.toldCommit else { return true }
-        return node.commitIndex + RaftHostLimits.caughtUpEntries < told
+        look { node in
+            if node.isLeader { return false }
+            guard let told = node.toldCommit else { return true }
+            return node.commitIndex + RaftHostLimits.caughtUpEntries < told
+        }
     }
 
     /// Voters that lack much of what is committed: of a leader, all that it knows of; else this
     /// node, if it does.
     private func behind(_ status: RaftStatus, now: MonotonicTime) -> Set<NodeID> {
-        guard node.isLeader else { return isBehind ? [node.id] : [] }
+        guard status.role == .leader else { return isBehind ? [node.id] : [] }
         let behind = status.peers.filter { peer in
             peer.isVoter
                 && !(isFollowing(peer, now: now)
@@ -124,7 +126,7 @@ extension GroupRunner {
     }
 
     func consensusState(now: MonotonicTime) -> ConsensusState {
-        let status = node.status
+        let status = look { $0.status }
         var learners: [NodeID: Bool] = [:]
         for learner in status.membership.learners { learners[learner] = false }
         for peer in status.peers where !peer.isVoter {

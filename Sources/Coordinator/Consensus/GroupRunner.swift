@@ -63,6 +63,13 @@ final class GroupRunner {
         self.checkpoint = CheckpointState(lastAt: now, durable: applied.index)
     }
 
+    /// Looks at the core where it is. What is computed from `node` copies all of it first, with
+    /// some fifteen references to count: too much for what every turn does.
+    func look<Value>(_ body: (borrowing RaftNode) -> Value) -> Value {
+        func borrow(_ node: inout RaftNode) -> Value { body(node) }
+        return borrow(&node)
+    }
+
     // MARK: A turn
 
     /// Takes in what came since the last turn and says what is to be done.
@@ -71,12 +78,12 @@ final class GroupRunner {
         takeProposals(now: now, &effects)
         takeQueries(now: now, &effects)
         var rounds = 0
-        while node.hasReady, rounds < RaftHostLimits.readyRoundsMax {
+        while look({ $0.hasReady }), rounds < RaftHostLimits.readyRoundsMax {
             perform(node.ready(now: now), &effects)
             rounds += 1
         }
         // The rest waits for the next turn, and others with it.
-        if node.hasReady { isDirty = true }
+        if look({ $0.hasReady }) { isDirty = true }
         for snapshot in received where !Mutation.isOn(.unwantedSnapshotStays) {
             effects.uselessFiles.append(snapshot.path)
         }
@@ -121,12 +128,14 @@ final class GroupRunner {
     }
 
     private func publish(now: MonotonicTime, _ effects: inout HostEffects) {
-        let isCurrent = applied.term == node.term || Mutation.isOn(.serveBeforeApplied)
-        let isServing = node.isLeader && isCurrent
-        handle.fence.open(until: isServing && !isHandingOver ? node.leaseEnd(now: now) : nil)
+        let (term, isLeader, voters) = look { ($0.term, $0.isLeader, $0.membership.voters) }
+        let isCurrent = applied.term == term || Mutation.isOn(.serveBeforeApplied)
+        let isServing = isLeader && isCurrent
+        let isOpen = isServing && !isHandingOver
+        handle.fence.open(until: isOpen ? look { $0.leaseEnd(now: now) } : nil)
         let state = GroupHandle.Published(
-            isServing: isServing, term: node.term.rawValue, leader: node.leader,
-            voters: node.membership.voters, isBehind: isBehind)
+            isServing: isServing, term: term.rawValue, leader: node.leader, voters: voters,
+            isBehind: isBehind)
         let before = handle.state
         guard state != before else { return }
         handle.state = state
@@ -194,9 +203,9 @@ final class GroupRunner {
     /// Proposals of a term that this node does not lead any more may or may not be committed by
     /// the next leader: the caller asks there, with the same command id.
     private func failLostProposals(_ effects: inout HostEffects) {
-        let isLeader = node.isLeader
-        let term = node.term
-        guard !pending.isEmpty, !isLeader || pending.contains(where: { $0.value.term != term }),
+        guard !pending.isEmpty else { return }
+        let (isLeader, term) = look { ($0.isLeader, $0.term) }
+        guard !isLeader || pending.contains(where: { $0.value.term != term }),
             !Mutation.isOn(.ackByIndex)
         else { return }
         let outcome: ConsensusOutcome =
@@ -209,6 +218,7 @@ final class GroupRunner {
 
     /// Answers what waited longer than its caller does.
     func expire(now: NIODeadline, _ effects: inout HostEffects) {
+        if pending.isEmpty, confirming.isEmpty, waiting.isEmpty { return }
         for (index, proposal) in pending where proposal.deadline <= now {
             pending[index] = nil
             effects.answers.append((proposal.done, .uncertain))

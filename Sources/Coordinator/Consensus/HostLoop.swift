@@ -31,7 +31,7 @@ final class HostLoop {
     private(set) var groups: [GroupRunner]
     private var groupSlots: [RangeID: Int] = [:]
 
-    private var ticks: RepeatedTask?
+    private var ticks: NIOScheduledCallback?
     private var tickCount: UInt64 = 0
     private let tickMilliseconds: UInt64
     private let maintenanceTicks: UInt64
@@ -90,11 +90,27 @@ final class HostLoop {
 
     func start(_ box: NIOLoopBoundBox<HostLoop?>) {
         eventLoop.preconditionInEventLoop()
-        let pause = TimeAmount.milliseconds(Int64(tickMilliseconds))
-        ticks = eventLoop.scheduleRepeatedTask(initialDelay: pause, delay: pause) { _ in
-            box.value?.tick()
-        }
+        schedule(Ticker(box: box))
         drain()
+    }
+
+    private struct Ticker: NIOScheduledCallbackHandler, Sendable {
+        let box: NIOLoopBoundBox<HostLoop?>
+
+        func handleScheduledCallback(eventLoop: some EventLoop) {
+            guard let loop = box.value else { return }
+            loop.tick()
+            if !loop.isEnded { loop.schedule(self) }
+        }
+    }
+
+    private func schedule(_ ticker: Ticker) {
+        let deadline = eventLoop.now + .milliseconds(Int64(tickMilliseconds))
+        do {
+            ticks = try eventLoop.scheduleCallback(at: deadline, handler: ticker)
+        } catch {
+            stop(.stopped("their event loop has ended: \(error)"))
+        }
     }
 
     /// Answers everybody and does nothing any more.
@@ -125,7 +141,7 @@ final class HostLoop {
 
     private func tickGroups(now: MonotonicTime) {
         lastTick = now
-        for group in groups where group.node.isTickDue(now: now) {
+        for group in groups where group.look({ $0.isTickDue(now: now) }) {
             group.node.tick(now: now)
             group.isDirty = true
         }

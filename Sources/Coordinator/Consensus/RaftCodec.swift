@@ -4,6 +4,7 @@ import Messages
 import NIOCore
 import Raft
 import SwiftProtobuf
+import Wire
 
 /// A message of one group.
 struct RangeMessage: Hashable, Sendable {
@@ -20,23 +21,13 @@ enum RaftCodec {
     }
 
     static func encode(_ messages: [RangeMessage]) -> ByteBuffer {
-        let batch = ProtoRaftBatch.with { $0.messages = messages.map(envelope) }
-        return bytes(of: batch)
-    }
-
-    static func bytes(of message: some SwiftProtobuf.Message) -> ByteBuffer {
-        // Serializing fails only for missing required fields, which proto3 does not have.
-        guard let bytes: [UInt8] = try? message.serializedBytes() else {
-            preconditionFailure("a message that cannot be serialized")
-        }
-        return ByteBuffer(bytes: bytes)
+        ByteBuffer(message: ProtoRaftBatch.with { $0.messages = messages.map(envelope) })
     }
 
     static func decode(
         _ bytes: ByteBuffer, from: NodeID, to: NodeID
     ) throws(Malformed) -> [RangeMessage] {
-        guard let batch = try? ProtoRaftBatch(serializedBytes: Array(bytes.readableBytesView))
-        else { throw Malformed(what: "no batch") }
+        guard let batch: ProtoRaftBatch = bytes.decoded() else { throw Malformed(what: "no batch") }
         var messages: [RangeMessage] = []
         messages.reserveCapacity(batch.messages.count)
         for envelope in batch.messages {
@@ -282,7 +273,7 @@ struct StoreNote: Hashable, Sendable {
             $0.term = term.rawValue
             $0.membership = RaftCodec.encode(membership)
         }
-        return Array(RaftCodec.bytes(of: note).readableBytesView)
+        return Array(ByteBuffer(message: note).readableBytesView)
     }
 
     /// - Returns: `nil` for an empty note (nothing was applied) and for none of ours.

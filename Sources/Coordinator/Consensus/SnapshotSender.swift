@@ -6,6 +6,7 @@ import Messages
 import NIOCore
 import Raft
 import RaftLog
+import Wire
 
 /// Writes snapshots of the state machines to files and sends them to followers that lag.
 struct SnapshotSender: Sendable {
@@ -103,7 +104,7 @@ struct SnapshotSender: Sendable {
                 $0.size = UInt64(file.size)
                 $0.checksum = checksum
             }
-            return Prepared(file: file, header: RaftCodec.bytes(of: header), mark: mark)
+            return Prepared(file: file, header: ByteBuffer(message: header), mark: mark)
         }
     }
 }

@@ -4,6 +4,7 @@ import Messages
 import NIOCore
 import Raft
 import SwiftProtobuf
+import Wire
 
 @testable import Coordinator
 @testable import RaftLog
@@ -367,7 +368,7 @@ private enum RaftSeeds {
             $0.mark = RaftCodec.encode(mark)
             $0.size = 10
         }
-        return Array(RaftCodec.bytes(of: message).readableBytesView)
+        return Array(ByteBuffer(message: message).readableBytesView)
     }()
 
     static func codec() -> [[UInt8]] {
@@ -411,8 +412,8 @@ private enum RaftSeeds {
             $0.sees = [Data(nodes[1].bytes)]
         }
         return [
-            [0] + Array(RaftCodec.bytes(of: proposal).readableBytesView),
-            [1] + Array(RaftCodec.bytes(of: reply).readableBytesView),
+            [0] + Array(ByteBuffer(message: proposal).readableBytesView),
+            [1] + Array(ByteBuffer(message: reply).readableBytesView),
         ]
     }
 }
