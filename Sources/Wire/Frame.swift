@@ -33,9 +33,10 @@ struct FrameHeader: Equatable {
     var stream: UInt32
 
     func write(into buffer: inout ByteBuffer) {
-        buffer.writeMultipleIntegers(
-            UInt32(length), type.rawValue, isEnd ? Self.endFlag : 0, UInt16(0), stream,
-            endianness: .little)
+        // Each write to a buffer has a price, whatever its size.
+        let flags = isEnd ? Self.endFlag : 0
+        let front = UInt64(UInt32(length)) | UInt64(type.rawValue) << 32 | UInt64(flags) << 40
+        buffer.writeMultipleIntegers(front, stream, endianness: .little)
     }
 
     /// Reads the 12 bytes of a header, which must be there.

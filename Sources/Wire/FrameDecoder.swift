@@ -35,9 +35,9 @@ struct FrameDecoder {
 
     /// - Returns: `nil` when more must be fed first.
     mutating func next() throws(FrameError) -> Event? {
-        let event = try nextEvent()
-        if event == nil { input = ByteBuffer() }
-        return event
+        if let event = try nextEvent() { return event }
+        input = ByteBuffer()
+        return nil
     }
 
     /// - Returns: `nil` when all of the input is used up.

@@ -42,16 +42,16 @@ package enum Lane: UInt8, Sendable, Hashable {
 package struct MethodRule: Sendable {
     package let name: String
     package let lane: Lane
-    package let callers: Set<NodeRole>
+    package let callers: [NodeRole]
     /// Formation methods alone may be called while one side is in no cluster yet.
     package let isAllowedBeforeFormation: Bool
 
     package static func of(_ method: Method) -> MethodRule? { table[method] }
 
-    private static let table: [Method: MethodRule] = {
-        let everyone = Set(NodeRole.allCases)
+    private static let table: MethodTable<MethodRule> = {
+        let everyone = NodeRole.allCases
         func rule(
-            _ name: String, _ lane: Lane, _ callers: Set<NodeRole>, beforeFormation: Bool = false
+            _ name: String, _ lane: Lane, _ callers: [NodeRole], beforeFormation: Bool = false
         ) -> MethodRule {
             MethodRule(
                 name: name, lane: lane, callers: callers, isAllowedBeforeFormation: beforeFormation)

@@ -104,11 +104,8 @@ extension WireConnection {
         scheduleTick()
     }
 
-    private func scheduleTick() {
-        ticker = eventLoop.assumeIsolated().scheduleTask(in: settings.pingInterval) {
-            self.tick(self.eventLoop.now)
-            if self.state != .closed { self.scheduleTick() }
-        }
+    func scheduleTick() {
+        ticker = schedule(.tick, at: eventLoop.now + settings.pingInterval)
     }
 
     func tick(_ now: NIODeadline) {

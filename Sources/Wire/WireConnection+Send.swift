@@ -13,15 +13,22 @@ extension WireConnection {
     ) {
         guard state != .closed, let context else { return }
         let length = headBytes + payload.readableBytes
+        let isCopied = payload.readableBytes <= WireLimits.coalesceBytesMax
+        makeRoom(for: WireLimits.frameHeaderBytes + (isCopied ? length : headBytes))
         FrameHeader(length: length, type: type, isEnd: isEnd, stream: stream).write(into: &out)
         head(&out)
-        if payload.readableBytes <= WireLimits.coalesceBytesMax {
+        if isCopied {
             out.writeImmutableBuffer(payload)
         } else {
             writeOut(context)
             context.write(wrapOutboundOut(payload), promise: nil)
         }
         markDirty()
+    }
+
+    /// An empty buffer would grow with each field of the first frame.
+    private func makeRoom(for bytes: Int) {
+        if out.capacity == 0 { out = ByteBufferAllocator().buffer(capacity: bytes) }
     }
 
     private func writeOut(_ context: ChannelHandlerContext) {

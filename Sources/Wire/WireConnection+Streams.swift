@@ -173,14 +173,12 @@ extension WireConnection {
         guard deadline < nextDeadline else { return }
         nextDeadline = deadline
         deadlineTimer?.cancel()
-        deadlineTimer = eventLoop.assumeIsolated().scheduleTask(deadline: deadline) {
-            self.deadlineTimer = nil
-            self.nextDeadline = .distantFuture
-            self.expire(self.eventLoop.now)
-        }
+        deadlineTimer = schedule(.deadline, at: deadline)
     }
 
-    private func expire(_ now: NIODeadline) {
+    func expire(_ now: NIODeadline) {
+        deadlineTimer = nil
+        nextDeadline = .distantFuture
         var next = NIODeadline.distantFuture
         var late: [WireStream] = []
         for stream in streams.values {

@@ -47,7 +47,7 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
     var streams: [UInt32: WireStream] = [:]
     /// Client: the next to open, from 1. Server: one above the last opened.
     var nextStream: UInt32 = 1
-    var deadlineTimer: Scheduled<Void>?
+    var deadlineTimer: NIOScheduledCallback?
     var nextDeadline = NIODeadline.distantFuture
     var messageBytesInFlight = 0
 
@@ -72,7 +72,7 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
     var lastHeard: NIODeadline
     var lastUsed: NIODeadline
     var lastTick: NIODeadline
-    var ticker: Scheduled<Void>?
+    var ticker: NIOScheduledCallback?
     var closeReason: WireError?
 
     init(

@@ -160,22 +160,22 @@ package final class WireServer: Sendable {
     func handler(
         of method: Method, for peer: PeerIdentity, on connection: WireConnection
     ) throws(WireFailure) -> WireRoutes.CallHandler {
-        let (handler, isExpelled) = state.withLock {
+        let (route, isExpelled) = state.withLock {
             ($0.routes.calls[method], $0.expelled.contains(peer.node))
         }
         try check(method, peer, isExpelled: isExpelled, connection)
-        guard let handler else {
+        guard let route else {
             throw WireFailure(.unavailable, "\(method) is not served here now")
         }
         counters.callsReceived.add(1, ordering: .relaxed)
-        return handler
+        return route.handler
     }
 
     func receive(
         _ method: Method, _ message: ByteBuffer, from peer: PeerIdentity,
         on connection: WireConnection
     ) {
-        let (handler, isExpelled) = state.withLock {
+        let (route, isExpelled) = state.withLock {
             ($0.routes.messages[method], $0.expelled.contains(peer.node))
         }
         do throws(WireFailure) {
@@ -184,12 +184,12 @@ package final class WireServer: Sendable {
             counters.messagesRefused.add(1, ordering: .relaxed)
             return
         }
-        guard let handler else {
+        guard let route else {
             counters.messagesRefused.add(1, ordering: .relaxed)
             return
         }
         counters.messagesReceived.add(1, ordering: .relaxed)
-        handler(peer, message)
+        route.handler(peer, message)
     }
 
     private func check(
