@@ -92,6 +92,8 @@ struct SystemReader {
         changes.revision = UInt64(revision)
         changes.isFull = isFull
         changes.epoch = UInt64(try Registers.read(.epoch, on: connection))
+        // Every node asks every second, and no row is newer than the range.
+        if from == revision, !isFull { return changes }
         if try Registers.read(.rangesRevision, on: connection) > from {
             let rows = try connection.statement("SELECT value FROM ranges ORDER BY range")
             while try rows.step() {

@@ -178,14 +178,15 @@ package struct LeaderSearch: Equatable {
 
     package init(hint: NodeID?) { preferred = hint }
 
+    /// - Parameter coordinators: Not asked for while it is known who leads.
     /// - Returns: `nil` when all have been tried in this round: pause, then go on.
-    package mutating func next(among coordinators: [NodeID]) -> NodeID? {
+    package mutating func next(among coordinators: @autoclosure () -> [NodeID]) -> NodeID? {
         if let preferred, !tried.contains(preferred) {
             self.preferred = nil
             return preferred
         }
         preferred = nil
-        return coordinators.first { !tried.contains($0) }
+        return coordinators().first { !tried.contains($0) }
     }
 
     package mutating func redirected(from node: NodeID, to leader: NodeID?) {

@@ -134,8 +134,7 @@ package final class ClusterFollower: Sendable {
     package func run() async {
         var search = LeaderSearch(hint: nil)
         while !Task.isCancelled {
-            let known = coordinators
-            guard let node = search.next(among: known) else {
+            guard let node = search.next(among: coordinators) else {
                 if await askSeeds() { reportTroubles() }
                 var random = Randomness.system
                 let pause = search.roundEnded(using: &random)
