@@ -129,6 +129,7 @@ let package = Package(
         .target(name: "CTasks", dependencies: ["CCore"]),
         // Of the program alone: it changes with each commit, and what needs it is built anew.
         .target(name: "CBuild", cSettings: commit),
+        .target(name: "CSQLite", linkerSettings: [.linkedLibrary("sqlite3")]),
         .systemLibrary(
             name: "CLibCrypto", pkgConfig: "libcrypto", providers: [.apt(["libssl-dev"])]),
         module("Core", ["CCore", "CLibCrypto"]),
@@ -195,8 +196,8 @@ let package = Package(
         .executableTarget(
             name: "dstnode",
             dependencies: [
-                "CBuild", "CTasks", "Core", "Messages", "Raft", "Catalogue", "ChunkStore", "Wire",
-                "ClusterView", "Cloud", "Discovery",
+                "CBuild", "CSQLite", "CTasks", "Core", "Messages", "Raft", "Catalogue",
+                "ChunkStore", "Wire", "ClusterView", "Cloud", "Discovery",
                 "Gateway", "Coordinator", "StorageNode", "Simulation", "S3", "NodeConfiguration",
                 "AdminAPI", argumentParser,
                 asyncHTTPClient, histogram, lifecycle, unixSignals, logging, metrics,

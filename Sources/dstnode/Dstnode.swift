@@ -1,4 +1,5 @@
 import ArgumentParser
+import CSQLite
 
 /// The one program: a node in any role, and the tools around a cluster.
 @main
@@ -16,6 +17,8 @@ struct Dstnode: AsyncParsableCommand {
 
     static func main() async {
         FirstProcess.prepare()
+        let code = dst_sqlite_count_no_memory()
+        precondition(code == 0, "nothing has used SQLite yet")
         await main(ProcessArguments.missedByRuntime)
     }
 }
