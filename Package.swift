@@ -33,6 +33,11 @@ let mutations: [SwiftSetting] =
 let standalone = ["-static-stdlib"]
 let isStandalone = BuildSettingCondition.when(platforms: [.linux], configuration: .release)
 
+/// For the ground that simulated nodes stand on, never for nodes: a twentieth of a world's time goes
+/// into looking for overlapping accesses there. Builds for tests look for them everywhere.
+let uncheckedAccess = SwiftSetting.unsafeFlags(
+    ["-enforce-exclusivity=unchecked"], .when(configuration: .release))
+
 /// What is built, said by the scripts: a seed means the same only where the code is the same.
 let commit: [CSetting] =
     Context.environment["DST_COMMIT"].map { [.define("DST_COMMIT", to: $0)] } ?? []
@@ -183,13 +188,14 @@ let package = Package(
                 "Core", "Messages", "Placement", "ClusterView", "Wire", "ChunkStore", lifecycle,
                 logging, metrics, nioCore, nioPosix,
             ]),
-        module(
-            "Simulation",
-            [
+        .target(
+            name: "Simulation",
+            dependencies: [
                 "CCore", "CTasks", "Core", "Messages", "Raft", "RaftLog", "Catalogue", "ChunkStore",
                 "ClusterView", "Wire", "Coordinator", "StorageNode", "ObjectStore", "Gateway",
                 collections, grdb, logging, lifecycle, nioCore, protobuf,
-            ]),
+            ],
+            swiftSettings: settings + (isTested || isFuzzed ? [] : [uncheckedAccess])),
         module("NodeConfiguration", ["Core", configuration, yams, logging]),
 
         // 5: the program.

@@ -12,4 +12,12 @@ package struct SeededRandom: RandomNumberGenerator, Sendable, Equatable {
         mixed = (mixed ^ mixed >> 27) &* 0x94D0_49BB_1331_11EB
         return mixed ^ mixed >> 31
     }
+
+    /// What so many calls of ``next()`` return.
+    package mutating func next(count: Int) -> [UInt64] {
+        [UInt64](unsafeUninitializedCapacity: count) { words, made in
+            for place in 0..<count { words.initializeElement(at: place, to: next()) }
+            made = count
+        }
+    }
 }

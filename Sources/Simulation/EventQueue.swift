@@ -23,37 +23,39 @@ struct EventQueue<Event> {
     mutating func add(_ event: Event, at time: UInt64) {
         let place = freePlaces.popLast() ?? events.count
         if place < events.count { events[place] = event } else { events.append(event) }
-        items.append(Item(time: time, number: nextNumber, place: place))
+        let item = Item(time: time, number: nextNumber, place: place)
         nextNumber += 1
-        var child = items.count - 1
-        while child > 0 {
-            let parent = (child - 1) / 2
-            guard items[child].isBefore(items[parent]) else { break }
-            items.swapAt(child, parent)
-            child = parent
-        }
+        items.append(item)
+        items.withUnsafeMutableBufferPointer { Self.raise(item, in: $0) }
     }
 
     mutating func removeFirst() -> (time: UInt64, event: Event)? {
         guard let first = items.first, let last = items.popLast() else { return nil }
-        if !items.isEmpty {
-            items[0] = last
-            sink()
-        }
+        if !items.isEmpty { items.withUnsafeMutableBufferPointer { Self.sink(last, in: $0) } }
         freePlaces.append(first.place)
         return events[first.place].take().map { (first.time, $0) }
     }
 
-    private mutating func sink() {
-        var parent = 0
-        while true {
-            var least = parent
-            for child in [parent * 2 + 1, parent * 2 + 2] where child < items.count {
-                if items[child].isBefore(items[least]) { least = child }
-            }
-            if least == parent { return }
-            items.swapAt(parent, least)
-            parent = least
+    /// From the end of the heap to its place.
+    private static func raise(_ item: Item, in heap: UnsafeMutableBufferPointer<Item>) {
+        var place = heap.count - 1
+        while place > 0, item.isBefore(heap[(place - 1) / 2]) {
+            heap[place] = heap[(place - 1) / 2]
+            place = (place - 1) / 2
         }
+        heap[place] = item
+    }
+
+    /// From the top of the heap to its place.
+    private static func sink(_ item: Item, in heap: UnsafeMutableBufferPointer<Item>) {
+        var place = 0
+        while place * 2 + 1 < heap.count {
+            var child = place * 2 + 1
+            if child + 1 < heap.count, heap[child + 1].isBefore(heap[child]) { child += 1 }
+            guard heap[child].isBefore(item) else { break }
+            heap[place] = heap[child]
+            place = child
+        }
+        heap[place] = item
     }
 }

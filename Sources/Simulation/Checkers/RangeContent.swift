@@ -36,9 +36,11 @@ struct RangeContent {
         static let repairCount: Int64 = 15
     }
 
+    /// - Parameter other: Of another replica. Where the rows are the same, so is all that follows
+    ///   from them.
     /// - Returns: `nil` where it has no tables: the disk failed while they were made.
     /// - Throws: What SQLite says.
-    init?(_ range: RangeID, path: String) throws {
+    init?(_ range: RangeID, path: String, like other: RangeContent? = nil) throws {
         var configuration = GRDB.Configuration()
         configuration.readonly = true
         let file = try DatabaseQueue(path: path, configuration: configuration)
@@ -46,6 +48,7 @@ struct RangeContent {
             // GRDB notes each column that a statement reads, for observers that nobody has here.
             sqlite3_set_authorizer(db.sqliteConnection, nil, nil)
             try digestAll(db)
+            if let other, other.digests == digests { return self = other }
             if !digests.isEmpty { try read(range, db) }
         }
         try file.close()
@@ -188,23 +191,40 @@ struct RangeContent {
                 WHERE type = 'table' AND name NOT LIKE 'sqlite%' ORDER BY name
                 """)
         for table in tables {
-            let statement = try db.makeStatement(sql: "SELECT * FROM \(table)")
-            let rows = try Row.fetchCursor(statement)
-            // A sum: the same for the same rows in any order, whatever the file looks like.
-            var sum: UInt64 = 0
-            while try rows.next() != nil { sum &+= Self.digest(ofRowIn: statement.sqliteStatement) }
-            digests[table] = sum
+            digests[table] = try Self.digest(of: table, db)
         }
     }
 
-    /// Of the bytes where SQLite has them: to copy them would take most of a look's time.
-    private static func digest(ofRowIn statement: OpaquePointer) -> UInt64 {
+    /// A sum: the same for the same rows in any order, whatever the file looks like. Past GRDB, and
+    /// of the bytes where SQLite has them: else this would be most of a look's time.
+    private static func digest(of table: String, _ db: Database) throws -> UInt64 {
+        var statement: OpaquePointer?
+        defer { sqlite3_finalize(statement) }
+        let query = "SELECT * FROM \(table)"
+        var code = sqlite3_prepare_v2(db.sqliteConnection, query, -1, &statement, nil)
+        var sum: UInt64 = 0
+        while code == SQLITE_OK || code == SQLITE_ROW {
+            code = sqlite3_step(statement)
+            if code == SQLITE_ROW { sum &+= digest(ofRowIn: statement) }
+        }
+        guard code == SQLITE_DONE else {
+            throw DatabaseError(
+                resultCode: ResultCode(rawValue: code), message: db.lastErrorMessage, sql: query)
+        }
+        return sum
+    }
+
+    private static func digest(ofRowIn statement: OpaquePointer?) -> UInt64 {
         var checksum = CRC64NVME()
         for column in 0..<sqlite3_column_count(statement) {
-            let type = sqlite3_column_type(statement, column)
-            // Numbers come as text.
+            let type = Int64(sqlite3_column_type(statement, column))
+            if type == SQLITE_INTEGER {
+                let number = sqlite3_column_int64(statement, column)
+                withUnsafeBytes(of: (type, number)) { checksum.update($0) }
+                continue
+            }
             let bytes = sqlite3_column_blob(statement, column)
-            let count = sqlite3_column_bytes(statement, column)
+            let count = Int64(sqlite3_column_bytes(statement, column))
             withUnsafeBytes(of: (type, count)) { checksum.update($0) }
             checksum.update(UnsafeRawBufferPointer(start: bytes, count: Int(count)))
         }

@@ -161,7 +161,7 @@ extension SoleClient {
             let wanted = range?.wanted ?? part.flatMap { content.parts[$0] } ?? 0..<content.size
             if found.info.size != content.size {
                 complain("\(key) has \(found.info.size) bytes instead of \(content.size)")
-            } else if found.range != wanted || bytes != Array(content.bytes[wanted]) {
+            } else if found.range != wanted || !bytes.isSame(as: Array(content.bytes[wanted])) {
                 complain("\(key): other bytes than were written, asked for \(wanted)")
             } else if let etag = content.etag, found.info.etag != etag {
                 complain("\(key) has the ETag \(found.info.etag), and not \(etag)")
@@ -219,7 +219,9 @@ extension SoleClient {
                 if lasted > UInt64(graceMilliseconds) * 9 / 10 { return }
                 throw error
             }
-            if bytes != content.bytes { complain("\(key): other bytes while it was replaced") }
+            if !bytes.isSame(as: content.bytes) {
+                complain("\(key): other bytes while it was replaced")
+            }
         } catch {
             note(error, "reading \(key) while it went")
         }

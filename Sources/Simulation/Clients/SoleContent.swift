@@ -24,7 +24,7 @@ struct SoleContent: Hashable {
 
         var bytes: [UInt8] {
             var random = SeededRandom(seed: seed)
-            let words = (0..<(start + size + 7) / 8).map { _ in random.next() }
+            let words = random.next(count: (start + size + 7) / 8)
             return words.withUnsafeBytes { Array($0[start..<start + size]) }
         }
     }
@@ -48,7 +48,7 @@ struct SoleContent: Hashable {
 
     var size: Int { pieces.reduce(0) { $0 + $1.size } }
 
-    var bytes: [UInt8] { pieces.flatMap(\.bytes) }
+    var bytes: [UInt8] { pieces.reduce(into: []) { $0 += $1.bytes } }
 }
 
 /// What a client that alone has a bucket knows of it.

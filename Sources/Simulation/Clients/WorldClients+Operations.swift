@@ -32,7 +32,7 @@ extension WorldClients {
         var body = Array("\(name) \(size) ".utf8)
         let seed = name.utf8.reduce(UInt64(size)) { $0 &* 31 &+ UInt64($1) }
         var random = SeededRandom(seed: seed)
-        let words = (0..<max(0, size - body.count + 7) / 8).map { _ in random.next() }
+        let words = random.next(count: max(0, size - body.count + 7) / 8)
         words.withUnsafeBytes { body.append(contentsOf: $0) }
         body.removeLast(max(0, body.count - max(size, name.utf8.count + 8)))
         return body
@@ -182,7 +182,7 @@ extension WorldClients {
             var bytes: [UInt8] = []
             for try await piece in found.body { bytes.append(contentsOf: piece.readableBytesView) }
             let name = written[found.info.etag] ?? "unknown \(found.info.etag)"
-            if bytes != Self.body(name, Self.size(bytes)) {
+            if !bytes.isSame(as: Self.body(name, Self.size(bytes))) {
                 problems.append("\(key): the bytes of \(name) are others than were written")
             }
             if let meant = found.info.userMetadata.first?.value, meant != name {

@@ -6,6 +6,8 @@ struct DiskState {
         /// As SQLite opened it, absolute; a later rename does not change it.
         let path: String
         let identity: FileIdentity
+        /// Of its path among the counters: each page is counted, and no path hashed for it.
+        fileprivate let place: Int
     }
 
     /// Every file that SQLite has open, and closed ones that have a name and unsynced changes.
@@ -21,8 +23,9 @@ struct DiskState {
     var areReadsSpared = false
     /// By directory.
     private var observers: [String: @Sendable (DiskChange) -> Void] = [:]
-    /// By path.
-    private var counters: [String: DiskCounters] = [:]
+    private var counters: [DiskCounters] = []
+    /// Where the counters of each path are.
+    private var places: [String: Int] = [:]
     /// Where SQLite's own random numbers come from; `nil`: from the system.
     var random: SeededRandom?
 
@@ -35,7 +38,10 @@ struct DiskState {
         if files[identity] == nil { files[identity] = opened } else { opened.release() }
         files[identity]?.handleCount += 1
         lastHandle += 1
-        handles[lastHandle] = Handle(path: path, identity: identity)
+        let place = places[path] ?? counters.count
+        if place == counters.count { counters.append(DiskCounters()) }
+        places[path] = place
+        handles[lastHandle] = Handle(path: path, identity: identity, place: place)
         return lastHandle
     }
 
@@ -178,19 +184,24 @@ struct DiskState {
     // MARK: Counters
 
     mutating func count(_ handle: Int, _ more: DiskCounters) {
-        guard let path = handles[handle]?.path else { return }
-        counters[path, default: DiskCounters()] += more
+        if let place = handles[handle]?.place { counters[place] += more }
     }
 
-    func bytesWritten(to path: String) -> Int { counters[path]?.bytesWritten ?? 0 }
+    func bytesWritten(to path: String) -> Int {
+        places[path].map { counters[$0].bytesWritten } ?? 0
+    }
 
     func counters(under directory: String) -> DiskCounters {
         var sum = DiskCounters()
-        for (path, one) in counters where Self.isPath(path, below: directory) { sum += one }
+        for (path, place) in places where Self.isPath(path, below: directory) {
+            sum += counters[place]
+        }
         return sum
     }
 
     mutating func resetCounters(under directory: String) {
-        counters = counters.filter { !Self.isPath($0.key, below: directory) }
+        for (path, place) in places where Self.isPath(path, below: directory) {
+            counters[place] = DiskCounters()
+        }
     }
 }

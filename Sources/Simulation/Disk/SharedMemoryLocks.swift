@@ -8,7 +8,7 @@ import GRDBSQLite
 /// shared or by one alone.
 struct SharedMemoryLocks {
     private struct Slot {
-        var shared: Set<Int> = []
+        var shared: [Int] = []
         var exclusive: Int?
 
         var isFree: Bool { shared.isEmpty && exclusive == nil }
@@ -31,12 +31,12 @@ struct SharedMemoryLocks {
         let isShared = flags & SQLITE_SHM_SHARED != 0
         let isFree = slots[range].allSatisfy { slot in
             (slot.exclusive == nil || slot.exclusive == handle)
-                && (isShared || slot.shared.subtracting([handle]).isEmpty)
+                && (isShared || slot.shared.allSatisfy { $0 == handle })
         }
         guard isFree else { return SQLITE_BUSY }
         for number in range {
             if isShared {
-                slots[number].shared.insert(handle)
+                slots[number].shared.append(handle)
             } else {
                 slots[number].exclusive = handle
             }
@@ -48,7 +48,7 @@ struct SharedMemoryLocks {
     mutating func release(_ handle: Int) { for number in slots.indices { release(number, handle) } }
 
     private mutating func release(_ number: Int, _ handle: Int) {
-        slots[number].shared.remove(handle)
+        slots[number].shared.removeAll { $0 == handle }
         if slots[number].exclusive == handle { slots[number].exclusive = nil }
     }
 }

@@ -1,3 +1,4 @@
+import DequeModule
 import NIOCore
 
 /// One end of a connection in the simulated network. What is flushed arrives at the other end, in
@@ -21,11 +22,11 @@ final class SimulatedChannel: Channel, @unchecked Sendable {
 
     private let closePromise: EventLoopPromise<Void>
     private var line: ChannelPipeline?
-    private var unflushed: [(ByteBuffer, EventLoopPromise<Void>?)] = []
+    private var unflushed = Deque<(ByteBuffer, EventLoopPromise<Void>?)>()
     private var unflushedBytes = 0
     /// Flushed, and not at the other end yet.
     private var travellingBytes = 0
-    private var arrived: [ByteBuffer] = []
+    private var arrived = Deque<ByteBuffer>()
     private var wantsRead = false
     private var isEndOfInput = false
     private var isClosed = false
@@ -90,9 +91,7 @@ final class SimulatedChannel: Channel, @unchecked Sendable {
         guard isActive, wantsRead else { return }
         if !arrived.isEmpty {
             wantsRead = false
-            let pieces = arrived
-            arrived = []
-            for piece in pieces where isActive { pipeline.fireChannelRead(piece) }
+            while isActive, let piece = arrived.popFirst() { pipeline.fireChannelRead(piece) }
             if isActive {
                 pipeline.fireChannelReadComplete()
                 pipeline.read()
@@ -140,10 +139,9 @@ extension SimulatedChannel: ChannelCore {
 
     func flush0() {
         guard isActive else { return }
-        let leaving = unflushed
-        unflushed = []
-        unflushedBytes = 0
-        for (bytes, promise) in leaving {
+        // Who listens in may close this end meanwhile.
+        while let (bytes, promise) = unflushed.popFirst() {
+            unflushedBytes -= bytes.readableBytes
             travellingBytes += bytes.readableBytes
             carry?(bytes)
             promise?.succeed()
@@ -164,7 +162,7 @@ extension SimulatedChannel: ChannelCore {
         }
         isClosed = true
         for (_, written) in unflushed { written?.fail(error) }
-        unflushed = []
+        (unflushed, unflushedBytes) = ([], 0)
         let wasActive = isActive
         isActive = false
         promise?.succeed()

@@ -1,5 +1,4 @@
 import Core
-import Synchronization
 
 /// The clocks of one node: they run a little fast or slow, and the wall clock may jump.
 ///
@@ -16,8 +15,6 @@ package final class SimulatedClocks: Clocks, @unchecked Sendable {
     package var wallOffset: Int64 = 0
     /// Whose they are; `nil`: nobody's who may stand still.
     let processor: SimulatedProcessor?
-    private var sleepers: [UInt64: CheckedContinuation<Void, any Error>] = [:]
-    private var nextSleeper: UInt64 = 0
 
     package convenience init(_ time: SimulatedTime) { self.init(time, driftMillionths: 0, on: nil) }
 
@@ -52,28 +49,37 @@ package final class SimulatedClocks: Clocks, @unchecked Sendable {
 
     package func sleep(for duration: Duration) async throws {
         try Task.checkCancellation()
-        let id = nextSleeper
-        nextSleeper += 1
+        let sleeper = Sleeper(self)
         try await withTaskCancellationHandler {
-            try await withCheckedThrowingContinuation {
-                (continuation: CheckedContinuation<Void, any Error>) in
-                if Task.isCancelled {
-                    return continuation.resume(throwing: CancellationError())
-                }
-                sleepers[id] = continuation
+            try await withUnsafeThrowingContinuation { (continuation: Sleeper.Continuation) in
+                if Task.isCancelled { return continuation.resume(throwing: CancellationError()) }
+                sleeper.continuation = continuation
                 let (seconds, attoseconds) = duration.components
                 let nanoseconds =
                     UInt64(max(0, seconds)) * 1_000_000_000
                     + UInt64(max(0, attoseconds)) / 1_000_000_000
-                time.after(worldDuration(nanoseconds)) { self.wake(id) }
+                time.after(worldDuration(nanoseconds), sleeper)
             }
         } onCancel: {
-            sleepers.removeValue(forKey: id)?.resume(throwing: CancellationError())
+            sleeper.continuation.take()?.resume(throwing: CancellationError())
         }
     }
 
-    private func wake(_ id: UInt64) {
-        if let processor, processor.isStill { return processor.run { self.wake(id) } }
-        time.run(on: processor) { sleepers.removeValue(forKey: id)?.resume() }
+    /// Confined, as the clocks are.
+    private final class Sleeper: SimulatedEvent, @unchecked Sendable {
+        typealias Continuation = UnsafeContinuation<Void, any Error>
+
+        private let clocks: SimulatedClocks
+        /// Until it is woken or cancelled.
+        var continuation: Continuation?
+
+        init(_ clocks: SimulatedClocks) { self.clocks = clocks }
+
+        func happen() {
+            if let processor = clocks.processor, processor.isStill {
+                return processor.run { self.happen() }
+            }
+            clocks.time.run(on: clocks.processor) { continuation.take()?.resume() }
+        }
     }
 }

@@ -10,6 +10,9 @@ package final class SimulatedLoop: EventLoop, @unchecked Sendable {
     private let clocks: SimulatedClocks
     /// Only inside its own work, as on a real loop: what others ask of it takes a turn.
     package private(set) var inEventLoop = false
+    /// Those that are neither due nor cancelled, by number.
+    private var callbacks: [UInt64: any NIOScheduledCallbackHandler & Sendable] = [:]
+    private var nextCallback: UInt64 = 0
 
     package init(_ time: SimulatedTime, clocks: SimulatedClocks) {
         self.time = time
@@ -37,7 +40,7 @@ package final class SimulatedLoop: EventLoop, @unchecked Sendable {
     }
 
     package func execute(_ task: @escaping @Sendable () -> Void) {
-        time.after(time.moment(upTo: 2_000)) { self.turn(task) }
+        time.after(time.moment(upTo: 2_000), on: self, task)
     }
 
     package func scheduleTask<Value>(
@@ -45,9 +48,7 @@ package final class SimulatedLoop: EventLoop, @unchecked Sendable {
     ) -> Scheduled<Value> {
         let promise = makePromise(of: Value.self)
         let state = TimerState()
-        let own = clocks.nanoseconds
-        let delay = deadline.uptimeNanoseconds > own ? deadline.uptimeNanoseconds - own : 0
-        time.after(clocks.worldDuration(delay)) {
+        time.after(delay(until: deadline)) {
             guard !state.isCancelled else { return }
             self.turn {
                 do {
@@ -64,6 +65,36 @@ package final class SimulatedLoop: EventLoop, @unchecked Sendable {
         in delay: TimeAmount, _ task: @escaping @Sendable () throws -> Value
     ) -> Scheduled<Value> {
         scheduleTask(deadline: now + delay, task)
+    }
+
+    package func scheduleCallback(
+        at deadline: NIODeadline, handler: some NIOScheduledCallbackHandler & Sendable
+    ) -> NIOScheduledCallback {
+        let id = nextCallback
+        nextCallback += 1
+        callbacks[id] = handler
+        time.after(delay(until: deadline)) {
+            guard let handler = self.callbacks.removeValue(forKey: id) else { return }
+            self.turn { handler.handleScheduledCallback(eventLoop: self) }
+        }
+        return NIOScheduledCallback(self, id: id)
+    }
+
+    package func scheduleCallback(
+        in delay: TimeAmount, handler: some NIOScheduledCallbackHandler & Sendable
+    ) -> NIOScheduledCallback {
+        scheduleCallback(at: now + delay, handler: handler)
+    }
+
+    package func cancelScheduledCallback(_ callback: NIOScheduledCallback) {
+        guard let id = callback.customCallbackID else { preconditionFailure("of another loop") }
+        callbacks.removeValue(forKey: id)?.didCancelScheduledCallback(eventLoop: self)
+    }
+
+    /// Nanoseconds of the world.
+    private func delay(until deadline: NIODeadline) -> UInt64 {
+        let own = clocks.nanoseconds
+        return clocks.worldDuration(max(deadline.uptimeNanoseconds, own) - own)
     }
 
     package func shutdownGracefully(

@@ -1,5 +1,4 @@
 import Core
-import DequeModule
 import NIOCore
 import Wire
 
@@ -31,6 +30,12 @@ final class SimulatedNetwork: @unchecked Sendable {
     private static let packetBytes = 1_460
     private static let frailAges: [UInt64] = [2_000_000, 200_000_000, 20_000_000_000]
 
+    /// One direction between two nodes, by their names.
+    struct Link: Hashable {
+        let from: String
+        let to: String
+    }
+
     /// Who listens at an address.
     struct Listener {
         var name: String
@@ -47,10 +52,9 @@ final class SimulatedNetwork: @unchecked Sendable {
     /// What discovery finds, by name: where each coordinator was started last.
     private var coordinators: [String: String] = [:]
     var seeds: [String] { coordinators.values.sorted() }
-    private var connections: [UInt64: Connection] = [:]
+    private var connections: [UInt64: SimulatedConnection] = [:]
     private var nextConnection: UInt64 = 0
-    /// Directed: "from>to", by names of nodes.
-    private var cuts: Set<String> = []
+    private var cuts: Set<Link> = []
 
     init(_ time: SimulatedTime) { self.time = time }
 
@@ -73,7 +77,7 @@ final class SimulatedNetwork: @unchecked Sendable {
 
     // MARK: Links
 
-    func cut(from: String, to: String) { cuts.insert("\(from)>\(to)") }
+    func cut(from: String, to: String) { cuts.insert(Link(from: from, to: to)) }
 
     /// All links are whole again; what they held back arrives.
     func mend() {
@@ -82,7 +86,7 @@ final class SimulatedNetwork: @unchecked Sendable {
     }
 
     func mend(from: String, to: String) {
-        cuts.remove("\(from)>\(to)")
+        cuts.remove(Link(from: from, to: to))
         for id in connections.keys.sorted() { connections[id]?.resume() }
     }
 
@@ -95,7 +99,7 @@ final class SimulatedNetwork: @unchecked Sendable {
     }
 
     func isCut(from: String, to: String) -> Bool {
-        !cuts.isEmpty && cuts.contains("\(from)>\(to)")
+        !cuts.isEmpty && cuts.contains(Link(from: from, to: to))
     }
 
     func delay(from name: String) -> UInt64 {
@@ -155,7 +159,7 @@ final class SimulatedNetwork: @unchecked Sendable {
     ) {
         let id = nextConnection
         nextConnection += 1
-        let connection = Connection(
+        let connection = SimulatedConnection(
             network: self, time: time,
             client: (name, SimulatedChannel(loop)),
             server: (listener.name, SimulatedChannel(listener.loop)))
@@ -191,126 +195,5 @@ final class SimulatedNetwork: @unchecked Sendable {
     struct Unreachable: Error, CustomStringConvertible {
         var isRefused: Bool
         var description: String { isRefused ? "connection refused" : "no answer in time" }
-    }
-}
-
-/// Two ends, and what is under way between them.
-private final class Connection: @unchecked Sendable {
-    typealias End = (name: String, channel: SimulatedChannel)
-
-    private enum Piece {
-        case bytes(ByteBuffer)
-        case end
-    }
-
-    /// One direction. None of its pieces overtakes another: each arrival is that of the first.
-    private final class Way: @unchecked Sendable {
-        let sender: End
-        let receiver: End
-        var pieces = Deque<Piece>()
-        var lastArrival: UInt64 = 0
-        /// Arrivals that wait until the link is whole again.
-        var heldCount = 0
-
-        init(from sender: End, to receiver: End) {
-            (self.sender, self.receiver) = (sender, receiver)
-        }
-    }
-
-    private unowned let network: SimulatedNetwork
-    private let time: SimulatedTime
-    let client: End
-    let server: End
-    var onEnd: (() -> Void)?
-    private let ways: [Way]
-    private let tap: CallTap?
-    private var closedEnds = 0
-
-    init(network: SimulatedNetwork, time: SimulatedTime, client: End, server: End) {
-        self.network = network
-        self.time = time
-        self.client = client
-        self.server = server
-        ways = [Way(from: client, to: server), Way(from: server, to: client)]
-        tap = network.callListeners.map { CallTap(from: client.name, to: server.name, $0) }
-        for way in ways {
-            way.sender.channel.carry = { [weak self] in self?.carry($0, way) }
-            way.sender.channel.onClose = { [weak self] in self?.closed(way) }
-        }
-    }
-
-    func joins(_ name: String) -> Bool { client.name == name || server.name == name }
-
-    private func carry(_ bytes: ByteBuffer, _ way: Way) {
-        if way.sender.channel === server.channel { tap?.leave(bytes) } else { tap?.setOut(bytes) }
-        var rest = bytes
-        if let place = network.split(ofBytes: rest.readableBytes),
-            let first = rest.readSlice(length: place)
-        {
-            send(.bytes(first), way)
-        }
-        send(.bytes(rest), way)
-    }
-
-    private func send(_ piece: Piece, _ way: Way) {
-        way.pieces.append(piece)
-        planArrival(way)
-    }
-
-    private func isCut(_ way: Way) -> Bool {
-        network.isCut(from: way.sender.name, to: way.receiver.name)
-    }
-
-    private func planArrival(_ way: Way) {
-        if isCut(way) {
-            way.heldCount += 1
-            return
-        }
-        way.lastArrival = max(time.now + network.delay(from: way.sender.name), way.lastArrival)
-        // Both keep the connection alive until the last piece is there.
-        time.after(way.lastArrival - time.now) { self.arrive(way) }
-    }
-
-    private func arrive(_ way: Way) {
-        if isCut(way) {
-            way.heldCount += 1
-            return
-        }
-        let (sender, receiver) = (way.sender.channel, way.receiver.channel)
-        switch way.pieces.popFirst() {
-        case .bytes(let bytes):
-            receiver.loop.turn {
-                if receiver === self.server.channel, receiver.isActive { self.tap?.arrive(bytes) }
-                receiver.arrive(bytes)
-                sender.loop.turn { sender.landed(bytes.readableBytes) }
-            }
-        case .end: receiver.loop.turn { receiver.end() }
-        case nil: break
-        }
-    }
-
-    func resume() {
-        for way in ways {
-            let count = way.heldCount
-            way.heldCount = 0
-            for _ in 0..<count { planArrival(way) }
-        }
-    }
-
-    private func closed(_ way: Way) {
-        closedEnds += 1
-        send(.end, way)
-        if closedEnds == 2 { onEnd?() }
-    }
-
-    /// The process at one end is gone.
-    func lose(_ name: String, resets: Bool) {
-        for end in [client, server] {
-            end.channel.carry = nil
-            end.channel.onClose = nil
-            if end.name == name || resets {
-                end.channel.loop.turn { end.channel.close(promise: nil) }
-            }
-        }
     }
 }

@@ -75,12 +75,13 @@ final class SimulatedNode: @unchecked Sendable {
 
     /// What a coordinator's disk has of a range; read anew only where it was written to since.
     ///
+    /// - Parameter other: Of another replica, which may be the same.
     /// - Returns: `nil` where there is none yet.
-    func content(of range: RangeID) throws -> RangeContent? {
+    func content(of range: RangeID, like other: RangeContent? = nil) throws -> RangeContent? {
         let path = directory + "/catalogue/\(range).sqlite"
         guard let version = DatabaseVersion(path: path) else { return nil }
         if let known = contents[range], known.version == version { return known.content }
-        let content = try RangeContent(range, path: path)
+        let content = try RangeContent(range, path: path, like: other)
         contents[range] = (version, content)
         return content
     }

@@ -37,12 +37,20 @@ package final class SimulatedTime: @unchecked Sendable {
     /// What is planned, or ready, at most: more of it piles up without a limit somewhere.
     private static let plannedMax = 500_000
     private(set) var isOverfull = false
-    private var planned = EventQueue<@Sendable () -> Void>()
+    private var planned = EventQueue<Step>()
     private var ready = Deque<ReadyTask>()
 
     private struct ReadyTask {
         var job: UnsafeMutableRawPointer
         var processor: SimulatedProcessor?
+    }
+
+    /// What is planned. Closures would do for all, at an allocation or two for each step.
+    private enum Step {
+        case body(@Sendable () -> Void)
+        case turn(SimulatedLoop, @Sendable () -> Void)
+        case task(ReadyTask)
+        case event(any SimulatedEvent)
     }
 
     private let seed: UInt64
@@ -59,11 +67,11 @@ package final class SimulatedTime: @unchecked Sendable {
 
     /// A task of Swift may go on.
     private func add(_ job: UnsafeMutableRawPointer) {
-        nonisolated(unsafe) let task = ReadyTask(job: job, processor: processor)
+        let task = ReadyTask(job: job, processor: processor)
         guard taskLag > 0, Int.random(in: 0..<Self.lateTasksOneIn, using: &random) == 0 else {
             return ready.append(task)
         }
-        after(moment(upTo: taskLag)) { self.goOn(task) }
+        planned.add(.task(task), at: now + moment(upTo: taskLag))
     }
 
     private func goOn(_ task: ReadyTask) {
@@ -89,7 +97,15 @@ package final class SimulatedTime: @unchecked Sendable {
 
     /// Runs `body` `delay` nanoseconds from now, after what was planned before for that time.
     package func after(_ delay: UInt64, _ body: @escaping @Sendable () -> Void) {
-        planned.add(body, at: now + delay)
+        planned.add(.body(body), at: now + delay)
+    }
+
+    func after(_ delay: UInt64, on loop: SimulatedLoop, _ body: @escaping @Sendable () -> Void) {
+        planned.add(.turn(loop, body), at: now + delay)
+    }
+
+    func after(_ delay: UInt64, _ event: any SimulatedEvent) {
+        planned.add(.event(event), at: now + delay)
     }
 
     package func soon(_ body: @escaping @Sendable () -> Void) { after(0, body) }
@@ -127,8 +143,17 @@ package final class SimulatedTime: @unchecked Sendable {
                 if event.time > now { stepsAtOnce = 0 }
                 now = max(now, event.time)
                 stepCount += 1
-                event.event()
+                take(event.event)
             }
+        }
+    }
+
+    private func take(_ step: Step) {
+        switch step {
+        case .body(let body): body()
+        case .turn(let loop, let body): loop.turn(body)
+        case .task(let task): goOn(task)
+        case .event(let event): event.happen()
         }
     }
 
@@ -193,8 +218,13 @@ package final class SimulatedTime: @unchecked Sendable {
     }
 }
 
+/// What can be planned, any number of times, without a closure.
+protocol SimulatedEvent: AnyObject {
+    func happen()
+}
+
 /// A disk thread's jobs, in order, each after a moment.
-private final class SimulatedLane: @unchecked Sendable {
+private final class SimulatedLane: SimulatedEvent, @unchecked Sendable {
     private let time: SimulatedTime?
     private let processor: SimulatedProcessor?
     private var jobs = Deque<DiskThread.Job>()
@@ -217,9 +247,11 @@ private final class SimulatedLane: @unchecked Sendable {
         isBusy = true
         let slowness =
             (processor.flatMap { time.slowDisks[$0.node] } ?? 0) + (mayLag ? time.lag : 0)
-        time.after(time.moment(upTo: time.diskMoment + slowness)) {
-            if let processor = self.processor { processor.run { self.work() } } else { self.work() }
-        }
+        time.after(time.moment(upTo: time.diskMoment + slowness), self)
+    }
+
+    func happen() {
+        if let processor { processor.run { self.work() } } else { work() }
     }
 
     private func work() {

@@ -78,7 +78,7 @@ struct WorldInspection {
         var byApplied: [Int64: (digests: [String: UInt64], node: String)] = [:]
         var newest: RangeContent?
         for node in nodes where node.role == .coordinator && node.isUp {
-            guard let content = try node.content(of: range) else { continue }
+            guard let content = try node.content(of: range, like: newest) else { continue }
             for problem in content.problems {
                 violations.append("\(node.name), \(range): \(problem)")
             }
@@ -180,6 +180,7 @@ struct WorldInspection {
             node.process?.storage?.openStore.map { (node.process?.identity.node, $0, node.name) }
         }
         var whole: [ChunkID: (copy: WholeCopy, name: String)] = [:]
+        let chunks = referenced.sorted()
         for (identity, store, name) in stores {
             let wanted = referenced.filter { chunk in
                 identity.map { state[chunk.partition].nodes.contains($0) } ?? false
@@ -217,7 +218,7 @@ struct WorldInspection {
         }
         isComplete = stores.count == nodes.count(where: { $0.role == .storage })
         if isComplete {
-            for chunk in referenced.sorted() where whole[chunk] == nil {
+            for chunk in chunks where whole[chunk] == nil {
                 nowhere.insert("chunk \(chunk) of an object is nowhere")
             }
         }
@@ -288,7 +289,7 @@ struct WorldInspection {
 
     private enum Copy {
         case damaged
-        case none(String)
+        case none(any Error)
         case whole(WholeCopy)
     }
 
@@ -297,6 +298,10 @@ struct WorldInspection {
         var owner: [UInt8]
         /// Empty where they were not read.
         var bytes: [UInt8]
+
+        static func == (left: Self, right: Self) -> Bool {
+            left.owner == right.owner && left.bytes.isSame(as: right.bytes)
+        }
     }
 
     private static func look(at chunk: ChunkID, in store: ChunkStore, isDeep: Bool) -> Copy {
@@ -307,7 +312,7 @@ struct WorldInspection {
         } catch ChunkStoreError.corrupt {
             return .damaged
         } catch {
-            return .none("\(error)")
+            return .none(error)
         }
     }
 }

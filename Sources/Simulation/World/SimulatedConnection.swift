@@ -1,0 +1,131 @@
+import DequeModule
+import NIOCore
+
+/// Two ends in a ``SimulatedNetwork``, and what is under way between them.
+///
+/// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
+final class SimulatedConnection: @unchecked Sendable {
+    typealias End = (name: String, channel: SimulatedChannel)
+
+    let client: End
+    let server: End
+    var onEnd: (() -> Void)?
+    private let ways: [Way]
+    private var closedEnds = 0
+
+    init(network: SimulatedNetwork, time: SimulatedTime, client: End, server: End) {
+        self.client = client
+        self.server = server
+        let tap = network.callListeners.map { CallTap(from: client.name, to: server.name, $0) }
+        ways = [
+            Way(from: client, to: server, isOfCalls: true, tap, network, time),
+            Way(from: server, to: client, isOfCalls: false, tap, network, time),
+        ]
+        for way in ways {
+            way.sender.carry = { way.carry($0) }
+            way.sender.onClose = { [weak self] in self?.closed(way) }
+        }
+    }
+
+    func joins(_ name: String) -> Bool { client.name == name || server.name == name }
+
+    /// What a cut link has held back sets out again.
+    func resume() { for way in ways { way.resume() } }
+
+    private func closed(_ way: Way) {
+        closedEnds += 1
+        way.send(.end)
+        if closedEnds == 2 { onEnd?() }
+    }
+
+    /// The process at one end is gone.
+    func lose(_ name: String, resets: Bool) {
+        for end in [client, server] {
+            end.channel.carry = nil
+            end.channel.onClose = nil
+            if end.name == name || resets {
+                end.channel.loop.turn { end.channel.close(promise: nil) }
+            }
+        }
+    }
+}
+
+/// One direction. None of its pieces overtakes another: each arrival is that of the first.
+private final class Way: SimulatedEvent, @unchecked Sendable {
+    enum Piece {
+        case bytes(ByteBuffer)
+        case end
+    }
+
+    let sender: SimulatedChannel
+    private let receiver: SimulatedChannel
+    private let link: SimulatedNetwork.Link
+    /// From the client to the server; answers go the other way.
+    private let isOfCalls: Bool
+    private let tap: CallTap?
+    private unowned let network: SimulatedNetwork
+    private let time: SimulatedTime
+    private var pieces = Deque<Piece>()
+    private var lastArrival: UInt64 = 0
+    /// Arrivals that wait until the link is whole again.
+    private var heldCount = 0
+
+    init(
+        from sender: SimulatedConnection.End, to receiver: SimulatedConnection.End,
+        isOfCalls: Bool, _ tap: CallTap?, _ network: SimulatedNetwork, _ time: SimulatedTime
+    ) {
+        (self.sender, self.receiver) = (sender.channel, receiver.channel)
+        link = SimulatedNetwork.Link(from: sender.name, to: receiver.name)
+        self.isOfCalls = isOfCalls
+        self.tap = tap
+        self.network = network
+        self.time = time
+    }
+
+    private var isCut: Bool { network.isCut(from: link.from, to: link.to) }
+
+    func carry(_ bytes: ByteBuffer) {
+        if isOfCalls { tap?.setOut(bytes) } else { tap?.leave(bytes) }
+        var rest = bytes
+        if let place = network.split(ofBytes: rest.readableBytes),
+            let first = rest.readSlice(length: place)
+        {
+            send(.bytes(first))
+        }
+        send(.bytes(rest))
+    }
+
+    func send(_ piece: Piece) {
+        pieces.append(piece)
+        planArrival()
+    }
+
+    func resume() {
+        let count = heldCount
+        heldCount = 0
+        for _ in 0..<count { planArrival() }
+    }
+
+    private func planArrival() {
+        if isCut { return heldCount += 1 }
+        lastArrival = max(time.now + network.delay(from: link.from), lastArrival)
+        time.after(lastArrival - time.now, self)
+    }
+
+    /// The first piece arrives.
+    func happen() {
+        if isCut { return heldCount += 1 }
+        switch pieces.popFirst() {
+        case .bytes(let bytes): receiver.loop.turn { self.land(bytes) }
+        case .end: receiver.loop.turn { self.receiver.end() }
+        case nil: break
+        }
+    }
+
+    private func land(_ bytes: ByteBuffer) {
+        if isOfCalls, receiver.isActive { tap?.arrive(bytes) }
+        receiver.arrive(bytes)
+        let count = bytes.readableBytes
+        sender.loop.turn { self.sender.landed(count) }
+    }
+}
