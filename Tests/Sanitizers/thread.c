@@ -102,6 +102,37 @@ ASYNC void await(struct frame *frame) {
     return ((ASYNC void (*)(struct frame *))swifts_own(AWAIT))(frame);
 }
 
+// Buffers that are used again
+//
+// NIO reads into a buffer anew once nobody else refers to it. References are counted in Swift's
+// library: that a reader has let go, and that the buffer's owner has seen so, orders nothing for
+// ThreadSanitizer. It is told for the storage of `ByteBuffer` alone: for all objects it would have
+// to keep a clock with each.
+
+extern const char storage_type __asm__("$s7NIOCore10ByteBufferV8_StorageCN");
+
+// Swift counts nothing for a pointer that is not positive.
+static bool is_storage(void *object) {
+    return (intptr_t)object > 0 && *(const char **)object == &storage_type;
+}
+
+extern void __real_swift_release(void *object);
+void __wrap_swift_release(void *object) {
+    if (is_storage(object)) __tsan_release(object);
+    __real_swift_release(object);
+}
+
+// `isKnownUniquelyReferenced(_:)`, as code calls it that is not optimized.
+#define IS_UNIQUE "$ss25isKnownUniquelyReferencedySbxzRlzClF"
+
+extern SWIFT bool swifts_is_unique(void **object, void *type) __asm__("__real_" IS_UNIQUE);
+SWIFT bool is_unique(void **object, void *type) __asm__("__wrap_" IS_UNIQUE);
+SWIFT bool is_unique(void **object, void *type) {
+    bool answer = swifts_is_unique(object, type);
+    if (answer && is_storage(*object)) __tsan_acquire(*object);
+    return answer;
+}
+
 // Values without bytes
 //
 // The compiler announces each `inout` access to a variable. Where the variable's type is generic
