@@ -32,6 +32,10 @@ import Testing
         #expect(try trial.play().disasterCount == 2)
     }
 
+    @Test func `writes may wait for a fence that two clocks have put ahead`() throws {
+        _ = try WorldTrial(seed: 1_000_045, try #require(Scenario.named("clocks"))).play()
+    }
+
     @Test func `disasters are left out without a change to the others`() throws {
         var trial = WorldTrial(
             seed: 7, try #require(Scenario.named("mixed")), milliseconds: 600_000)

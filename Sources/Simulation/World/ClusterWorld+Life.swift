@@ -77,9 +77,7 @@ extension ClusterWorld {
         guard let healed = runUntilReady(atMost: Patience.healed) else {
             throw Broken(text: "liveness: not well after all was mended: \(complaints())")
         }
-        guard answer({ await clients.writeAll() }) == true else {
-            throw Broken(text: "liveness: not everything can be written though all was mended")
-        }
+        try expectWrites(of: clients, after: plan)
         keys.stop()
         try end(clients, sole)
         let settled = try settle(keys)
@@ -157,6 +155,29 @@ extension ClusterWorld {
         if let violation = watch.violation { throw Broken(text: violation) }
         if time.isSpinning { throw Broken(text: "a task spins: time stands still") }
         if time.isOverfull { throw Broken(text: "work piles up without a limit") }
+    }
+
+    private func expectWrites(of clients: WorldClients, after plan: [Disaster]) throws(Broken) {
+        if answer({ await clients.writeAll() }) == true { return }
+        // Where a leader's clock and a storage node's were both ahead by more than SWEEP_AGE, the
+        // fence refuses chunks until time has caught up (decision 7).
+        let lead = min(largestJump(of: .coordinator, plan), largestJump(of: .storage, plan))
+        let fenced = lead - scenario.settings.effectiveSweepAge
+        if fenced > 0 {
+            time.run(until: time.now + SimulatedTime.milliseconds(UInt64(fenced)))
+            if answer({ await clients.writeAll() }) == true { return }
+        }
+        throw Broken(text: "liveness: not everything can be written though all was mended")
+    }
+
+    /// Milliseconds by which a wall clock of such a node has jumped ahead, at most.
+    private func largestJump(of role: NodeRole, _ plan: [Disaster]) -> Int64 {
+        let names = nodes.filter { $0.role == role }.map(\.name)
+        var largest: Int64 = 0
+        for case .clockJump(let name, let offset) in plan.map(\.kind) where names.contains(name) {
+            largest = max(largest, offset)
+        }
+        return largest
     }
 
     private func end(_ clients: WorldClients, _ sole: SoleClient) throws {
