@@ -3,7 +3,6 @@ import Foundation
 import Messages
 import NIOCore
 import Raft
-import SwiftProtobuf
 import Wire
 
 /// A message of one group.
