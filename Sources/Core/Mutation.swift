@@ -279,6 +279,7 @@ package enum Mutation: String, CaseIterable, Sendable {
     // Found by worlds, and mended since.
 
     case fullWindowStays = "full-window-stays"
+    case onlyHoldersAsked = "only-holders-asked"
 
     // Where a process starts after a sync that failed.
 

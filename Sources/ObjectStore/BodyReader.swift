@@ -123,37 +123,43 @@ final class BodyReader {
         output.reserveCapacity(span.plainBytes)
         var block = span.blocks.lowerBound
         var answer = first
-        var rounds = 1
-        var failures: [String] = []
-        var isUnreachable = false
+        var search = CopySearch(span.chunk)
         while true {
             if let (fetch, reply) = answer {
                 let outcome = open(reply, span, from: &block, with: box, into: &output)
                 guard block < span.blocks.upperBound else { break }
-                if case .unreachable = outcome { isUnreachable = true }
-                failures.append("\(fetch.node): \(outcome)")
+                search.note(outcome, from: fetch.node)
                 note(outcome, of: span.chunk, on: fetch.node)
                 answer = nil
             }
             if Task.isCancelled { throw .slowDown("cancelled") }
-            guard let node = candidates(span.chunk).first else {
-                let text = "chunk \(span.chunk): \(failures.joined(separator: "; "))"
-                guard rounds < ObjectStoreLimits.readRoundsMax else {
-                    throw isUnreachable || failures.isEmpty ? .slowDown(text) : .damaged(text)
-                }
-                // The map may be about to tell of other nodes.
-                rounds += 1
-                failed = nil
-                try? await reading.clocks.sleep(
-                    for: .milliseconds(ObjectStoreLimits.readRoundPause))
-                continue
-            }
+            guard let node = try await nextNode(for: span.chunk, &search) else { continue }
             let from = Mutation.isOn(.switchReadsAgain) ? span.blocks.lowerBound : block
             let fetch = fetch(span.chunk, from..<span.blocks.upperBound, from: node)
             if let reply = await fetch.take() { answer = (fetch, reply) }
         }
+        if let stranger = search.stranger {
+            for node in search.lacking {
+                reading.chunks.report(badCopyOf: span.chunk, on: node, goodSources: [stranger])
+            }
+        }
         output.moveReaderIndex(forwardBy: span.skippedBytes)
         return output.readSlice(length: span.takenBytes) ?? ByteBuffer()
+    }
+
+    /// - Returns: `nil` after the pause between two rounds.
+    private func nextNode(
+        for chunk: ChunkID, _ search: inout CopySearch
+    ) async throws(ObjectStoreError) -> NodeID? {
+        if let holder = candidates(chunk).first { return holder }
+        switch search.next(in: reading.cluster.snapshot) {
+        case .ask(let node): return node
+        case .giveUp(let error): throw error
+        case .askHoldersAgain:
+            failed = nil
+            try? await reading.clocks.sleep(for: .milliseconds(ObjectStoreLimits.readRoundPause))
+            return nil
+        }
     }
 
     /// Opens what came, as far as it is good.
@@ -183,6 +189,7 @@ final class BodyReader {
         switch failure {
         case .unreachable:
             if !Task.isCancelled { reading.avoided.note(node, now: reading.clocks.monotonic) }
+        case .deleted: break
         case .notFound, .corrupt:
             let snapshot = reading.cluster.snapshot
             let partition = Int(chunk.partition.rawValue)

@@ -59,10 +59,15 @@ package struct ClusterSnapshot: Sendable {
         /// Takes new chunks: a member, not draining, stopping, read-only or full.
         package var acceptsWrites: Bool
         package var isSameZone: Bool
-        package init(state: State, acceptsWrites: Bool, isSameZone: Bool = false) {
+        /// Was removed from the cluster: whatever it had does not come back.
+        package var hasLeft: Bool
+        package init(
+            state: State, acceptsWrites: Bool, isSameZone: Bool = false, hasLeft: Bool = false
+        ) {
             self.state = state
             self.acceptsWrites = acceptsWrites
             self.isSameZone = isSameZone
+            self.hasLeft = hasLeft
         }
     }
     package var epoch: Epoch
@@ -178,6 +183,8 @@ package enum ChunkFetchFailure: Error, Hashable, Sendable {
     case notFound
     /// The node says that its copy is corrupt. The same.
     case corrupt
+    /// The node has a tombstone: the object is gone since it was looked up. Nothing is reported.
+    case deleted
     /// No (complete) answer in time. Another copy is read.
     case unreachable(String)
 }

@@ -16,6 +16,9 @@ package enum ObjectStoreLimits {
     /// Rounds over all copies of a chunk before a read gives up, and the pause between them.
     package static let readRoundsMax = 3
     package static let readRoundPause: UInt64 = 200
+    /// Nodes that are no holders, seem to be up and give no answer, before a reader asks no more of
+    /// them: each may cost it ``fetch``.
+    package static let silentStrangersMax = 2
     /// Random partitions looked at before all are.
     package static let partitionDrawsMax = 64
     /// Times that new metadata is tried for an object that changes meanwhile.
@@ -87,6 +90,7 @@ package enum ObjectStoreLimits {
             chunkBytesMin >= sendBlocksMax * Limits.blockBytes
                 && Limits.chunkBytesMax % chunkBytesMin == 0, "a chunk holds its first piece")
         precondition(chunkWriteWanted * 10 <= chunkWrite, "a client may slow down meanwhile")
+        precondition(readRoundsMax >= 2, "holders are asked before all other nodes, and after")
         precondition(writeGrace < writeStall && writeStall < writeAnswer)
         precondition(memoryBytesMax >= 32 * max(putStreamBytes, getStreamBytes))
         precondition(smallStreamBytesMin <= smallStreamBytesMax)

@@ -129,6 +129,9 @@ import Wire
             stub.mood.withLock { $0 = .answers(.corrupt) }
             let corrupt = await side.fetch(chunk, 0..<1, from: stub.id)
             #expect(corrupt.failure == .corrupt)
+            stub.mood.withLock { $0 = .answers(.deleted) }
+            let deleted = await side.fetch(chunk, 0..<1, from: stub.id)
+            #expect(deleted.failure == .deleted)
         }
     }
 

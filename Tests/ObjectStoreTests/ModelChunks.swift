@@ -35,7 +35,8 @@ final class ModelChunks: ChunkDoor {
     struct State: Sendable {
         var nodes: [NodeID: Node] = [:]
         var tombstones: Set<ChunkID> = []
-        var reports: [String] = []
+        /// Where each node was told to fetch copies from.
+        var sources: [NodeID: Set<NodeID>] = [:]
         var reported: Set<NodeID> = []
         var heldBytes = 0
         var heldBytesPeak = 0
@@ -108,7 +109,8 @@ final class ModelChunks: ChunkDoor {
             case .none, .full, .stale, .dies, .corrupt: break
             }
             guard let sealed = entry.chunks[request.chunk] else {
-                return ChunkFetchReply(pieces: [], failure: .notFound)
+                let isDeleted = state.tombstones.contains(request.chunk)
+                return ChunkFetchReply(pieces: [], failure: isDeleted ? .deleted : .notFound)
             }
             let start = request.blocks.lowerBound * Limits.sealedBlockBytes
             let end = min(sealed.count, request.blocks.upperBound * Limits.sealedBlockBytes)
@@ -141,7 +143,7 @@ final class ModelChunks: ChunkDoor {
 
     func report(badCopyOf chunk: ChunkID, on node: NodeID, goodSources sources: [NodeID]) {
         state.withLock {
-            $0.reports.append("\(chunk) on \(node)")
+            $0.sources[node, default: []].formUnion(sources)
             $0.reported.insert(node)
         }
     }

@@ -69,7 +69,7 @@ package final class ClusterByWatch: ClusterDoor {
                 node.isMember && liveness.map { !$0.refusesWrites && $0.freeBytes > 0 } ?? false
             health[node.id] = ClusterSnapshot.Health(
                 state: state, acceptsWrites: takesWrites,
-                isSameZone: !zone.isEmpty && node.zone == zone)
+                isSameZone: !zone.isEmpty && node.zone == zone, hasLeft: node.membership == .left)
         }
         return health
     }

@@ -56,7 +56,8 @@ final class Fetch: ChunkFetch {
         else { return finish(.unreachable("the node's answer could not be read")) }
         switch reply.status {
         case .done: state.withLock { $0.hasHead = true }
-        case .notFound, .deleted: finish(.notFound)
+        case .notFound: finish(.notFound)
+        case .deleted: finish(.deleted)
         case .corrupt: finish(.corrupt)
         default: finish(.unreachable("\(reply.status): \(reply.detail)"))
         }

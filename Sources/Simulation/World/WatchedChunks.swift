@@ -28,7 +28,7 @@ struct WatchedChunks: ChunkDoor {
         door.fetch(request, from: node) { [watch] reply in
             switch reply.failure {
             case .notFound, .corrupt: watch.admittedCopies.insert("\(request.chunk) on \(node)")
-            case .unreachable, nil: break
+            case .deleted, .unreachable, nil: break
             }
             onDone(reply)
         }

@@ -1,0 +1,113 @@
+import Core
+import Testing
+
+@testable import ObjectStore
+@testable import ObjectStoreModel
+
+/// Reads of a chunk that none of its partition's holders has.
+@Suite struct StrayCopyTests {
+    private let world = World(nodeCount: 7)
+    private let bytes = pattern(100_000)
+    private let chunk: ChunkID
+    private let holders: [NodeID]
+    private let others: [NodeID]
+
+    init() async throws {
+        try await world.makeBucket()
+        try await world.put("k", bytes)
+        chunk = try #require(world.catalogue.named.first)
+        holders = world.chunks.copies(of: chunk)
+        others = Set(world.nodes).subtracting(holders).sorted()
+    }
+
+    private func leaveCopies(on nodes: [NodeID]) {
+        world.chunks.repair(chunk, on: nodes)
+        world.chunks.state.withLock { state in
+            for node in holders { state.nodes[node]?.chunks[chunk] = nil }
+        }
+    }
+
+    private func fetches(from nodes: [NodeID]) -> [Int?] {
+        world.chunks.state.withLock { state in nodes.map { state.nodes[$0]?.fetches } }
+    }
+
+    private func failure() async -> ObjectStoreError? {
+        await #expect(throws: ObjectStoreError.self) { try await world.get("k") }
+    }
+
+    @Test(arguments: 0..<4)
+    func `a copy on a node that is no holder is read, and the holders hear of it`(
+        place: Int
+    ) async throws {
+        leaveCopies(on: [others[place]])
+        #expect(try await world.get("k") == bytes)
+        let sources = world.chunks.state.withLock { $0.sources }
+        #expect(sources.keys.sorted() == holders)
+        #expect(sources.values.allSatisfy { $0.contains(others[place]) })
+    }
+
+    @Test func `damage is told once every node has answered`() async {
+        leaveCopies(on: [])
+        #expect(await failure()?.isDamage == true)
+        #expect(fetches(from: others) == [2, 2, 2, 2], "the object is looked up twice")
+    }
+
+    @Test func `while a node is away the client shall come again, and not once it is removed`()
+        async
+    {
+        leaveCopies(on: [others[0]])
+        world.cluster.update { $0.health[others[0]]?.state = .down }
+        #expect(await failure()?.isDamage == false)
+        #expect(fetches(from: others) == [0, 1, 1, 1])
+        world.cluster.update { $0.health[others[0]]?.hasLeft = true }
+        #expect(await failure()?.isDamage == true)
+    }
+
+    @Test func `not many silent nodes are waited for`() async {
+        leaveCopies(on: [])
+        for node in others { world.chunks.set(.unreachable, on: node) }
+        #expect(await failure()?.isDamage == false)
+        #expect(fetches(from: others).count { $0 == 1 } == ObjectStoreLimits.silentStrangersMax)
+    }
+
+    @Test func `nobody else is asked while no holder answers`() async {
+        for node in holders { world.chunks.set(.unreachable, on: node) }
+        #expect(await failure()?.isDamage == false)
+        #expect(fetches(from: others) == [0, 0, 0, 0])
+    }
+
+    @Test func `what was deleted is neither looked for nor reported`() async {
+        world.chunks.discard([chunk], on: holders)
+        world.cluster.update { $0.health[others[0]]?.state = .down }
+        #expect(await failure()?.isDamage == true)
+        #expect(fetches(from: others) == [0, 0, 0, 0])
+        #expect(world.chunks.state.withLock { $0.reported }.isEmpty)
+    }
+
+    @Test func `the holders are asked last: they may have taken the copy over meanwhile`() {
+        var search = CopySearch(chunk)
+        func round() -> CopySearch.Step {
+            for node in holders { search.note(.notFound, from: node) }
+            return search.next(in: world.cluster.snapshot)
+        }
+        #expect(round() == .askHoldersAgain)
+        var step = round()
+        for node in others.reversed() {
+            #expect(step == .ask(node))
+            search.note(.notFound, from: node)
+            step = search.next(in: world.cluster.snapshot)
+        }
+        #expect(step == .askHoldersAgain)
+    }
+}
+
+extension ObjectStoreError {
+    /// `nil`: neither that, nor a reason to come again.
+    fileprivate var isDamage: Bool? {
+        switch self {
+        case .damaged: true
+        case .slowDown: false
+        default: nil
+        }
+    }
+}
