@@ -98,8 +98,10 @@ final class SimulatedNetwork: @unchecked Sendable {
         }
     }
 
+    var hasCuts: Bool { !cuts.isEmpty }
+
     func isCut(from: String, to: String) -> Bool {
-        !cuts.isEmpty && cuts.contains(Link(from: from, to: to))
+        hasCuts && cuts.contains(Link(from: from, to: to))
     }
 
     func delay(from name: String) -> UInt64 {

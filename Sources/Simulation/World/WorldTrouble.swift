@@ -119,9 +119,15 @@ final class WorldTrouble: @unchecked Sendable {
         let down = nodes.count { $0.role == node.role && !$0.isAtWork }
         switch node.role {
         case .coordinator: return down < scenario.coordinatorsDownMax ? node : nil
-        case .storage: return down < scenario.storageDownMax ? node : nil
+        case .storage: return down < scenario.storageDownMax && !mustKeepStorage ? node : nil
         case .gateway: return node
         }
+    }
+
+    /// Where every read must be answered, one storage node is away at a time, down or cut off.
+    private var mustKeepStorage: Bool {
+        guard scenario.demandsReads else { return false }
+        return network.hasCuts || nodes.contains { $0.role == .storage && !$0.isAtWork }
     }
 
     private func strike(_ disaster: Disaster) {
@@ -190,6 +196,7 @@ final class WorldTrouble: @unchecked Sendable {
     private func networkTrouble(_ disaster: Disaster) {
         switch disaster.kind {
         case .cut(let inside, let isOneWay):
+            guard !mustKeepStorage else { return }
             note(disaster)
             cut(Set(inside), isOneWay: isOneWay)
         case .cutOffAlone(let name):
