@@ -10,6 +10,8 @@ struct RangeContent {
     private(set) var applied: Int64 = 0
     /// The version of the rules in force.
     private(set) var rules = 1
+    /// Chunks that were born before this second since 1970 are not named any more.
+    private(set) var sweepFence: Int64 = 0
     /// By table; the same for the same rows.
     private(set) var digests: [String: UInt64] = [:]
     /// Ids of those that the ledger remembers.
@@ -34,6 +36,7 @@ struct RangeContent {
         static let uploadCount: Int64 = 13
         static let garbageCount: Int64 = 14
         static let repairCount: Int64 = 15
+        static let sweepFence: Int64 = 17
     }
 
     /// - Parameter other: Of another replica. Where the rows are the same, so is all that follows
@@ -63,6 +66,7 @@ struct RangeContent {
         applied = registers[Slot.applied] ?? 0
         rules = Int(registers[Slot.rules] ?? 1)
         guard range != .system else { return }
+        sweepFence = registers[Slot.sweepFence] ?? 0
         commands = try Data.fetchAll(db, sql: "SELECT id FROM commands")
         garbageCount = try count("garbage", db)
         repairCount = try count("repairs", db)

@@ -158,16 +158,22 @@ extension ClusterWorld {
     }
 
     private func expectWrites(of clients: WorldClients, after plan: [Disaster]) throws(Broken) {
-        if answer({ await clients.writeAll() }) == true { return }
-        // Where a leader's clock and a storage node's were both ahead by more than SWEEP_AGE, the
-        // fence refuses chunks until time has caught up (decision 7).
-        let lead = min(largestJump(of: .coordinator, plan), largestJump(of: .storage, plan))
-        let fenced = lead - scenario.settings.effectiveSweepAge
-        if fenced > 0 {
-            time.run(until: time.now + SimulatedTime.milliseconds(UInt64(fenced)))
-            if answer({ await clients.writeAll() }) == true { return }
+        waitForFence(after: plan)
+        guard answer({ await clients.writeAll() }) == true else {
+            throw Broken(text: "liveness: not everything can be written though all was mended")
         }
-        throw Broken(text: "liveness: not everything can be written though all was mended")
+    }
+
+    /// Where a leader's clock and a storage node's were both ahead by more than SWEEP_AGE, the
+    /// sweep's fence refuses chunks until time has caught up (decision 7). Waits for the fence that
+    /// the ranges have, as far as such clocks explain it.
+    private func waitForFence(after plan: [Disaster]) {
+        let lead = min(largestJump(of: .coordinator, plan), largestJump(of: .storage, plan))
+        let explained = lead - scenario.settings.effectiveSweepAge
+        guard explained > 0 else { return }
+        let ahead = inspect().sweepFence * 1_000 - SimulatedClocks.trueWall(at: time).milliseconds
+        let wait = UInt64(clamping: min(ahead, explained))
+        time.run(until: time.now + SimulatedTime.milliseconds(wait))
     }
 
     /// Milliseconds by which a wall clock of such a node has jumped ahead, at most.

@@ -24,6 +24,8 @@ struct WorldInspection {
     private(set) var rotten: [(chunk: ChunkID, node: NodeID, others: [NodeID])] = []
     /// Chunks of objects and of parts of uploads.
     private(set) var referenced: Set<ChunkID> = []
+    /// The latest of the ranges' fences of the sweep, in seconds since 1970.
+    private(set) var sweepFence: Int64 = 0
     private let settings: ClusterWorld.Settings
     private let watch: ClusterWatch
     private let now: WallTime
@@ -110,6 +112,7 @@ struct WorldInspection {
         if newest.repairCount > 0 {
             unfinished.append("\(range): \(newest.repairCount) copies wait for repair")
         }
+        sweepFence = max(sweepFence, newest.sweepFence)
         referenced.formUnion(newest.referenced)
         garbage.formUnion(newest.garbage)
         incomplete.formUnion(newest.incomplete)
