@@ -261,6 +261,17 @@ package final class SimulatedChunkDisk: ChunkDisk {
         }
     }
 
+    /// Every chunk that has an extent here, whether or not a process runs; and ids of no chunk, for
+    /// each page is read as if a header began it (see `ExtentHeader`).
+    var possibleChunks: [ChunkID] {
+        with { state in
+            state.files.filter { $0.key.hasPrefix("segment-") }.values.flatMap { number in
+                state.contents[number]?.pages.values.compactMap { ChunkID(bytes: $0[16..<32]) }
+                    ?? []
+            }
+        }
+    }
+
     /// Removes one of the files of chunks: for a process that has ended.
     package func loseSegment(using random: inout SeededRandom) {
         guard let name = segmentNames.randomElement(using: &random) else { return }

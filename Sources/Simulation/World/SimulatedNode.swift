@@ -30,6 +30,9 @@ final class SimulatedNode: @unchecked Sendable {
     private(set) var rules = CatalogueRules.current
     /// Whether chunks on it were ever damaged.
     private(set) var hasRotted = false
+    /// What was on the disk when it was damaged: such a copy may be bad or gone, and nobody can
+    /// know before it is read.
+    private(set) var exposedChunks: Set<ChunkID> = []
     /// What was read last of each range's file.
     private var contents: [RangeID: (version: DatabaseVersion, content: RangeContent?)] = [:]
     private static let restartMilliseconds: UInt64 = 2_000
@@ -169,7 +172,14 @@ final class SimulatedNode: @unchecked Sendable {
 
     func rot(pages: Int, using random: inout SeededRandom) {
         hasRotted = true
+        exposedChunks.formUnion(chunkDisk.possibleChunks)
         chunkDisk.rot(pages: pages, using: &random)
+    }
+
+    /// For a node whose process has ended.
+    func loseSegment(using random: inout SeededRandom) {
+        exposedChunks.formUnion(chunkDisk.possibleChunks)
+        chunkDisk.loseSegment(using: &random)
     }
 
     func healDisk() {
@@ -188,6 +198,7 @@ final class SimulatedNode: @unchecked Sendable {
         logDisk = SimulatedDisk()
         logDisk.heal(capacity: logCapacity)
         chunkDisk = Self.emptyDisk()
+        exposedChunks = []
         SmallFiles.forget(before)
         end(process, deadDisk, losesPower: true)
         try? FileManager.default.removeItem(atPath: before)

@@ -34,9 +34,8 @@ struct WorldInspection {
     private var incomplete: Set<ChunkID> = []
     /// Nodes that have a copy, for each chunk.
     private var holders: [ChunkID: Set<NodeID>] = [:]
-    /// Nodes whose disks rot: what they lack of their partitions they may have had, and nobody can
-    /// know before it is read.
-    private var rotting: Set<NodeID> = []
+    /// For each node that runs: copies that it had when its disk was damaged.
+    private var exposed: [NodeID: Set<ChunkID>] = [:]
     private var isComplete = false
     private var map: ClusterState?
 
@@ -182,6 +181,9 @@ struct WorldInspection {
         let stores = nodes.filter(\.isAtWork).compactMap { node in
             node.process?.storage?.openStore.map { (node.process?.identity.node, $0, node.name) }
         }
+        for node in nodes {
+            if let identity = node.process?.identity.node { exposed[identity] = node.exposedChunks }
+        }
         var whole: [ChunkID: (copy: WholeCopy, name: String)] = [:]
         let chunks = referenced.sorted()
         for (identity, store, name) in stores {
@@ -189,7 +191,6 @@ struct WorldInspection {
                 identity.map { state[chunk.partition].nodes.contains($0) } ?? false
             }
             let isRotten = watch.rotten.contains(name)
-            if isRotten, let identity { rotting.insert(identity) }
             for chunk in chunks {
                 switch Self.look(at: chunk, in: store, isDeep: isDeep) {
                 case .whole(let copy):
@@ -265,7 +266,8 @@ struct WorldInspection {
         for chunk in referenced.subtracting(incomplete).sorted() {
             let all = holders[chunk] ?? []
             let place = map[chunk.partition]
-            let others = all.union(rotting.intersection(place.nodes)).subtracting(nodes).count
+            let excused = place.nodes.filter { mayLackUnnoticed($0, chunk, map) }
+            let others = all.union(excused).subtracting(nodes).count
             if others < settings.replicationFactor {
                 return "chunk \(chunk) of an object has \(others) copies elsewhere: it is on "
                     + "[\(map.labels(all))], its partition is held by [\(map.labels(place.nodes))]"
@@ -273,6 +275,14 @@ struct WorldInspection {
             }
         }
         return nil
+    }
+
+    /// Nobody can know of a copy that rot has taken before it is read, nor of a machine that is
+    /// gone before it is given up.
+    private func mayLackUnnoticed(_ node: NodeID, _ chunk: ChunkID, _ map: ClusterState) -> Bool {
+        if let chunks = exposed[node] { return chunks.contains(chunk) }
+        let membership = map.nodes[node]?.membership
+        return membership == .member || membership == .draining
     }
 
     /// The first few, and what the catalogues say of them.

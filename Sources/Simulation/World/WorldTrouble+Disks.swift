@@ -51,7 +51,7 @@ extension WorldTrouble {
             crash(node, losesPower: false)
             var random = SeededRandom(seed: seed)
             node.watch.rotten.insert(name)
-            node.chunkDisk.loseSegment(using: &random)
+            node.loseSegment(using: &random)
             start(node, after: down)
         default: failure = "nobody knows how to let it happen: \(disaster)"
         }
