@@ -26,16 +26,6 @@ import Testing
         #expect("\(first)" == "\(second)")
     }
 
-    @Test func `a drain is not blamed for a copy that has rotted on another node`() throws {
-        var trial = WorldTrial(seed: 62, try #require(Scenario.named("ambush-rot")))
-        trial.keep([1, 4])
-        #expect(try trial.play().disasterCount == 2)
-    }
-
-    @Test func `writes may wait for a fence that two clocks have put ahead`() throws {
-        _ = try WorldTrial(seed: 1_000_045, try #require(Scenario.named("clocks"))).play()
-    }
-
     @Test func `disasters are left out without a change to the others`() throws {
         var trial = WorldTrial(
             seed: 7, try #require(Scenario.named("mixed")), milliseconds: 600_000)

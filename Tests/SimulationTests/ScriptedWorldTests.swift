@@ -1,0 +1,91 @@
+import Core
+import Testing
+
+@testable import Simulation
+
+/// What seeds have found once, with the disasters written out: which world a seed plays changes
+/// with the program, and these stay.
+@Suite(.serialized) struct ScriptedWorldTests {
+    /// - Parameters:
+    ///   - spared: How many of the disasters must not strike.
+    ///   - script: Milliseconds since trouble began, and what happens then.
+    private func play(
+        _ scenario: Scenario, seconds: UInt64, spared: Int = 0,
+        _ script: KeyValuePairs<UInt64, Disaster.Kind>
+    ) throws {
+        let plan = script.enumerated().map { Disaster(number: $0, at: $1.key, kind: $1.value) }
+        let world = ClusterWorld(seed: 1, scenario, in: ClusterWorld.defaultDirectory)
+        defer { world.end() }
+        let report = try world.live(plan, troubleFor: seconds * 1_000)
+        #expect(report.disasterCount == plan.count - spared, "\(report)")
+    }
+
+    @Test func `an object is not damaged while its only copies are on nodes that were given up`()
+        throws
+    {
+        var scenario = try #require(Scenario.named("archive"))
+        scenario.storageDownMax = 5
+        scenario.clients.keys = 60
+        scenario.clients.pauseMax = 200
+        try play(
+            scenario, seconds: 50,
+            [
+                // So chunks have two copies, and both are gone before a third is made.
+                1_000: .kill("storage-1", down: 10_000),
+                1_001: .kill("storage-3", down: 10_000),
+                1_002: .kill("storage-5", down: 10_000),
+                10_000: .kill("storage-2", down: 35_000),
+                10_001: .kill("storage-4", down: 35_000),
+            ])
+    }
+
+    @Test func `a drain is not blamed for copies that another node has lost unnoticed`() throws {
+        var scenario = try #require(Scenario.named("archive"))
+        scenario.disasters = [(.loseSegment, 1), (.drain, 1)]
+        try play(
+            scenario, seconds: 65,
+            [
+                // The second drain is over as soon as it begins.
+                1_000: .drain("storage-2", lasts: 60_000),
+                50_000: .loseSegment("storage-1", down: 500, seed: 1),
+                53_000: .drain("storage-2", lasts: 5_000),
+            ])
+    }
+
+    @Test func `a drain is not blamed for a machine that is gone, and not given up yet`() throws {
+        var scenario = try #require(Scenario.named("archive"))
+        scenario.disasters = [(.wipe, 1), (.drain, 1)]
+        try play(
+            scenario, seconds: 65,
+            [
+                1_000: .drain("storage-2", lasts: 60_000),
+                50_000: .wipe("storage-1", down: 100),
+                53_000: .drain("storage-2", lasts: 5_000),
+            ])
+    }
+
+    @Test func `where all reads are demanded, no second storage node goes away`() throws {
+        try play(
+            try #require(Scenario.named("reading")), seconds: 15, spared: 3,
+            [
+                2_000: .cut(["storage-3"], isOneWay: false),
+                2_001: .cut(["storage-4"], isOneWay: false),
+                2_002: .cut(["storage-5"], isOneWay: false),
+                2_003: .kill("storage-2", down: 5_000),
+            ])
+    }
+
+    @Test func `writes may wait for a fence that two clocks have put ahead`() throws {
+        var scenario = try #require(Scenario.named("clocks"))
+        scenario.settings.sweepAgeMilliseconds = 5_000
+        let jump: Int64 = 120_000
+        try play(
+            scenario, seconds: 20,
+            [
+                1_000: .clockJump("coordinator-1", milliseconds: jump),
+                1_001: .clockJump("coordinator-2", milliseconds: jump),
+                1_002: .clockJump("coordinator-3", milliseconds: jump),
+                1_003: .clockJump("storage-1", milliseconds: jump),
+            ])
+    }
+}
