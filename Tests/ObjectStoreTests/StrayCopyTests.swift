@@ -70,9 +70,10 @@ import Testing
         #expect(fetches(from: others).count { $0 == 1 } == ObjectStoreLimits.silentStrangersMax)
     }
 
-    @Test func `nobody else is asked while no holder answers`() async {
+    @Test func `every holder is asked in each round, and nobody else while none answers`() async {
         for node in holders { world.chunks.set(.unreachable, on: node) }
         #expect(await failure()?.isDamage == false)
+        #expect(fetches(from: holders) == [3, 3, 3])
         #expect(fetches(from: others) == [0, 0, 0, 0])
     }
 

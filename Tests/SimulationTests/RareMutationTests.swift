@@ -29,6 +29,7 @@ import Testing
             .fenceConfirmedFirst: "a fence is not confirmed while its bucket may still be there",
             .fenceUnknownIsDone: "a bucket stays while nobody knows whether it is empty",
             .heldUpReaderFails: "a reader that is held up until its chunks are gone",
+            .readOneCopy: "every holder is asked in each round, and nobody else",
             .onlyHoldersAsked: "a copy on a node that is no holder is read",
             .fullStateForgetsHealth: "who is up outlasts a whole new state",
             .discoveryGivesUp: "what the source asks for is kept",
