@@ -52,15 +52,18 @@ import Testing
             ])
     }
 
-    @Test func `a drain is not blamed for a machine that is gone, and not given up yet`() throws {
+    @Test func `a drain is not blamed for a machine that is gone, given up or not`() throws {
         var scenario = try #require(Scenario.named("archive"))
         scenario.disasters = [(.wipe, 1), (.drain, 1)]
         try play(
             scenario, seconds: 65,
             [
-                1_000: .drain("storage-2", lasts: 60_000),
-                50_000: .wipe("storage-1", down: 100),
-                53_000: .drain("storage-2", lasts: 5_000),
+                1_000: .drain("storage-2", lasts: 70_000),
+                50_000: .wipe("storage-1", down: 10_000),
+                53_000: .drain("storage-2", lasts: 20_000),
+                // Its replacement has just taken its label.
+                60_500: .drain("storage-2", lasts: 20_000),
+                61_500: .drain("storage-2", lasts: 20_000),
             ])
     }
 

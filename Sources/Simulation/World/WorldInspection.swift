@@ -266,7 +266,8 @@ struct WorldInspection {
         for chunk in referenced.subtracting(incomplete).sorted() {
             let all = holders[chunk] ?? []
             let place = map[chunk.partition]
-            let excused = place.nodes.filter { mayLackUnnoticed($0, chunk, map) }
+            // What rot has taken, or went with another machine, is none of their doing.
+            let excused = place.nodes.filter { exposed[$0]?.contains(chunk) ?? true }
             let others = all.union(excused).subtracting(nodes).count
             if others < settings.replicationFactor {
                 return "chunk \(chunk) of an object has \(others) copies elsewhere: it is on "
@@ -275,14 +276,6 @@ struct WorldInspection {
             }
         }
         return nil
-    }
-
-    /// Nobody can know of a copy that rot has taken before it is read, nor of a machine that is
-    /// gone before it is given up.
-    private func mayLackUnnoticed(_ node: NodeID, _ chunk: ChunkID, _ map: ClusterState) -> Bool {
-        if let chunks = exposed[node] { return chunks.contains(chunk) }
-        let membership = map.nodes[node]?.membership
-        return membership == .member || membership == .draining
     }
 
     /// The first few, and what the catalogues say of them.
