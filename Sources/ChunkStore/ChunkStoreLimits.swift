@@ -73,7 +73,7 @@ package enum ChunkStoreLimits {
     static var recoveryBatchCount: Int { ProcessDoors.limit(4_096, tight: 1) }
 
     /// Pages that the disk can't give while a store is opened: with more, it isn't.
-    static let unreadablePagesMax = 64
+    package static let unreadablePagesMax = 64
 
     /// Relations between limits. Run once at start-up and once in a test.
     package static func check() {

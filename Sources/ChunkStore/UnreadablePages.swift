@@ -29,10 +29,15 @@ final class UnreadablePages {
                 bytes += part
             } catch {
                 count += 1
-                guard count <= ChunkStoreLimits.unreadablePagesMax else { throw error }
+                guard count <= ChunkStoreLimits.unreadablePagesMax else { throw giveUp(error) }
                 bytes += [UInt8](repeating: 0, count: next - start)
             }
         }
         return bytes
+    }
+
+    private func giveUp(_ error: DiskError) -> DiskError {
+        guard case .failed(let cause) = error else { return error }
+        return .failed("the disk has refused to give a page \(count) times, last with \(cause)")
     }
 }

@@ -105,6 +105,20 @@ import Testing
         await test.store.close()
     }
 
+    @Test func `a store that does not open for its bad pages says so`() async throws {
+        var test = try TestStore()
+        for id in [chunk(1), chunk(2), chunk(3)] {
+            _ = try await test.store.write(id, owner: [], payload: payload(id, bytes: 200_000))
+        }
+        await test.store.close()
+        test.removeIndex()
+        for name in test.disk.segmentNames {
+            for page in 1..<256 { test.disk.makeUnreadable(name, page: page) }
+        }
+        let text = "the disk has refused to give a page 65 times, last with EIO"
+        #expect(throws: DiskError.failed(text)) { try test.reopen() }
+    }
+
     @Test func `what the disk has left and makes no segment is no room`() async throws {
         let test = try TestStore()
         let store = test.store
