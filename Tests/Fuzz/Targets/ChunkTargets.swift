@@ -84,7 +84,7 @@ private func feedRecovery(_ input: [UInt8]) {
     removeIndex()
     defer { removeIndex() }
     let disk = MemoryChunkDisk()
-    ChunkImage.write(input, to: disk)
+    let isAmbiguous = ChunkImage.write(input, to: disk)
     guard let first = try? open(disk) else { return }
     do {
         let second = try open(disk)
@@ -93,7 +93,8 @@ private func feedRecovery(_ input: [UInt8]) {
         let third = try open(disk)
         // A segment without chunks that somebody could still add to may stay, or go.
         check(
-            third.sums == first.sums, "with a new index it is another: \(first) became \(third)")
+            third.sums == first.sums || isAmbiguous,
+            "with a new index it is another: \(first) became \(third)")
     } catch {
         preconditionFailure("a store that was opened does not open again: \(error)")
     }
@@ -110,8 +111,11 @@ private enum ChunkImage {
         StorageIdentity(high: 9, low: UInt64(number))
     }
 
-    static func write(_ input: [UInt8], to disk: MemoryChunkDisk) {
+    /// - Returns: Whether a segment may have lost its header, and holds extents of another: without
+    ///   an index nothing says which are its own.
+    static func write(_ input: [UInt8], to disk: MemoryChunkDisk) -> Bool {
         var script = Script(input)
+        var isAmbiguous = false
         let mode = script.byte()
         let head = SegmentHeader(
             kind: nil, number: 0, store: store, identity: StorageIdentity(high: 0, low: 0),
@@ -119,15 +123,18 @@ private enum ChunkImage {
         disk.put("store", head.encoded() + [UInt8](repeating: 0, count: 4032))
         for _ in 0..<1 + mode % 3 {
             let number = mode & 0x40 == 0 ? 1 + UInt32(script.byte()) : script.number()
-            disk.put(SegmentHeader.fileName(number), segment(number, &script))
+            disk.put(SegmentHeader.fileName(number), segment(number, &script, &isAmbiguous))
         }
         for _ in 0..<(mode >> 2) % 3 {
             let number = mode & 0x40 == 0 ? 1 + UInt32(script.byte()) : script.number()
             disk.put(TombstoneLog.fileName(number), tombstones(number, &script))
         }
+        return isAmbiguous
     }
 
-    private static func segment(_ number: UInt32, _ script: inout Script) -> [UInt8] {
+    private static func segment(
+        _ number: UInt32, _ script: inout Script, _ isAmbiguous: inout Bool
+    ) -> [UInt8] {
         let shape = script.byte()
         var head = SegmentHeader(
             kind: shape % 4 == 0 ? .small : .large, number: number, store: store,
@@ -145,7 +152,12 @@ private enum ChunkImage {
         if shape & 0x20 != 0 { bytes = script.bytes(SegmentHeader.byteCount) }
         pad(&bytes, to: ChunkStoreLimits.segmentHeaderBytes)
         for _ in 0..<shape >> 6 {
-            bytes += extent(in: number, at: bytes.count, &script)
+            let extent = extent(in: number, at: bytes.count, &script)
+            let header = extent.withUnsafeBytes { try? ExtentHeader.decode($0) }
+            if shape & 0x30 != 0, let header, header.segment != identity(number) {
+                isAmbiguous = true
+            }
+            bytes += extent
             pad(&bytes, to: (bytes.count + 4095) / 4096 * 4096)
         }
         pad(&bytes, to: shape & 0x04 == 0 ? segmentBytes : bytes.count)

@@ -213,8 +213,9 @@ private func feedXML(_ input: [UInt8]) {
 
 private func write(_ element: XMLElement, to writer: inout XMLWriter, _ names: inout Set<String>) {
     names.insert(element.name)
-    // A name may be nothing but a prefix.
-    let name = element.name.isEmpty ? "x:" : element.name
+    // The reader takes one prefix off a name: what is left may be nothing, or look like another.
+    let hadPrefix = element.name.isEmpty || element.name.utf8.contains(UInt8(ascii: ":"))
+    let name = hadPrefix ? "x:" + element.name : element.name
     writer.open(name)
     writer.text(element.text)
     for child in element.children { write(child, to: &writer, &names) }

@@ -35,6 +35,20 @@ extension FuzzTarget: CustomTestStringConvertible {
         #expect(areHeld, "no room for an input in \(file.path)")
     }
 
+    /// Found by libFuzzer, where a target demanded more than is promised.
+    static let found: [(name: String, input: [UInt8])] = [
+        ("s3-xml", Array("<a><b:c:d/></a>".utf8)),
+        (
+            "chunk-recovery",
+            [0, 0xF8, 0xD8, 7, 9, 1, 0x40, 0xD8, 5, 0, 3, 0, 0x90, 0, 9, 2, 1, 0x10, 0, 1]
+        ),
+    ]
+
+    @Test(arguments: found)
+    func `an input that once stopped a target is taken`(name: String, input: [UInt8]) throws {
+        try #require(FuzzTarget.all.first { $0.name == name }).run(input)
+    }
+
     /// Some targets wait for a task: not on one of the few threads that run tasks.
     private func onThread(_ body: @escaping @Sendable () -> Bool) async -> Bool {
         await withCheckedContinuation { continuation in
