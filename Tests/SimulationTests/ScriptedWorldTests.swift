@@ -67,6 +67,32 @@ import Testing
             ])
     }
 
+    @Test func `a drain is not blamed for another disk that has just failed`() throws {
+        var scenario = try #require(Scenario.named("archive"))
+        scenario.clients.pauseMax = 100
+        let drain = Disaster.Kind.drain("storage-2", lasts: 60_000)
+        // A world draws whether the disk fails as a whole: so three of them do, in turn.
+        try play(
+            scenario, seconds: 70,
+            [
+                1_000: .drain("storage-2", lasts: 80_000),
+                40_000: .failingDisk("storage-1", down: 6_000), 42_000: drain, 44_000: drain,
+                50_000: .failingDisk("storage-3", down: 6_000), 52_000: drain, 54_000: drain,
+                60_000: .failingDisk("storage-4", down: 6_000), 62_000: drain, 64_000: drain,
+            ])
+    }
+
+    @Test func `a node starts again, however much its disk has rotted`() throws {
+        var scenario = try #require(Scenario.named("rot"))
+        scenario.clients.keys = 100
+        try play(
+            scenario, seconds: 25,
+            [
+                20_000: .rot("storage-1", pages: 4_000, seed: 1),
+                20_001: .powerCut("storage-1", down: 500),
+            ])
+    }
+
     @Test func `where all reads are demanded, no second storage node goes away`() throws {
         try play(
             try #require(Scenario.named("reading")), seconds: 15, spared: 3,

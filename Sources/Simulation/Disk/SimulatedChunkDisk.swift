@@ -8,6 +8,9 @@ package final class SimulatedChunkDisk: ChunkDisk {
     package static let pageBytes = 4096
     package static let sectorBytes = 512
     private static let freeBytes = 1 << 40
+    /// A store that is opened may meet a page three times: in its block, as a place where a header
+    /// might be, and behind such a place.
+    private static let unreadablePagesMax = ChunkStoreLimits.unreadablePagesMax / 3
 
     /// `nil` reads as zeros: never written, or a hole.
     package typealias Page = [UInt8]?
@@ -233,7 +236,7 @@ package final class SimulatedChunkDisk: ChunkDisk {
 
     /// Turns a bit in each of so many pages of segments, drawn from those that hold something;
     /// never in a segment's first page, which is written once and read at start alone. One in
-    /// sixteen can't be read at all.
+    /// sixteen can't be read at all, as long as a store still opens on such a disk.
     package func rot(pages: Int, using random: inout SeededRandom) {
         let places = with { state in
             state.files.filter { $0.key.hasPrefix("segment-") }.sorted { $0.key < $1.key }
@@ -245,11 +248,17 @@ package final class SimulatedChunkDisk: ChunkDisk {
         for _ in 0..<pages {
             guard let (name, page) = places.randomElement(using: &random) else { return }
             let offset = Int.random(in: 0..<Self.pageBytes, using: &random)
-            if offset % 16 == 0 {
+            if offset % 16 == 0, unreadableCount < Self.unreadablePagesMax {
                 makeUnreadable(name, page: page)
             } else {
                 flip(name, at: page * Self.pageBytes + offset)
             }
+        }
+    }
+
+    private var unreadableCount: Int {
+        with { state in
+            state.files.values.reduce(0) { $0 + (state.contents[$1]?.unreadable.count ?? 0) }
         }
     }
 

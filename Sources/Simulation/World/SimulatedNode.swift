@@ -62,6 +62,8 @@ final class SimulatedNode: @unchecked Sendable {
 
     var logSegmentBytes: Int { time.isTight("logSegmentBytes") ? 128 << 10 : 512 << 10 }
     var logSegmentCount: Int { logDisk.fileCount }
+    /// Whether the log has no room for another segment.
+    var isLogFull: Bool { (logSegmentCount + 1) * logSegmentBytes > logCapacity }
     private var logCapacity: Int {
         time.isTight("logCapacity") ? Self.logSegmentsMin * logSegmentBytes : .max
     }

@@ -36,6 +36,8 @@ struct WorldInspection {
     private var holders: [ChunkID: Set<NodeID>] = [:]
     /// For each node that runs: copies that it had when its disk was damaged.
     private var exposed: [NodeID: Set<ChunkID>] = [:]
+    /// Nodes whose disks can't say just now whether they have a copy, for each chunk.
+    private var doubts: [ChunkID: Set<NodeID>] = [:]
     private var isComplete = false
     private var map: ClusterState?
 
@@ -192,7 +194,9 @@ struct WorldInspection {
             }
             let isRotten = watch.rotten.contains(name)
             for chunk in chunks {
-                switch Self.look(at: chunk, in: store, isDeep: isDeep) {
+                let found = Self.look(at: chunk, in: store, isDeep: isDeep)
+                if found.isInDoubt, let identity { doubts[chunk, default: []].insert(identity) }
+                switch found {
                 case .whole(let copy):
                     if let other = whole[chunk], other.copy != copy {
                         violations.append(
@@ -266,8 +270,10 @@ struct WorldInspection {
         for chunk in referenced.subtracting(incomplete).sorted() {
             let all = holders[chunk] ?? []
             let place = map[chunk.partition]
-            // What rot has taken, or went with another machine, is none of their doing.
-            let excused = place.nodes.filter { exposed[$0]?.contains(chunk) ?? true }
+            // What rot has taken, or went with another machine or disk, is none of their doing.
+            let excused = place.nodes.filter {
+                exposed[$0]?.contains(chunk) ?? true || doubts[chunk]?.contains($0) == true
+            }
             let others = all.union(excused).subtracting(nodes).count
             if others < settings.replicationFactor {
                 return "chunk \(chunk) of an object has \(others) copies elsewhere: it is on "
@@ -297,6 +303,14 @@ struct WorldInspection {
         case damaged
         case none(any Error)
         case whole(WholeCopy)
+
+        /// Whether the store has failed, or is closed.
+        var isInDoubt: Bool {
+            switch self {
+            case .none(ChunkStoreError.diskFailed), .none(ChunkStoreError.closed): true
+            default: false
+            }
+        }
     }
 
     private struct WholeCopy: Equatable {
