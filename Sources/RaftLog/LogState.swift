@@ -22,6 +22,8 @@ struct LogState {
     private var durable = 0
     private var isPoisoned = false
     private(set) var metrics = RaftLogMetrics()
+    /// Items written since it was opened.
+    private(set) var itemCount = 0
 
     /// Items of the record being made, and what they mean for the groups once it is written.
     private var builder = RecordBuilder()
@@ -110,6 +112,7 @@ struct LogState {
         }
         for (item, place) in pending { take(item, place, in: segment) }
         segments[segments.count - 1].end += record.count
+        itemCount += pending.count
         metrics.recordCount += 1
         metrics.writtenBytes += UInt64(record.count)
         builder.removeAll()

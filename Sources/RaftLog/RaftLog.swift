@@ -72,6 +72,23 @@ package final class RaftLog: Sendable {
         }
     }
 
+    /// As ``append(_:)``, as far as the disk has room.
+    ///
+    /// - Returns: The last of `writes`, which found none; the first of them without what of it is
+    ///   in the log by now.
+    package func appendWhatFits(_ writes: [GroupWrite]) throws(RaftLogError) -> [GroupWrite] {
+        try state.withLock { (state) throws(RaftLogError) in
+            Self.check(writes, against: state.groups)
+            let before = state.itemCount
+            do throws(RaftLogError) {
+                try state.append(writes.lazy.flatMap(Self.items))
+                return []
+            } catch .full {
+                return Self.rest(of: writes, afterItems: state.itemCount - before)
+            }
+        }
+    }
+
     /// Everything appended so far is durable when this returns.
     package func sync() throws(RaftLogError) {
         try state.withLock { (state) throws(RaftLogError) in try state.sync() }
@@ -130,6 +147,18 @@ package final class RaftLog: Sendable {
         for entry in write.entries { items.append(.entry(write.range, entry)) }
         if let state = write.hardState, isLate { items.append(.hardState(write.range, state)) }
         return items
+    }
+
+    private static func rest(of writes: [GroupWrite], afterItems count: Int) -> [GroupWrite] {
+        var (rest, count) = (writes[...], count)
+        while let first = rest.first, count >= items(of: first).count {
+            count -= items(of: rest.removeFirst()).count
+        }
+        if count > 0 {
+            if rest[rest.startIndex].hardState.take() != nil { count -= 1 }
+            rest[rest.startIndex].entries.removeFirst(count)
+        }
+        return Array(rest)
     }
 
     // MARK: Reading

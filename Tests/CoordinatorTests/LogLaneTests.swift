@@ -7,49 +7,132 @@ import Testing
 
 @Suite(.timeLimit(.minutes(2))) struct LogLaneTests {
     private let segmentBytes = 64 << 10
-    private let term = Term(rawValue: 1)
     private let members = Membership(voters: [NodeID(high: 0, low: 1)])
+    private let otherRange = RangeID(rawValue: testRange.rawValue + 1)
+    private let disk = SimulatedDisk()
+    private let log: RaftLog
+    private let wakeUps: AsyncStream<Void>
+    private let inbox: HostInbox
+    private let lane: LogLane
 
-    private func write(_ index: UInt64) -> LogLane.Request {
+    init() throws {
+        log = try RaftLog(disk: disk, segmentBytes: segmentBytes, seed: 1)
+        for range in [testRange, otherRange] {
+            try log.reset(range, to: SnapshotMark(position: .zero, membership: members))
+        }
+        disk.setFreeBytes(2 * segmentBytes)
+        let (wakeUps, waker) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
+        self.wakeUps = wakeUps
+        inbox = HostInbox { waker.yield() }
+        lane = LogLane(
+            log, room: HostRoom(freeBytes: { nil }, segmentBytes: segmentBytes), inbox: inbox)
+    }
+
+    private func write(
+        _ index: UInt64, of range: RangeID = testRange, term: UInt64 = 1, bytes: Int = 8 << 10
+    ) -> LogLane.Request {
+        let term = Term(rawValue: term)
         let entry = RaftEntry(
             term: term, index: LogIndex(rawValue: index),
-            payload: .command([UInt8](repeating: 1, count: segmentBytes / 8)))
+            payload: .command([UInt8](repeating: 1, count: bytes)))
         return .write(
             GroupWrite(
-                range: testRange, hardState: HardState(term: term, votedFor: nil),
-                entries: [entry]),
-            LogLane.Acknowledgement(range: testRange, write: index, messages: []))
+                range: range, hardState: HardState(term: term, votedFor: nil), entries: [entry]),
+            LogLane.Acknowledgement(range: range, write: index, messages: []))
+    }
+
+    private func mark(_ index: UInt64, term: UInt64 = 1) -> SnapshotMark {
+        SnapshotMark(
+            position: LogPosition(index: LogIndex(rawValue: index), term: Term(rawValue: term)),
+            membership: members)
+    }
+
+    private func perform(_ requests: LogLane.Request...) async throws -> LogLane.Report {
+        try await perform(requests)
+    }
+
+    private func perform(_ requests: [LogLane.Request]) async throws -> LogLane.Report {
+        lane.submit(requests)
+        for await _ in wakeUps { break }
+        let report: LogLane.Report? =
+            if case .log(let report) = inbox.take().first { report } else { nil }
+        return try #require(report)
+    }
+
+    /// Segments go once it is durable that nobody needs them: the next try finds their room.
+    ///
+    /// - Returns: What both tries have done.
+    private func makeRoom(_ request: LogLane.Request) async throws -> LogLane.Report {
+        let first = try await perform(request)
+        guard first.isFull else { return first }
+        var both = try await perform()
+        both.acknowledgements.insert(contentsOf: first.acknowledgements, at: 0)
+        both.resets += first.resets
+        return both
+    }
+
+    /// - Returns: The index of the entry that waits for room.
+    private func fill(with range: RangeID = testRange) async throws -> UInt64 {
+        var (index, report): (UInt64, _) = (0, LogLane.Report())
+        while !report.isFull {
+            index += 1
+            report = try await perform(write(index, of: range))
+        }
+        #expect(report.acknowledgements.isEmpty)
+        return index
     }
 
     @Test func `a write that finds the disk full waits until a truncation makes room`() async throws
     {
-        let disk = SimulatedDisk()
-        let log = try RaftLog(disk: disk, segmentBytes: segmentBytes, seed: 1)
-        try log.reset(testRange, to: SnapshotMark(position: .zero, membership: members))
-        disk.setFreeBytes(2 * segmentBytes)
-        let (wakeUps, waker) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
-        let inbox = HostInbox { waker.yield() }
-        let lane = LogLane(
-            log, room: HostRoom(freeBytes: { nil }, segmentBytes: segmentBytes), inbox: inbox)
-        func perform(_ requests: LogLane.Request...) async throws -> LogLane.Report {
-            lane.submit(requests)
-            for await _ in wakeUps { break }
-            let report: LogLane.Report? =
-                if case .log(let report) = inbox.take().first { report } else { nil }
-            return try #require(report)
-        }
-        var (index, report): (UInt64, _) = (0, LogLane.Report())
-        while !report.isFull {
-            index += 1
-            report = try await perform(write(index))
-        }
-        #expect(report.acknowledgements.isEmpty)
-        let last = LogPosition(index: LogIndex(rawValue: index - 1), term: term)
-        report = try await perform(
-            .truncate(testRange, SnapshotMark(position: last, membership: members)))
-        // Segments go once that is durable: the next try finds their room.
-        if report.isFull { report = try await perform() }
+        let index = try await fill()
+        let report = try await makeRoom(.truncate(testRange, mark(index - 1)))
         #expect(report.acknowledgements.map(\.write) == [index])
+        await lane.end()
+    }
+
+    /// A follower that catches up is sent much at once.
+    @Test func `more than the disk has room for is written part by part`() async throws {
+        var report = try await perform((1...100).map { write($0) })
+        var acknowledged = report.acknowledgements.map(\.write)
+        for _ in 0..<100 where report.isFull {
+            let last = try #require(acknowledged.last)
+            let durable = try RaftLog.groups(on: disk.syncedCopy())
+            #expect(durable[testRange]?.last.index.rawValue == last)
+            report = try await perform(.truncate(testRange, mark(last)))
+            acknowledged += report.acknowledgements.map(\.write)
+        }
+        #expect(acknowledged == Array(1...100))
+        #expect(log.metrics.entryCount == 100)
+        await lane.end()
+    }
+
+    /// A group that takes a snapshot in truncates nothing: its reset alone frees what it has.
+    @Test func `a snapshot makes room for the writes that wait in front of it`() async throws {
+        let index = try await fill()
+        _ = try await perform(write(index + 1, term: 2), write(1, of: otherRange))
+        let report = try await makeRoom(.reset(testRange, mark(100, term: 2)))
+        #expect(report.resets == [testRange])
+        #expect(report.acknowledgements.map(\.write) == [index, index + 1, 1])
+        let durable = try RaftLog.groups(on: disk.syncedCopy())
+        #expect(durable[testRange]?.hardState.term == Term(rawValue: 2))
+        #expect(durable[testRange]?.last == mark(100, term: 2).position)
+        #expect(durable[otherRange]?.last == mark(1).position)
+        await lane.end()
+    }
+
+    @Test func `what a snapshot has replaced is not written again with the next try`() async throws
+    {
+        let last = try await fill(with: otherRange)
+        _ = try await makeRoom(.truncate(otherRange, mark(last - 1)))
+        // Room for small records, and not for all that follow them.
+        disk.setFreeBytes(0)
+        let report = try await perform(
+            [write(1, bytes: 1), .reset(testRange, mark(100))]
+                + (1...8).map { write(last + $0, of: otherRange) })
+        #expect(report.isFull && report.resets == [testRange])
+        disk.heal()
+        #expect(try await !perform().isFull)
+        #expect(log.group(testRange)?.last == mark(100).position)
         await lane.end()
     }
 }

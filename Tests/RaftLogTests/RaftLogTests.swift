@@ -39,6 +39,26 @@ struct RaftLogTests {
         return log
     }
 
+    @Test func `what found no room is given back, and nothing is written twice`() throws {
+        let log = try open()
+        disk.setFreeBytes(0)
+        let state = HardState(term: Term(rawValue: 1), votedFor: nil)
+        let last = GroupWrite(range: a, hardState: state, entries: entries(4...5))
+        let rest = try log.appendWhatFits([
+            GroupWrite(range: a, entries: entries(1...3)), GroupWrite(range: a),
+            GroupWrite(range: b, hardState: state, entries: entries(1...200)), last,
+        ])
+        let written = try #require(log.group(b)?.last.index.rawValue)
+        try #require(1..<200 ~= written)
+        #expect(log.group(b)?.hardState == state)
+        #expect(rest == [GroupWrite(range: b, entries: entries(written + 1...200)), last])
+        #expect(try log.appendWhatFits(rest) == rest)
+        disk.heal()
+        #expect(try log.appendWhatFits(rest).isEmpty)
+        #expect(log.metrics.entryCount == 205)
+        #expect(try log.entries(b, from: .zero.next, bytesMax: .max) == entries(1...200))
+    }
+
     @Test func `many groups share one sync`() throws {
         let log = try open()
         let before = disk.syncCount

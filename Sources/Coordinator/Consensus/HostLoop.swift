@@ -238,10 +238,9 @@ final class HostLoop {
         _ report: LogLane.Report, now: MonotonicTime, _ effects: inout HostEffects
     ) {
         if report.isFull {
-            if fullSince == nil {
-                fullSince = now
-                logger.error("the disk of the Raft log is full")
-            }
+            if fullSince == nil { logger.error("the disk of the Raft log is full") }
+            // A log that gets on, however slowly, is not given up.
+            if fullSince == nil || !report.acknowledgements.isEmpty { fullSince = now }
         } else {
             fullSince = nil
         }

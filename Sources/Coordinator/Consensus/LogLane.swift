@@ -39,7 +39,7 @@ final class LogLane: Sendable {
         var pin: RaftLog.Pin?
         var metrics = RaftLogMetrics()
         var syncMicroseconds: UInt64?
-        /// The disk is full: what was asked for waits for ``retry()``.
+        /// The disk is full: what is not answered here waits for ``retry()``.
         var isFull = false
         /// Nothing is to be kept that could go.
         var isShortOfRoom = false
@@ -110,35 +110,22 @@ final class LogLane: Sendable {
             }
             if requests.isEmpty { return }
             var report = Report()
+            let rest: [Request]
             do {
-                try perform(requests, &report)
+                rest = try perform(requests, &report)
             } catch {
-                let error = error == .full ? makeRoom() : error
-                guard error == .full else {
-                    inbox.post(.failed(.stopped("the Raft log failed: \(error)")))
-                    return
-                }
-                state.withLock { state in
-                    state.waiting.insert(contentsOf: requests, at: 0)
-                    state.isScheduled = false
-                }
-                if !Mutation.isOn(.fullLogAcknowledges) { report = Report() }
-                report.isFull = true
-                finish(report)
+                inbox.post(.failed(.stopped("the Raft log failed: \(error)")))
                 return
             }
+            report.isFull = !rest.isEmpty
+            if report.isFull {
+                state.withLock { state in
+                    state.waiting.insert(contentsOf: rest, at: 0)
+                    state.isScheduled = false
+                }
+            }
             finish(report)
-        }
-    }
-
-    /// Segments go once it is durable that nobody needs them: what waits finds their room at the
-    /// next try.
-    private func makeRoom() -> RaftLogError {
-        do {
-            if !Mutation.isOn(.fullLogStaysFull) { try log.sync() }
-            return .full
-        } catch {
-            return error
+            if report.isFull { return }
         }
     }
 
@@ -152,31 +139,63 @@ final class LogLane: Sendable {
         inbox.post(.log(report))
     }
 
-    /// Truncations go first: they make room, and what they name was durable before.
-    private func perform(_ requests: [Request], _ report: inout Report) throws(RaftLogError) {
-        for case .truncate(let range, let mark) in requests { try log.truncate(range, to: mark) }
-        for case .renew(let range) in requests { try renew(range) }
+    /// What fits is acknowledged though the rest waits: only what is applied can be truncated, and
+    /// more may wait than the disk will ever have room for at once.
+    ///
+    /// - Returns: What found no room, and the reads behind it.
+    private func perform(
+        _ requests: [Request], _ report: inout Report
+    ) throws(RaftLogError) -> [Request] {
+        do throws(RaftLogError) {
+            report.resets = try cut(requests)
+        } catch .full {
+            try log.sync()
+            return requests
+        }
         var writes: [GroupWrite] = []
-        for request in requests {
-            switch request {
-            case .write(let write, let acknowledgement):
-                writes.append(write)
-                report.acknowledgements.append(acknowledgement)
-            case .reset(let range, let mark):
-                try log.append(writes)
-                writes = []
-                try log.reset(range, to: mark)
-                report.resets.append(range)
-            case .truncate, .renew, .read: break
+        for case .write(let write, let acknowledgement) in requests {
+            writes.append(report.resets.contains(write.range) ? .init(range: write.range) : write)
+            report.acknowledgements.append(acknowledgement)
+        }
+        let rest = try log.appendWhatFits(writes)
+        let begun = NIODeadline.now()
+        // Segments go once it is durable that nobody needs them: the next try finds their room.
+        let isSkipped =
+            Mutation.isOn(.ackBeforeLogSync) && !writes.isEmpty && rest.isEmpty
+            || Mutation.isOn(.fullLogStaysFull) && !rest.isEmpty
+        if !isSkipped { try log.sync() }
+        report.syncMicroseconds = UInt64((NIODeadline.now() - begun).nanoseconds / 1_000)
+        var waiting = zip(rest, report.acknowledgements.suffix(rest.count)).map(Request.write)
+        if !Mutation.isOn(.fullLogAcknowledges) { report.acknowledgements.removeLast(rest.count) }
+        for case .read(let range, let wanted) in requests {
+            if rest.isEmpty {
+                report.supplies.append(supply(range, wanted))
+            } else {
+                waiting.append(.read(range, wanted))
             }
         }
-        try log.append(writes)
-        let begun = NIODeadline.now()
-        if writes.isEmpty || !Mutation.isOn(.ackBeforeLogSync) { try log.sync() }
-        report.syncMicroseconds = UInt64((NIODeadline.now() - begun).nanoseconds / 1_000)
-        for case .read(let range, let wanted) in requests {
-            report.supplies.append(supply(range, wanted))
+        return waiting
+    }
+
+    /// What makes room goes in front of all writes: what it names was durable before. May be
+    /// repeated.
+    ///
+    /// - Returns: The groups that were reset. Their writes are done with: a group takes no entries
+    ///   from the moment it has a snapshot until it hears of the reset, so all are of before.
+    private func cut(_ requests: [Request]) throws(RaftLogError) -> [RangeID] {
+        for case .truncate(let range, let mark) in requests { try log.truncate(range, to: mark) }
+        var resets: [RangeID] = []
+        for case .reset(let range, let mark) in requests {
+            var state: HardState?
+            for case .write(let write, _) in requests where write.range == range {
+                state = write.hardState ?? state
+            }
+            try log.append([GroupWrite(range: range, hardState: state)])
+            try log.reset(range, to: mark)
+            resets.append(range)
         }
+        for case .renew(let range) in requests { try renew(range) }
+        return resets
     }
 
     /// Where there is no room for it now, or the entries can't be read, all stays as it is.

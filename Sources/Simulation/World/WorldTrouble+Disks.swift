@@ -71,10 +71,7 @@ extension WorldTrouble {
     private func expectOthersToServe(instead name: String) {
         Task {
             if await self.administrator.isServed(within: Self.reliefMilliseconds) { return }
-            // With a second disk that takes nothing, no majority is left.
-            if self.isOver || self.nodes.contains(where: { $0.name != name && $0.isLogFull }) {
-                return
-            }
+            if self.isOver { return }
             self.failure = "\(name)'s disk answers nothing, and nobody is served"
         }
     }
