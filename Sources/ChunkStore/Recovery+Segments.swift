@@ -39,10 +39,10 @@ extension Recovery {
         let file = try files.file(number)
         let name = SegmentHeader.fileName(number)
         let start = ChunkStoreLimits.segmentHeaderBytes
-        let unreadableBefore = unreadable.count
+        let failuresBefore = unreadable.failureCount
         do {
             let header = try SegmentHeader.decode(
-                try unreadable.read(0..<SegmentHeader.byteCount, of: file))
+                try unreadable.read(0..<SegmentHeader.byteCount, of: file, named: name))
             guard header.store == identity, header.number == number else {
                 throw ChunkStoreError.unusable("\(name) belongs to another store")
             }
@@ -61,9 +61,10 @@ extension Recovery {
         } catch is HeaderProblem {
             let size = try file.size()
             let scan = SegmentScan(
-                file: file, unreadable: unreadable, identity: mark?.identity, size: size)
+                file: file, name: name, unreadable: unreadable, identity: mark?.identity, size: size
+            )
             guard let identity = try mark?.identity ?? scan.firstIdentity() else {
-                guard unreadable.count == unreadableBefore else {
+                guard unreadable.failureCount == failuresBefore else {
                     throw ChunkStoreError.unusable("nothing of \(name) can be read")
                 }
                 // Its header was never synced, so nothing in it was ever acknowledged.
@@ -175,8 +176,8 @@ extension Recovery {
         guard let segment = found[number] else { return }
         let file = try files.file(number)
         let scan = SegmentScan(
-            file: file, unreadable: unreadable, identity: segment.header.identity,
-            size: try file.size())
+            file: file, name: SegmentHeader.fileName(number), unreadable: unreadable,
+            identity: segment.header.identity, size: try file.size())
         let isVerifying = !segment.header.isSealed || isRebuild
         let (end, unreadableFrom) = try scan.run(from: segment.mark, isVerifying: isVerifying) {
             extent in

@@ -12,6 +12,7 @@ struct SegmentScan {
     }
 
     let file: any ChunkFile
+    let name: String
     let unreadable: UnreadablePages
     /// Headers of other segments are leftovers.
     let identity: StorageIdentity?
@@ -28,10 +29,10 @@ struct SegmentScan {
         var end = start
         var unreadableFrom: Int?
         while offset + ExtentHeader.fixedBytes <= size {
-            let unreadableBefore = unreadable.count
+            let failuresBefore = unreadable.failureCount
             guard let header = try header(at: offset) else {
                 // Nobody knows how much is there: nothing is put into this segment any more.
-                if unreadable.count > unreadableBefore {
+                if unreadable.failureCount > failuresBefore {
                     end = size
                     unreadableFrom = unreadableFrom ?? offset
                 }
@@ -43,7 +44,7 @@ struct SegmentScan {
             let bytes = Extent.bytes(
                 headerBytes: header.headerBytes, payloadBytes: header.payloadBytes)
             let isWhole = try !isVerifying || isWhole(header)
-            let isReadable = unreadable.count == unreadableBefore
+            let isReadable = unreadable.failureCount == failuresBefore
             try found(Found(header: header, isWhole: isWhole, isReadable: isReadable))
             if !isReadable { unreadableFrom = unreadableFrom ?? offset }
             if isWhole || !isReadable { end = max(end, min(offset + bytes, size)) }
@@ -66,7 +67,8 @@ struct SegmentScan {
 
     private func header(at offset: Int) throws -> ExtentHeader? {
         let bytes = try unreadable.read(
-            offset..<min(offset + ChunkStoreLimits.extentHeaderBytesMax, size), of: file)
+            offset..<min(offset + ChunkStoreLimits.extentHeaderBytesMax, size), of: file,
+            named: name)
         guard let header = bytes.withUnsafeBytes({ try? ExtentHeader.decode($0) }) else {
             return nil
         }
@@ -88,7 +90,8 @@ struct SegmentScan {
         for (block, checksum) in header.checksums.enumerated() {
             let first = block * Limits.sealedBlockBytes
             let count = min(Limits.sealedBlockBytes, header.payloadBytes - first)
-            let bytes = try unreadable.read(start + first..<start + first + count, of: file)
+            let bytes = try unreadable.read(
+                start + first..<start + first + count, of: file, named: name)
             guard bytes.count == count, CRC32C.of(bytes) == checksum else { return false }
         }
         return true

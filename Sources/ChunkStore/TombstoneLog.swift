@@ -141,10 +141,11 @@ struct TombstoneLog {
             }
             let file = try disk.open(Self.fileName(number))
             let size = try file.size()
-            let unreadableBefore = unreadable.count
+            let failuresBefore = unreadable.failureCount
             let bytes = try unreadable.read(
-                0..<min(size, max(fileBytes, ChunkStoreLimits.tombstoneFileBytes)), of: file)
-            let isWhole = unreadable.count == unreadableBefore
+                0..<min(size, max(fileBytes, ChunkStoreLimits.tombstoneFileBytes)), of: file,
+                named: Self.fileName(number))
+            let isWhole = unreadable.failureCount == failuresBefore
             // A process that died may have left it in memory alone.
             if number >= position.file {
                 let start = number == position.file ? position.offset : 0
@@ -307,7 +308,7 @@ struct TombstoneLog {
         let file = try disk.open(Self.fileName(number))
         let bytes = try UnreadablePages().read(
             0..<min(try file.size(), max(fileBytes, ChunkStoreLimits.tombstoneFileBytes)),
-            of: file)
+            of: file, named: Self.fileName(number))
         var chunks: [ChunkID] = []
         var found = Found(number: number, file: file, isOpen: false)
         _ = try Self.read(bytes, of: &found, after: .start) { record, _ in

@@ -105,6 +105,29 @@ import Testing
         await test.store.close()
     }
 
+    /// A scan meets a page in its block, and again as a place where a header might be.
+    @Test func `a store opens with as many bad pages as it may, however often it meets them`()
+        async throws
+    {
+        var test = try TestStore()
+        let bytes = ChunkStoreLimits.unreadablePagesMax * SimulatedChunkDisk.pageBytes
+        for id in [chunk(1), chunk(2)] {
+            _ = try await test.store.write(id, owner: [], payload: payload(id, bytes: bytes))
+        }
+        await test.store.close()
+        test.removeIndex()
+        let name = try #require(
+            test.disk.segmentNames.first { test.disk.find(chunk(1).bytes, in: $0) != nil })
+        let header = try #require(test.disk.find(chunk(1).bytes, in: name))
+        for page in 1...ChunkStoreLimits.unreadablePagesMax {
+            test.disk.makeUnreadable(name, page: header / SimulatedChunkDisk.pageBytes + page)
+        }
+        try test.reopen()
+        #expect(test.store.counters.unreadablePages == ChunkStoreLimits.unreadablePagesMax)
+        #expect(try test.store.readAll(chunk(2)) == payload(chunk(2), bytes: bytes))
+        await test.store.close()
+    }
+
     @Test func `a store that does not open for its bad pages says so`() async throws {
         var test = try TestStore()
         for id in [chunk(1), chunk(2), chunk(3)] {
@@ -115,7 +138,7 @@ import Testing
         for name in test.disk.segmentNames {
             for page in 1..<256 { test.disk.makeUnreadable(name, page: page) }
         }
-        let text = "the disk has refused to give a page 65 times, last with EIO"
+        let text = "the disk has refused to give 65 pages, the last with EIO"
         #expect(throws: DiskError.failed(text)) { try test.reopen() }
     }
 
