@@ -26,6 +26,14 @@ final class BodyReader {
     private var ahead: (step: ReadStep, fetch: PendingFetch?)?
     /// Copies of `chunk` that failed in this reading.
     private var failed: (chunk: ChunkID, nodes: Set<NodeID>)?
+    /// Where blocks were found that no holder gave: it is asked for the rest of them, too.
+    private(set) var stray: StrayCopy?
+
+    /// A copy on a node that is no holder.
+    struct StrayCopy: Equatable {
+        let chunk: ChunkID
+        let node: NodeID
+    }
 
     /// A key schedule is not copied, so it lives in a box.
     private final class CipherBox {
@@ -33,7 +41,8 @@ final class BodyReader {
         init(_ key: [UInt8]) { cipher = BlockCipher(key: key) }
     }
 
-    init(_ reading: ChunkReading, _ cursor: ReadCursor, blocksMax: Int) {
+    init(_ reading: ChunkReading, _ cursor: ReadCursor, blocksMax: Int, stray: StrayCopy? = nil) {
+        self.stray = stray
         self.reading = reading
         self.cursor = cursor
         self.blocksMax = blocksMax
@@ -104,6 +113,7 @@ final class BodyReader {
     }
 
     private func candidates(_ chunk: ChunkID) -> [NodeID] {
+        if let stray, stray.chunk == chunk { return [stray.node] }
         let now = reading.clocks.monotonic
         let all = ReadOrder.candidates(
             reading.cluster.snapshot, chunk.partition,
@@ -128,7 +138,12 @@ final class BodyReader {
             if let (fetch, reply) = answer {
                 let outcome = open(reply, span, from: &block, with: box, into: &output)
                 guard block < span.blocks.upperBound else { break }
-                search.note(outcome, from: fetch.node)
+                if stray == StrayCopy(chunk: span.chunk, node: fetch.node) {
+                    // No holder has failed. It drops its copy once they have theirs.
+                    stray = nil
+                } else {
+                    search.note(outcome, from: fetch.node)
+                }
                 note(outcome, of: span.chunk, on: fetch.node)
                 answer = nil
             }
@@ -139,6 +154,7 @@ final class BodyReader {
             if let reply = await fetch.take() { answer = (fetch, reply) }
         }
         if let stranger = search.stranger {
+            stray = StrayCopy(chunk: span.chunk, node: stranger)
             for node in search.lacking {
                 reading.chunks.report(badCopyOf: span.chunk, on: node, goodSources: [stranger])
             }
@@ -152,7 +168,7 @@ final class BodyReader {
         for chunk: ChunkID, _ search: inout CopySearch
     ) async throws(ObjectStoreError) -> NodeID? {
         if let holder = candidates(chunk).first { return holder }
-        switch search.next(in: reading.cluster.snapshot) {
+        switch search.next(in: reading.cluster.snapshot, now: reading.clocks.monotonic) {
         case .ask(let node): return node
         case .giveUp(let error): throw error
         case .askHoldersAgain:

@@ -26,9 +26,10 @@ struct CopySearch {
     private var unasked: [NodeID]?
     /// The one of them that is being asked.
     private(set) var stranger: NodeID?
+    /// From then on no more of them is asked.
+    private var deadline = MonotonicTime(milliseconds: .max)
     /// Those of them that are down, or did not answer.
     private var silent: [NodeID] = []
-    private var unansweredCount = 0
     private var isDeleted = false
 
     init(_ chunk: ChunkID) { self.chunk = chunk }
@@ -39,14 +40,14 @@ struct CopySearch {
     mutating func note(_ failure: ChunkFetchFailure, from node: NodeID) {
         if failure == .deleted { isDeleted = true }
         guard stranger.take() == node else { return failures.append((node, failure)) }
-        guard !failure.isAnswer else { return }
-        silent.append(node)
-        unansweredCount += 1
+        if !failure.isAnswer { silent.append(node) }
     }
 
     /// For when each holder has failed once more.
-    mutating func next(in snapshot: ClusterSnapshot) -> Step {
-        if rounds == ObjectStoreLimits.readRoundsMax - 1, let node = nextStranger(in: snapshot) {
+    mutating func next(in snapshot: ClusterSnapshot, now: MonotonicTime) -> Step {
+        if rounds == ObjectStoreLimits.readRoundsMax - 1,
+            let node = nextStranger(in: snapshot, now: now)
+        {
             stranger = node
             return .ask(node)
         }
@@ -55,7 +56,8 @@ struct CopySearch {
         return .askHoldersAgain
     }
 
-    private mutating func nextStranger(in snapshot: ClusterSnapshot) -> NodeID? {
+    private mutating func nextStranger(in snapshot: ClusterSnapshot, now: MonotonicTime) -> NodeID?
+    {
         // Where no holder answers, nothing says that the copies are anywhere else.
         if isDeleted || lacking.isEmpty || Mutation.isOn(.onlyHoldersAsked) { return nil }
         if unasked == nil {
@@ -64,9 +66,9 @@ struct CopySearch {
             }
             silent = others.filter { $0.value.state == .down }.keys.sorted()
             unasked = others.filter { $0.value.state != .down }.keys.sorted()
+            deadline = MonotonicTime(milliseconds: now.milliseconds + ObjectStoreLimits.copySearch)
         }
-        guard unansweredCount < ObjectStoreLimits.silentStrangersMax else { return nil }
-        return unasked?.popLast()
+        return now < deadline ? unasked?.popLast() : nil
     }
 
     /// Damage is told only where every node that could have a copy has answered.
@@ -76,9 +78,9 @@ struct CopySearch {
         guard !failures.isEmpty, failures.allSatisfy(\.failure.isAnswer) else {
             return .slowDown(text)
         }
-        guard !isDeleted, let node = silent.first else { return .damaged(text) }
+        guard !isDeleted, let node = silent.first ?? unasked?.last else { return .damaged(text) }
         return .slowDown(
-            "\(text); a copy may be on a storage node that does not answer, such as \(node)")
+            "\(text); a copy may be on a storage node that has not answered, such as \(node)")
     }
 }
 

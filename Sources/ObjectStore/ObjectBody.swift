@@ -17,6 +17,7 @@ package struct ObjectBody: AsyncSequence, Sendable {
         let reading: ChunkReading
         let cursor: ReadCursor
         let blocksMax: Int
+        let stray: BodyReader.StrayCopy?
     }
 
     init(
@@ -40,7 +41,7 @@ package struct ObjectBody: AsyncSequence, Sendable {
         fileprivate init(_ body: ObjectBody) {
             first = body.first
             reader = body.rest.map {
-                BodyReader($0.reading, $0.cursor, blocksMax: $0.blocksMax)
+                BodyReader($0.reading, $0.cursor, blocksMax: $0.blocksMax, stray: $0.stray)
             }
             reservation = body.reservation
         }

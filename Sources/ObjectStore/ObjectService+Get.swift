@@ -118,7 +118,7 @@ extension ObjectService {
         return ObjectBody(
             length: range.count, first: first,
             rest: ObjectBody.Rest(
-                reading: reading, cursor: reader.cursor, blocksMax: blocksMax),
+                reading: reading, cursor: reader.cursor, blocksMax: blocksMax, stray: reader.stray),
             reservation: reservation)
     }
 }

@@ -16,9 +16,6 @@ package enum ObjectStoreLimits {
     /// Rounds over all copies of a chunk before a read gives up, and the pause between them.
     package static let readRoundsMax = 3
     package static let readRoundPause: UInt64 = 200
-    /// Nodes that are no holders, seem to be up and give no answer, before a reader asks no more of
-    /// them: each may cost it ``fetch``.
-    package static let silentStrangersMax = 2
     /// Random partitions looked at before all are.
     package static let partitionDrawsMax = 64
     /// Times that new metadata is tried for an object that changes meanwhile.
@@ -52,6 +49,8 @@ package enum ObjectStoreLimits {
     package static let chunkBytesMin = 1 << 20
     /// One fetch from one copy.
     package static let fetch: UInt64 = 4_000
+    /// Nodes that are no holders are asked for a copy so long; the last one may add ``fetch``.
+    package static let copySearch: UInt64 = 6_000
     /// One command or question, retries by the door included.
     package static let catalogue: UInt64 = 10_000
     /// A node that failed to answer is left aside so long, where there are others.
@@ -91,6 +90,7 @@ package enum ObjectStoreLimits {
                 && Limits.chunkBytesMax % chunkBytesMin == 0, "a chunk holds its first piece")
         precondition(chunkWriteWanted * 10 <= chunkWrite, "a client may slow down meanwhile")
         precondition(readRoundsMax >= 2, "holders are asked before all other nodes, and after")
+        precondition(fetch < copySearch, "one silent node does not end a search")
         precondition(writeGrace < writeStall && writeStall < writeAnswer)
         precondition(memoryBytesMax >= 32 * max(putStreamBytes, getStreamBytes))
         precondition(smallStreamBytesMin <= smallStreamBytesMax)

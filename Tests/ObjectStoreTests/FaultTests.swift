@@ -146,7 +146,7 @@ import Testing
             let got = try await world.withTime { try await world.get("k") }
             #expect(got == bytes)
         }
-        let reported = world.chunks.state.withLock { $0.reported }
+        let reported = world.chunks.state.withLock { Set($0.sources.keys) }
         let isBad = [.corrupt, .detectsCorruption, .forgetful].contains(fault)
         #expect(reported.isEmpty != isBad)
     }
@@ -180,7 +180,7 @@ import Testing
         try await world.put("k", pattern(100_000))
         for node in world.nodes { world.chunks.set(.corrupt, on: node) }
         await #expect(throws: ObjectStoreError.self) { try await world.get("k") }
-        #expect(world.chunks.state.withLock { $0.reported.count } == 3)
+        #expect(world.chunks.state.withLock { $0.sources.count } == 3)
         for node in world.nodes { world.chunks.set(.unreachable, on: node) }
         do {
             _ = try await world.get("k")

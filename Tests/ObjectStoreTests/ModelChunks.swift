@@ -37,7 +37,6 @@ final class ModelChunks: ChunkDoor {
         var tombstones: Set<ChunkID> = []
         /// Where each node was told to fetch copies from.
         var sources: [NodeID: Set<NodeID>] = [:]
-        var reported: Set<NodeID> = []
         var heldBytes = 0
         var heldBytesPeak = 0
         var drainedBytes = 0
@@ -142,10 +141,7 @@ final class ModelChunks: ChunkDoor {
     }
 
     func report(badCopyOf chunk: ChunkID, on node: NodeID, goodSources sources: [NodeID]) {
-        state.withLock {
-            $0.sources[node, default: []].formUnion(sources)
-            $0.reported.insert(node)
-        }
+        state.withLock { $0.sources[node, default: []].formUnion(sources) }
     }
 
     /// What the repair worker does: every node of `nodes` that lacks the chunk gets it.

@@ -20,7 +20,10 @@ import Testing
         others = Set(world.nodes).subtracting(holders).sorted()
     }
 
-    private func leaveCopies(on nodes: [NodeID]) {
+    private func leaveCopies(on nodes: [NodeID]) { move(chunk, to: nodes) }
+
+    private func move(_ chunk: ChunkID, to nodes: [NodeID]) {
+        let holders = world.chunks.copies(of: chunk)
         world.chunks.repair(chunk, on: nodes)
         world.chunks.state.withLock { state in
             for node in holders { state.nodes[node]?.chunks[chunk] = nil }
@@ -63,11 +66,38 @@ import Testing
         #expect(await failure()?.isDamage == true)
     }
 
-    @Test func `not many silent nodes are waited for`() async {
-        leaveCopies(on: [])
-        for node in others { world.chunks.set(.unreachable, on: node) }
-        #expect(await failure()?.isDamage == false)
-        #expect(fetches(from: others).count { $0 == 1 } == ObjectStoreLimits.silentStrangersMax)
+    @Test func `nodes that refuse at once hide no copy behind them`() async throws {
+        leaveCopies(on: [others[0]])
+        for node in others.dropFirst() { world.chunks.set(.unreachable, on: node) }
+        #expect(try await world.get("k") == bytes)
+    }
+
+    @Test func `slow nodes end the search, and who was not asked may have a copy`() {
+        var search = CopySearch(chunk)
+        var now: UInt64 = 0
+        func step(after nodes: [NodeID]) -> CopySearch.Step {
+            for node in nodes { search.note(.notFound, from: node) }
+            return search.next(in: world.cluster.snapshot, now: MonotonicTime(milliseconds: now))
+        }
+        #expect(step(after: holders) == .askHoldersAgain)
+        #expect(step(after: holders) == .ask(others[3]))
+        now = ObjectStoreLimits.copySearch - 1
+        #expect(step(after: [others[3]]) == .ask(others[2]))
+        now += 1
+        #expect(step(after: [others[2]]) == .askHoldersAgain)
+        let last = step(after: holders)
+        let error: ObjectStoreError? = if case .giveUp(let error) = last { error } else { nil }
+        #expect(error?.isDamage == false)
+    }
+
+    @Test func `a copy is searched once, however many fetches it takes`() async throws {
+        let long = pattern(5 << 20)
+        try await world.put("long", long)
+        let chunk = try #require(Set(world.catalogue.named).subtracting([chunk]).first)
+        let others = Set(world.nodes).subtracting(world.chunks.copies(of: chunk)).sorted()
+        move(chunk, to: [others[0]])
+        #expect(try await world.get("long") == long)
+        #expect(fetches(from: others) == [5, 1, 1, 1])
     }
 
     @Test func `every holder is asked in each round, and nobody else while none answers`() async {
@@ -82,21 +112,21 @@ import Testing
         world.cluster.update { $0.health[others[0]]?.state = .down }
         #expect(await failure()?.isDamage == true)
         #expect(fetches(from: others) == [0, 0, 0, 0])
-        #expect(world.chunks.state.withLock { $0.reported }.isEmpty)
+        #expect(world.chunks.state.withLock { $0.sources }.isEmpty)
     }
 
     @Test func `the holders are asked last: they may have taken the copy over meanwhile`() {
         var search = CopySearch(chunk)
         func round() -> CopySearch.Step {
             for node in holders { search.note(.notFound, from: node) }
-            return search.next(in: world.cluster.snapshot)
+            return search.next(in: world.cluster.snapshot, now: world.clocks.monotonic)
         }
         #expect(round() == .askHoldersAgain)
         var step = round()
         for node in others.reversed() {
             #expect(step == .ask(node))
             search.note(.notFound, from: node)
-            step = search.next(in: world.cluster.snapshot)
+            step = search.next(in: world.cluster.snapshot, now: world.clocks.monotonic)
         }
         #expect(step == .askHoldersAgain)
     }
