@@ -8,9 +8,6 @@ package final class SimulatedChunkDisk: ChunkDisk {
     package static let pageBytes = 4096
     package static let sectorBytes = 512
     private static let freeBytes = 1 << 40
-    /// A store that is opened may meet a page three times: in its block, as a place where a header
-    /// might be, and behind such a place.
-    private static let unreadablePagesMax = ChunkStoreLimits.unreadablePagesMax / 3
 
     /// `nil` reads as zeros: never written, or a hole.
     package typealias Page = [UInt8]?
@@ -237,7 +234,9 @@ package final class SimulatedChunkDisk: ChunkDisk {
     /// Turns a bit in each of so many pages of segments, drawn from those that hold something;
     /// never in a segment's first page, which is written once and read at start alone. One in
     /// sixteen can't be read at all, as long as a store still opens on such a disk.
-    package func rot(pages: Int, using random: inout SeededRandom) {
+    ///
+    /// - Returns: The chunks that were hit.
+    func rot(pages: Int, using random: inout SeededRandom) -> [ChunkID] {
         let places = with { state in
             state.files.filter { $0.key.hasPrefix("segment-") }.sorted { $0.key < $1.key }
                 .flatMap { name, number in
@@ -245,15 +244,18 @@ package final class SimulatedChunkDisk: ChunkDisk {
                         .map { (name, $0) }
                 }
         }
+        var struck: [ChunkID] = []
         for _ in 0..<pages {
-            guard let (name, page) = places.randomElement(using: &random) else { return }
+            guard let (name, page) = places.randomElement(using: &random) else { break }
+            if let chunk = chunks(in: name, through: page).last { struck.append(chunk) }
             let offset = Int.random(in: 0..<Self.pageBytes, using: &random)
-            if offset % 16 == 0, unreadableCount < Self.unreadablePagesMax {
+            if offset % 16 == 0, unreadableCount < ChunkStoreLimits.unreadablePagesMax {
                 makeUnreadable(name, page: page)
             } else {
                 flip(name, at: page * Self.pageBytes + offset)
             }
         }
+        return struck
     }
 
     private var unreadableCount: Int {
@@ -270,21 +272,21 @@ package final class SimulatedChunkDisk: ChunkDisk {
         }
     }
 
-    /// Every chunk that has an extent here, whether or not a process runs; and ids of no chunk, for
-    /// each page is read as if a header began it (see `ExtentHeader`).
-    var possibleChunks: [ChunkID] {
-        with { state in
-            state.files.filter { $0.key.hasPrefix("segment-") }.values.flatMap { number in
-                state.contents[number]?.pages.values.compactMap { ChunkID(bytes: $0[16..<32]) }
-                    ?? []
-            }
-        }
+    /// The chunks whose extents begin in a segment up to that page, in their order; whether or not
+    /// a process runs. See `ExtentHeader` for the places of mark and id.
+    private func chunks(in name: String, through last: Int = .max) -> [ChunkID] {
+        let pages = with { state in state.files[name].flatMap { state.contents[$0]?.pages } ?? [:] }
+        return pages.filter { $0.key <= last && $0.value[4..<8].elementsEqual("DSTC".utf8) }
+            .sorted { $0.key < $1.key }.compactMap { ChunkID(bytes: $0.value[16..<32]) }
     }
 
     /// Removes one of the files of chunks: for a process that has ended.
-    package func loseSegment(using random: inout SeededRandom) {
-        guard let name = segmentNames.randomElement(using: &random) else { return }
-        with { $0.files[name] = nil }
+    ///
+    /// - Returns: The chunks that were in it.
+    func loseSegment(using random: inout SeededRandom) -> [ChunkID] {
+        guard let name = segmentNames.randomElement(using: &random) else { return [] }
+        defer { with { $0.files[name] = nil } }
+        return chunks(in: name)
     }
 
     // MARK: For tests

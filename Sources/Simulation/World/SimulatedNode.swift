@@ -30,9 +30,9 @@ final class SimulatedNode: @unchecked Sendable {
     private(set) var rules = CatalogueRules.current
     /// Whether chunks on it were ever damaged.
     private(set) var hasRotted = false
-    /// What was on the disk when it was damaged: such a copy may be bad or gone, and nobody can
-    /// know before it is read.
-    private(set) var exposedChunks: Set<ChunkID> = []
+    /// Chunks that damage of the disk has hit: such a copy may be bad or gone, and nobody can know
+    /// before it is read.
+    private(set) var struckChunks: Set<ChunkID> = []
     /// What was read last of each range's file.
     private var contents: [RangeID: (version: DatabaseVersion, content: RangeContent?)] = [:]
     private static let restartMilliseconds: UInt64 = 2_000
@@ -62,8 +62,6 @@ final class SimulatedNode: @unchecked Sendable {
 
     var logSegmentBytes: Int { time.isTight("logSegmentBytes") ? 128 << 10 : 512 << 10 }
     var logSegmentCount: Int { logDisk.fileCount }
-    /// Whether the log has no room for another segment.
-    var isLogFull: Bool { (logSegmentCount + 1) * logSegmentBytes > logCapacity }
     private var logCapacity: Int {
         time.isTight("logCapacity") ? Self.logSegmentsMin * logSegmentBytes : .max
     }
@@ -174,14 +172,12 @@ final class SimulatedNode: @unchecked Sendable {
 
     func rot(pages: Int, using random: inout SeededRandom) {
         hasRotted = true
-        exposedChunks.formUnion(chunkDisk.possibleChunks)
-        chunkDisk.rot(pages: pages, using: &random)
+        struckChunks.formUnion(chunkDisk.rot(pages: pages, using: &random))
     }
 
     /// For a node whose process has ended.
     func loseSegment(using random: inout SeededRandom) {
-        exposedChunks.formUnion(chunkDisk.possibleChunks)
-        chunkDisk.loseSegment(using: &random)
+        struckChunks.formUnion(chunkDisk.loseSegment(using: &random))
     }
 
     func healDisk() {
@@ -200,7 +196,7 @@ final class SimulatedNode: @unchecked Sendable {
         logDisk = SimulatedDisk()
         logDisk.heal(capacity: logCapacity)
         chunkDisk = Self.emptyDisk()
-        exposedChunks = []
+        struckChunks = []
         SmallFiles.forget(before)
         end(process, deadDisk, losesPower: true)
         try? FileManager.default.removeItem(atPath: before)

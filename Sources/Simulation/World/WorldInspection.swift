@@ -35,7 +35,7 @@ struct WorldInspection {
     /// Nodes that have a copy, for each chunk.
     private var holders: [ChunkID: Set<NodeID>] = [:]
     /// For each node that runs: copies that it had when its disk was damaged.
-    private var exposed: [NodeID: Set<ChunkID>] = [:]
+    private var struck: [NodeID: Set<ChunkID>] = [:]
     /// Nodes whose disks can't say just now whether they have a copy, for each chunk.
     private var doubts: [ChunkID: Set<NodeID>] = [:]
     private var isComplete = false
@@ -184,7 +184,7 @@ struct WorldInspection {
             node.process?.storage?.openStore.map { (node.process?.identity.node, $0, node.name) }
         }
         for node in nodes {
-            if let identity = node.process?.identity.node { exposed[identity] = node.exposedChunks }
+            if let identity = node.process?.identity.node { struck[identity] = node.struckChunks }
         }
         var whole: [ChunkID: (copy: WholeCopy, name: String)] = [:]
         let chunks = referenced.sorted()
@@ -272,7 +272,7 @@ struct WorldInspection {
             let place = map[chunk.partition]
             // What rot has taken, or went with another machine or disk, is none of their doing.
             let excused = place.nodes.filter {
-                exposed[$0]?.contains(chunk) ?? true || doubts[chunk]?.contains($0) == true
+                struck[$0]?.contains(chunk) ?? true || doubts[chunk]?.contains($0) == true
             }
             let others = all.union(excused).subtracting(nodes).count
             if others < settings.replicationFactor {
