@@ -111,8 +111,8 @@ private enum ChunkImage {
         StorageIdentity(high: 9, low: UInt64(number))
     }
 
-    /// - Returns: Whether a segment may have lost its header, and holds extents of another: without
-    ///   an index nothing says which are its own.
+    /// - Returns: Whether a segment has lost its header, and holds extents of another: without an
+    ///   index nothing says which are its own.
     static func write(_ input: [UInt8], to disk: MemoryChunkDisk) -> Bool {
         var script = Script(input)
         var isAmbiguous = false
@@ -151,12 +151,11 @@ private enum ChunkImage {
         }
         if shape & 0x20 != 0 { bytes = script.bytes(SegmentHeader.byteCount) }
         pad(&bytes, to: ChunkStoreLimits.segmentHeaderBytes)
+        let isHeadless = (try? SegmentHeader.decode(bytes)) == nil
         for _ in 0..<shape >> 6 {
             let extent = extent(in: number, at: bytes.count, &script)
             let header = extent.withUnsafeBytes { try? ExtentHeader.decode($0) }
-            if shape & 0x30 != 0, let header, header.segment != identity(number) {
-                isAmbiguous = true
-            }
+            if isHeadless, let header, header.segment != identity(number) { isAmbiguous = true }
             bytes += extent
             pad(&bytes, to: (bytes.count + 4095) / 4096 * 4096)
         }

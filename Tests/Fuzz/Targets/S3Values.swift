@@ -74,9 +74,10 @@ private func checkPercentCoding(_ bytes: [UInt8]) {
         check(PercentCoding.decode(encoded, plusIsSpace: true) == bytes, "… of a query")
     }
     guard let text = String(validating: bytes, as: UTF8.self) else { return }
-    if let theirs = text.removingPercentEncoding {
-        check(PercentCoding.decode(bytes) == Array(theirs.utf8), "another rule for '\(text)'")
-    }
+    guard let theirs = text.removingPercentEncoding else { return }
+    // Foundation may put U+FFFD in the place of bytes that are no UTF-8.
+    let ours = PercentCoding.decode(bytes).map { String(decoding: $0, as: UTF8.self) }
+    check(ours?.utf8.elementsEqual(theirs.utf8) == true, "another rule for '\(text)'")
 }
 
 private func headers(_ lines: [String]) -> S3Headers {

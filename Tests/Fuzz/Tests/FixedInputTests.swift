@@ -38,6 +38,7 @@ extension FuzzTarget: CustomTestStringConvertible {
     /// Found by libFuzzer, where a target demanded more than is promised.
     static let found: [(name: String, input: [UInt8])] = [
         ("s3-xml", Array("<a><b:c:d/></a>".utf8)),
+        ("s3-values", [3] + "/99%a9C".utf8),
         (
             "chunk-recovery",
             [0, 0xF8, 0xD8, 7, 9, 1, 0x40, 0xD8, 5, 0, 3, 0, 0x90, 0, 9, 2, 1, 0x10, 0, 1]
