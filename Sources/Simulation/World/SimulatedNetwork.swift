@@ -140,7 +140,10 @@ final class SimulatedNetwork: @unchecked Sendable {
     ) -> EventLoopFuture<(any Channel, PeerIdentity)> {
         let promise = loop.makePromise(of: (any Channel, PeerIdentity).self)
         time.after(delay(from: name) * 2) { [self] in
-            guard let listener = listeners["\(place)"],
+            // Every process listens. One that has ended finishes no handshake: what it had queued
+            // would pass for the words of the next one of its name.
+            let isAlive = listeners.values.contains { $0.loop === loop }
+            guard isAlive, let listener = listeners["\(place)"],
                 !isCut(from: name, to: listener.name), !isCut(from: listener.name, to: name),
                 !listener.loop.isStill
             else {
