@@ -82,6 +82,18 @@ import Testing
             ])
     }
 
+    @Test func `a machine that was about to go and is back counts for the next drain`() throws {
+        var scenario = try #require(Scenario.named("archive"))
+        scenario.disasters = [(.kill, 1), (.drain, 1)]
+        try play(
+            scenario, seconds: 90,
+            [
+                1_000: .depart("storage-5", lasts: 100_000),
+                40_000: .kill("storage-5", down: 1_000),
+                45_000: .depart("storage-1", lasts: 50_000),
+            ])
+    }
+
     @Test func `a node starts again, however much its disk has rotted`() throws {
         var scenario = try #require(Scenario.named("rot"))
         scenario.clients.keys = 100

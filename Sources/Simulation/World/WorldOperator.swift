@@ -153,6 +153,13 @@ final class WorldOperator: @unchecked Sendable {
     /// The machine does not go after all, whoever takes the node back.
     func stays(_ node: SimulatedNode) { dispensable[node.name] = nil }
 
+    /// A machine that was about to go has started again: its node asks to be a member, and what was
+    /// said of it before counts no more.
+    func isBack(_ node: SimulatedNode) {
+        stays(node)
+        if let identity = node.process?.identity.node { returns[identity, default: 0] += 1 }
+    }
+
     /// Takes back all that drain and are there; looks again for a while, for a gateway may know of
     /// it late.
     ///

@@ -417,6 +417,7 @@ final class WorldTrouble: @unchecked Sendable {
         note("\(node.name) starts")
         do {
             try node.start()
+            if departing.contains(node.name) { administrator.isBack(node) }
         } catch {
             failure = "\(node.name) does not start: \(error)"
         }
