@@ -27,7 +27,7 @@ extension TestCluster {
         $0.maintenanceMilliseconds = 50
     }
 
-    /// Writes until the log has lost its beginning.
+    /// Writes until every log has lost its beginning: any of them may be the next leader's.
     ///
     /// - Returns: How often it wrote.
     func writeUntilTruncated() async -> Int {
@@ -35,7 +35,10 @@ extension TestCluster {
         let isTruncated = await Self.wait {
             number += 1
             _ = await add("x", id: "\(number)")
-            return (await leader()?.state(of: testRange)?.logFirstIndex ?? 0) > 1
+            for host in hosts {
+                guard await host.state(of: testRange)?.logFirstIndex ?? 0 > 1 else { return false }
+            }
+            return true
         }
         #expect(isTruncated)
         return number
