@@ -34,7 +34,7 @@ struct WorldInspection {
     private var incomplete: Set<ChunkID> = []
     /// Nodes that have a copy, for each chunk.
     private var holders: [ChunkID: Set<NodeID>] = [:]
-    /// For each node that runs: copies that it had when its disk was damaged.
+    /// For each node that runs: copies that damage of its disk has hit.
     private var struck: [NodeID: Set<ChunkID>] = [:]
     /// Nodes whose disks can't say just now whether they have a copy, for each chunk.
     private var doubts: [ChunkID: Set<NodeID>] = [:]

@@ -70,9 +70,9 @@ extension WorldTrouble {
 
     private func expectOthersToServe(instead name: String) {
         Task {
-            if await self.administrator.isServed(within: Self.reliefMilliseconds) { return }
-            if self.isOver { return }
-            self.failure = "\(name)'s disk answers nothing, and nobody is served"
+            if await !self.administrator.isServed(within: Self.reliefMilliseconds), !self.isOver {
+                self.failure = "\(name)'s disk answers nothing, and nobody is served"
+            }
         }
     }
 
