@@ -170,7 +170,8 @@ class Audit:
 
 
 def _applied(tables):
-    return dict(tables["registers"])[APPLIED]
+    """A power cut may take all of a file, even its tables: the log fills it again."""
+    return dict(tables.get("registers", [])).get(APPLIED, 0)
 
 
 def _id(key):
