@@ -167,8 +167,7 @@ package final class Gateway: Service {
                 self.status.stop()
                 await self.heartbeats.leave()
                 await self.service.waitForNotice()
-                await self.service.shutdown(
-                    atMost: self.configuration.stopTimeout - GatewayLimits.noticeTime)
+                await self.finishRequests()
                 throw CancellationError()
             }
             do {
@@ -177,6 +176,15 @@ package final class Gateway: Service {
                 group.cancelAll()
             }
         }
+    }
+
+    private func finishRequests() async {
+        let timeout = configuration.stopTimeout
+        let unfinished = await service.shutdown(atMost: timeout - GatewayLimits.noticeTime)
+        guard unfinished > 0 else { return }
+        base.logger.warning(
+            "the gateway stops amid requests that take too long: their clients have to repeat them",
+            metadata: ["connections": "\(unfinished)", "waited": "\(timeout)"])
     }
 
     private func serve() async throws {

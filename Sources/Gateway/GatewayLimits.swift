@@ -8,6 +8,8 @@ package enum GatewayLimits {
     /// How long a gateway that stops goes on as before, but for saying that it is not ready: load
     /// balancers look once a second or so.
     package static let noticeTime = Duration.seconds(2)
+    /// How often it looks whether its clients have all that they asked for.
+    static let stopCheck = Duration.milliseconds(20)
     /// Requests in progress at once in one gateway, unless configured; more answer `SlowDown`.
     package static let requestsInFlight = 1024
     /// A connection on which nothing happens for so long is closed.

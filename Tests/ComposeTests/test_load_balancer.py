@@ -1,14 +1,29 @@
 """The load balancer before the gateways: TLS, the loss of a gateway, and a rolling restart."""
 
 import ssl
+import time
 import unittest
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 
-from cluster import wait_until
+from botocore.exceptions import IncompleteReadError, ResponseStreamingError
+from cluster import http_get, wait_until
 from compose_case import ComposeCase
-from content import MIB, content
+from content import KIB, MIB, content
 from patient import PatientClients
 from project import Project
+
+# More than the sockets between a gateway and a client hold.
+LONG_BYTES = 40 * MIB
+
+
+def read_slowly(stream):
+    """As behind a line of 8 MiB a second: who sends is always ahead by all that sockets hold."""
+    pieces = []
+    while piece := stream.read(256 * KIB):
+        pieces.append(piece)
+        time.sleep(1 / 32)
+    return b"".join(pieces)
 
 
 class LoadBalancer(ComposeCase):
@@ -71,6 +86,50 @@ class LoadBalancer(ComposeCase):
             self.assertTrue(got == body, f"{len(got)} other bytes")
             node.start()
             self.cluster.wait_ready()
+
+    def download_from(self, name, body):
+        """A download that has begun, through the balancer, and is served by that gateway."""
+        client, bucket = self.client(), self.bucket()
+        client.put_object(Bucket=bucket, Key="k", Body=body)
+        for _ in range(20):
+            stream = client.get_object(Bucket=bucket, Key="k")["Body"]
+            if self.sessions(name):
+                self.addCleanup(stream.close)
+                return stream
+            stream.close()
+        self.fail(f"the balancer sends nothing to {name}")
+
+    def sessions(self, name):
+        """How many requests the balancer has under way with a gateway."""
+        (address,) = self.cluster.node("load-balancer").addresses()
+        _, text = http_get(f"{address}:8405", "/metrics?scope=server")
+        start = f'haproxy_server_current_sessions{{proxy="gateways",server="{name}"}} '
+        return next(int(line[len(start) :]) for line in text.splitlines() if line.startswith(start))
+
+    def test_downloads_survive_a_stop(self):
+        """a slow download gets its last byte from a gateway that is told to stop"""
+        body = content("download", LONG_BYTES)
+        node = self.cluster.node("gateway-1")
+        stream = self.download_from(node.service, body)
+        self.addCleanup(self.cluster.wait_ready)
+        self.addCleanup(node.start)
+        with ThreadPoolExecutor() as pool:
+            stopped = pool.submit(node.stop)
+            got = read_slowly(stream)
+            stopped.result()
+        self.assertTrue(got == body, f"{len(got)} other bytes")
+        self.assertEqual(node.exit_code, 0)
+
+    def test_downloads_end_with_a_machine(self):
+        """who downloads from a gateway that vanishes is told before its own patience ends"""
+        node = self.cluster.node("gateway-2")
+        stream = self.download_from(node.service, content("download", LONG_BYTES))
+        self.addCleanup(self.cluster.wait_ready)
+        self.addCleanup(node.reconnect)
+        node.cut_off(self.cluster.node("load-balancer").addresses())
+        # Not a ReadTimeoutError, which comes after a minute.
+        with self.assertRaises((ResponseStreamingError, IncompleteReadError)):
+            stream.read()
 
     def test_rolling_restart(self):
         """every container is restarted in turn under load: clients with retries notice nothing"""

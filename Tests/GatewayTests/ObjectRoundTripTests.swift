@@ -49,7 +49,7 @@ import Testing
             let connection = try await RawConnection.openSlow(world.port)
             try await connection.send(world.request("GET", "/bucket/k"))
             try await connection.glimpse()
-            async let stopped: Void = world.service.shutdown(atMost: .seconds(60))
+            async let unfinished = world.service.shutdown(atMost: .seconds(60))
             // Whoever comes now is refused, or told to go with all others.
             let other = try await RawConnection.open(world.port)
             try? await other.send(Array("GET /health HTTP/1.1\r\nhost: a\r\n\r\n".utf8))
@@ -57,7 +57,7 @@ import Testing
             try await connection.readOn()
             #expect(try await connection.response().body == pattern(size))
             #expect(await connection.isClosedByServer())
-            await stopped
+            #expect(await unfinished == 0)
         }
     }
 

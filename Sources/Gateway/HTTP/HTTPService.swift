@@ -19,6 +19,8 @@ package final class HTTPService: Sendable {
         var channels: [ObjectIdentifier: any Channel] = [:]
         var exchanges: [ObjectIdentifier: Exchange] = [:]
         var isStopping = false
+        /// `nil` until somebody has connected.
+        var port: Int?
     }
 
     private let endpoints: NodeEndpoints
@@ -74,7 +76,9 @@ package final class HTTPService: Sendable {
 
     private func add(_ channel: any Channel) -> Bool {
         let id = ObjectIdentifier(channel)
+        let port = channel.localAddress?.port
         let isAdded = state.withLock { state in
+            state.port = port ?? state.port
             if !state.isStopping { state.channels[id] = channel }
             return !state.isStopping
         }
@@ -132,14 +136,15 @@ package final class HTTPService: Sendable {
 
     /// Gives load balancers time to go elsewhere. Nobody is waited for where nobody is connected.
     func waitForNotice() async {
-        let end = ContinuousClock.now + GatewayLimits.noticeTime
-        while ContinuousClock.now < end, state.withLock({ !$0.channels.isEmpty }) {
-            try? await Task.sleep(for: .milliseconds(20))
-        }
+        await wait(until: .now + GatewayLimits.noticeTime) { isConnected }
     }
 
-    /// Lets requests in progress end, takes no new ones, then closes what is left.
-    package func shutdown(atMost timeout: Duration) async {
+    /// Takes no new requests, lets those in progress end and their answers arrive, then closes what
+    /// is left.
+    ///
+    /// - Returns: How many connections were not done in time.
+    @discardableResult
+    package func shutdown(atMost timeout: Duration) async -> Int {
         let channels = state.withLock { state in
             state.isStopping = true
             return Array(state.channels.values)
@@ -148,11 +153,23 @@ package final class HTTPService: Sendable {
             channel.pipeline.fireUserInboundEventTriggered(ChannelShouldQuiesceEvent())
         }
         let deadline = ContinuousClock.now + timeout
-        while ContinuousClock.now < deadline, state.withLock({ !$0.channels.isEmpty }) {
-            try? await Task.sleep(for: .milliseconds(20))
-        }
+        await wait(until: deadline) { isConnected }
+        await wait(until: deadline) { closing > 0 }
         let left = state.withLock { Array($0.channels.values) }
+        let unfinished = left.count + closing
         for channel in left { channel.close(promise: nil) }
+        return unfinished
+    }
+
+    private var isConnected: Bool { state.withLock { !$0.channels.isEmpty } }
+
+    /// Connections that are closed, and whose clients have yet to get all of their answers.
+    private var closing: Int { state.withLock { $0.port }.map(ClosingSockets.count(on:)) ?? 0 }
+
+    private func wait(until deadline: ContinuousClock.Instant, while condition: () -> Bool) async {
+        while !Task.isCancelled, ContinuousClock.now < deadline, condition() {
+            try? await Task.sleep(for: GatewayLimits.stopCheck)
+        }
     }
 }
 

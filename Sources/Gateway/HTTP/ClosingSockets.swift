@@ -1,0 +1,32 @@
+import Foundation
+
+/// Connections that this process has closed, and whose last bytes the kernel is still sending.
+///
+/// To a slow client these are megabytes. They outlive the process, but not its container or its
+/// machine, which go as soon as it has ended. A closed socket can't be asked; the kernel's tables
+/// have it (Linux, `Documentation/networking/proc_net_tcp.rst`).
+enum ClosingSockets {
+    private static let tables = ["/proc/self/net/tcp", "/proc/self/net/tcp6"]
+    /// `FIN_WAIT1`, `LAST_ACK`, `CLOSING`: our end is said, and not acknowledged.
+    private static let states: Set<Substring> = ["04", "09", "0B"]
+
+    /// Reads a line for each TCP socket of the network namespace. A table that is not there (no
+    /// IPv6) has none.
+    static func count(on port: Int) -> Int {
+        tables.compactMap { FileManager.default.contents(atPath: $0) }
+            .reduce(0) { $0 + count(on: port, in: String(decoding: $1, as: UTF8.self)) }
+    }
+
+    /// - Parameter table: Lines of `number: address:port address:port state unsent:unread …`.
+    static func count(on port: Int, in table: String) -> Int {
+        table.split(separator: "\n").count { line in
+            let fields = line.split(separator: " ", maxSplits: 5)
+            guard fields.count > 4, states.contains(fields[3]),
+                let local = fields[1].split(separator: ":").last, Int(local, radix: 16) == port,
+                let queue = fields[4].split(separator: ":").first, let bytes = Int(queue, radix: 16)
+            else { return false }
+            // The end counts as a byte, and is not worth waiting for.
+            return bytes > 1
+        }
+    }
+}

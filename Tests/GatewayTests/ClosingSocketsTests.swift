@@ -1,0 +1,37 @@
+import Testing
+
+@testable import Gateway
+
+@Suite(.timeLimit(.minutes(1))) struct ClosingSocketsTests {
+    @Test func `a gateway is not done while its kernel holds the rest of an answer`() async throws {
+        try await GatewayWorld.with { world in
+            // More than the client has room for; so little that the kernel takes it at once.
+            let body = [UInt8](repeating: 7, count: GatewayLimits.unawaitedBytesMax)
+            _ = try await world.ask("PUT", "/bucket")
+            _ = try await world.ask("PUT", "/bucket/k", body: body)
+            let connection = try await RawConnection.openSlow(world.port)
+            try await connection.send(world.request("GET", "/bucket/k"))
+            try await connection.glimpse()
+            #expect(await world.service.shutdown(atMost: .milliseconds(300)) > 0)
+            async let unfinished = world.service.shutdown(atMost: .seconds(50))
+            try await connection.readOn()
+            #expect(try await connection.response().body == body)
+            #expect(await unfinished == 0)
+        }
+    }
+
+    @Test(arguments: [
+        ("0100007F:2328 0100007F:A1B2 04 00002000:00000000", 1),
+        ("0100007F:2328 0100007F:A1B2 09 00000002:00000000", 1),
+        ("0000000000000000FFFF00000100007F:2328 00:A1B2 0B 00002000:00000000", 1),
+        // Only the end is missing; open; a client's; nonsense.
+        ("0100007F:2328 0100007F:A1B2 04 00000001:00002000", 0),
+        ("0100007F:2328 0100007F:A1B2 01 00002000:00000000", 0),
+        ("0100007F:A1B2 0100007F:2328 04 00002000:00000000", 0),
+        (": : 04 :", 0),
+    ])
+    func `only what is closed and has bytes to send is counted`(line: String, count: Int) {
+        let table = "  sl  local_address rem_address   st tx_queue rx_queue\n   0: \(line) 04:00\n"
+        #expect(ClosingSockets.count(on: 9000, in: table) == count)
+    }
+}
