@@ -120,6 +120,25 @@ import Testing
         await lane.end()
     }
 
+    @Test func `where even a mark finds no room all waits, and nothing is lost`() async throws {
+        let index = try await fill()
+        disk.setFreeBytes(0)
+        var last: UInt64 = 1
+        while try await !perform(.reset(otherRange, mark(last))).resets.isEmpty {
+            last += 1
+            try #require(last < segmentBytes, "marks take room")
+        }
+        let waiting = try await perform()
+        #expect(waiting.isFull && waiting.resets.isEmpty && waiting.acknowledgements.isEmpty)
+        disk.heal()
+        let report = try await perform()
+        #expect(report.resets == [otherRange] && report.acknowledgements.map(\.write) == [index])
+        let durable = try RaftLog.groups(on: disk.syncedCopy())
+        #expect(durable[otherRange]?.last == mark(last).position)
+        #expect(durable[testRange]?.last == mark(index).position)
+        await lane.end()
+    }
+
     @Test func `what a snapshot has replaced is not written again with the next try`() async throws
     {
         let last = try await fill(with: otherRange)
