@@ -133,7 +133,7 @@ final class BodyReader {
         output.reserveCapacity(span.plainBytes)
         var block = span.blocks.lowerBound
         var answer = first
-        var search = CopySearch(span.chunk)
+        var search = CopySearch(span.chunk, random: reading.random)
         while true {
             if let (fetch, reply) = answer {
                 let outcome = open(reply, span, from: &block, with: box, into: &output)

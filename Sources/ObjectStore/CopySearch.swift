@@ -19,6 +19,7 @@ struct CopySearch {
     }
 
     private let chunk: ChunkID
+    private var random: Randomness
     private var rounds = 1
     /// Of holders, in the order in which they came.
     private var failures: [(node: NodeID, failure: ChunkFetchFailure)] = []
@@ -32,7 +33,12 @@ struct CopySearch {
     private var silent: [NodeID] = []
     private var isDeleted = false
 
-    init(_ chunk: ChunkID) { self.chunk = chunk }
+    /// - Parameter random: Orders the nodes that are no holders. Two that hang use up the time:
+    ///   were they always the first, no reader would ever get to the others.
+    init(_ chunk: ChunkID, random: Randomness) {
+        self.chunk = chunk
+        self.random = random
+    }
 
     /// Holders that have answered, and have no good copy.
     var lacking: [NodeID] { Set(failures.filter(\.failure.isAnswer).map(\.node)).sorted() }
@@ -66,6 +72,7 @@ struct CopySearch {
             }
             silent = others.filter { $0.value.state == .down }.keys.sorted()
             unasked = others.filter { $0.value.state != .down }.keys.sorted()
+            unasked?.shuffle(using: &random)
             deadline = MonotonicTime(milliseconds: now.milliseconds + ObjectStoreLimits.copySearch)
         }
         return now < deadline ? unasked?.popLast() : nil

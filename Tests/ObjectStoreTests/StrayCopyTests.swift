@@ -73,21 +73,33 @@ import Testing
     }
 
     @Test func `slow nodes end the search, and who was not asked may have a copy`() {
-        var search = CopySearch(chunk)
+        var search = CopySearch(chunk, random: .system)
         var now: UInt64 = 0
         func step(after nodes: [NodeID]) -> CopySearch.Step {
             for node in nodes { search.note(.notFound, from: node) }
             return search.next(in: world.cluster.snapshot, now: MonotonicTime(milliseconds: now))
         }
         #expect(step(after: holders) == .askHoldersAgain)
-        #expect(step(after: holders) == .ask(others[3]))
+        let first = step(after: holders).asked
         now = ObjectStoreLimits.copySearch - 1
-        #expect(step(after: [others[3]]) == .ask(others[2]))
+        let second = step(after: first).asked
+        #expect(Set(first + second).intersection(others).count == 2)
         now += 1
-        #expect(step(after: [others[2]]) == .askHoldersAgain)
+        #expect(step(after: second) == .askHoldersAgain)
         let last = step(after: holders)
         let error: ObjectStoreError? = if case .giveUp(let error) = last { error } else { nil }
         #expect(error?.isDamage == false)
+    }
+
+    /// Else two that hang hide a copy from every reader.
+    @Test func `each node is the first to be asked by some search`() {
+        let firsts = (0..<200).flatMap { _ in
+            var search = CopySearch(chunk, random: .system)
+            for node in holders { search.note(.notFound, from: node) }
+            _ = search.next(in: world.cluster.snapshot, now: world.clocks.monotonic)
+            return search.next(in: world.cluster.snapshot, now: world.clocks.monotonic).asked
+        }
+        #expect(Set(firsts) == Set(others))
     }
 
     @Test func `a copy is searched once, however many fetches it takes`() async throws {
@@ -97,7 +109,8 @@ import Testing
         let others = Set(world.nodes).subtracting(world.chunks.copies(of: chunk)).sorted()
         move(chunk, to: [others[0]])
         #expect(try await world.get("long") == long)
-        #expect(fetches(from: others) == [5, 1, 1, 1])
+        #expect(fetches(from: [others[0]]) == [5])
+        #expect(fetches(from: Array(others.dropFirst())).allSatisfy { $0 == 0 || $0 == 1 })
     }
 
     @Test func `every holder is asked in each round, and nobody else while none answers`() async {
@@ -116,20 +129,25 @@ import Testing
     }
 
     @Test func `the holders are asked last: they may have taken the copy over meanwhile`() {
-        var search = CopySearch(chunk)
+        var search = CopySearch(chunk, random: .system)
         func round() -> CopySearch.Step {
             for node in holders { search.note(.notFound, from: node) }
             return search.next(in: world.cluster.snapshot, now: world.clocks.monotonic)
         }
         #expect(round() == .askHoldersAgain)
         var step = round()
-        for node in others.reversed() {
-            #expect(step == .ask(node))
+        var asked: [NodeID] = []
+        while case .ask(let node) = step {
+            asked.append(node)
             search.note(.notFound, from: node)
             step = search.next(in: world.cluster.snapshot, now: world.clocks.monotonic)
         }
-        #expect(step == .askHoldersAgain)
+        #expect(asked.sorted() == others && step == .askHoldersAgain)
     }
+}
+
+extension CopySearch.Step {
+    fileprivate var asked: [NodeID] { if case .ask(let node) = self { [node] } else { [] } }
 }
 
 extension ObjectStoreError {
