@@ -120,7 +120,7 @@ class Audit:
                     yield f"{file}: {first} and {other} have not applied the same"
                     continue
                 for table, expected in replicas[first].items():
-                    found = replicas[other].get(table)
+                    found = replicas[other].get(table, [])
                     if found != expected:
                         differing = set(map(repr, found)) ^ set(map(repr, expected))
                         yield (
