@@ -9,13 +9,18 @@ import Testing
             let body = [UInt8](repeating: 7, count: GatewayLimits.unawaitedBytesMax)
             _ = try await world.ask("PUT", "/bucket")
             _ = try await world.ask("PUT", "/bucket/k", body: body)
-            let connection = try await RawConnection.openSlow(world.port)
-            try await connection.send(world.request("GET", "/bucket/k"))
-            try await connection.glimpse()
-            #expect(await world.service.shutdown(atMost: .milliseconds(300)) > 0)
+            // More than a page of the kernel's table has lines.
+            var connections: [RawConnection] = []
+            for _ in 0..<60 {
+                let connection = try await RawConnection.openSlow(world.port)
+                try await connection.send(world.request("GET", "/bucket/k"))
+                try await connection.glimpse()
+                connections.append(connection)
+            }
+            #expect(await world.service.shutdown(atMost: .milliseconds(300)) >= 60)
             async let unfinished = world.service.shutdown(atMost: .seconds(50))
-            try await connection.readOn()
-            #expect(try await connection.response().body == body)
+            for connection in connections { try await connection.readOn() }
+            for connection in connections { #expect(try await connection.response().body == body) }
             #expect(await unfinished == 0)
         }
     }

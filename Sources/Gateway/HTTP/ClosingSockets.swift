@@ -13,7 +13,8 @@ enum ClosingSockets {
     /// Reads a line for each TCP socket of the network namespace. A table that is not there (no
     /// IPv6) has none.
     static func count(on port: Int) -> Int {
-        tables.compactMap { FileManager.default.contents(atPath: $0) }
+        // Not `contents(atPath:)`, which takes the end of the first page for that of the file.
+        tables.compactMap { try? FileHandle(forReadingAtPath: $0)?.readToEnd() }
             .reduce(0) { $0 + count(on: port, in: String(decoding: $1, as: UTF8.self)) }
     }
 
