@@ -108,7 +108,8 @@ extension RaftNode {
     // MARK: Snapshots (5.2)
 
     mutating func receive(_ mark: SnapshotMark, from node: NodeID) {
-        guard installing == nil else { return }
+        // Terms grow along a log and end at its leader's: behind a later one nothing could follow.
+        guard installing == nil, mark.position.term <= term else { return }
         if mark.position.index <= commit {
             answer(.matched(commit), to: node, stamp: .zero)
         } else if log.term(at: mark.position.index) == mark.position.term {

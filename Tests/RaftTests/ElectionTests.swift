@@ -176,6 +176,24 @@ extension RaftMessage {
         #expect(group[1].term == Term(rawValue: 5))
     }
 
+    @Test(arguments: [(1, true), (2, false)] as [(UInt64, Bool)])
+    func `no snapshot is taken that is of a later term than its sender`(
+        term: UInt64, isTaken: Bool
+    ) {
+        let now = MonotonicTime(milliseconds: 10_000)
+        let members = Membership(voters: (1...3).map { Group.id($0) })
+        var node = RaftNode(
+            configuration: RaftConfiguration(id: Group.id(1)),
+            recovery: RaftRecovery(first: members), seed: 1, now: now)
+        let position = LogPosition(index: LogIndex(rawValue: 9), term: Term(rawValue: term))
+        node.step(
+            RaftMessage(
+                from: Group.id(2), to: Group.id(1), term: Term(rawValue: 1),
+                kind: .snapshot(SnapshotMark(position: position, membership: members))), now: now)
+        let ready = node.ready(now: now)
+        #expect((ready.snapshotToInstall != nil) == isTaken)
+    }
+
     @Test func `3.10: leadership goes where it is sent, and the lease is not used after`() throws {
         var group = Group(voters: 3)
         group.elect(1)
