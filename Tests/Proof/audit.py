@@ -115,6 +115,8 @@ class Audit:
     def _replicas(self):
         for file, replicas in self.replicas.items():
             first, *others = replicas
+            if not _applied(replicas[first]):
+                yield f"{file}: {first} has applied nothing"
             for other in others:
                 if _applied(replicas[first]) != _applied(replicas[other]):
                     yield f"{file}: {first} and {other} have not applied the same"
