@@ -228,6 +228,7 @@ package enum Mutation: String, CaseIterable, Sendable {
     case inlineBodyStays = "inline-body-stays"
     case tornTailIsDamage = "torn-tail-is-damage"
     case youngestWriteCounts = "youngest-write-counts"
+    case unfedNotCounted = "unfed-not-counted"
     case onlyAnswersCommit = "only-answers-commit"
     case lostProposalRefused = "lost-proposal-refused"
     case brokenSnapshotStaysBusy = "broken-snapshot-stays-busy"

@@ -8,8 +8,7 @@ package enum RaftLimits {
     package static let membersMax = 31
     /// Writes handed to the shell and not yet durable, at most.
     package static let pendingWritesMax = 1024
-    /// Election timeouts that a write may wait for the disk while a majority has committed more:
-    /// then others lead.
+    /// Election timeouts that a write may wait for the disk: then others lead, if they can.
     package static let stuckTimeoutsMax: UInt64 = 5
 
     /// Relations between limits. Run once at start-up and once in a test.

@@ -42,13 +42,13 @@ extension RaftNode {
         return previous.isVoter(id) && !membership.isLearner(id)
     }
 
-    /// Whether the disk here stands still while others have committed what it lacks: they can apply
-    /// it and answer, this node can't.
-    func isLeftBehind(now: UInt64) -> Bool {
+    /// Whether the disk here stands still. To campaign is in vain then: requests for votes would
+    /// wait behind the same write.
+    func isDiskStuck(now: UInt64) -> Bool {
         let isYoungest = Mutation.isOn(.youngestWriteCounts)
-        guard commit > durable,
-            let oldest = isYoungest ? pendingWrites.last : pendingWrites.first
-        else { return false }
+        guard let oldest = isYoungest ? pendingWrites.last : pendingWrites.first else {
+            return false
+        }
         return now >= oldest.at + timeoutMilliseconds * RaftLimits.stuckTimeoutsMax
     }
 
@@ -145,7 +145,7 @@ extension RaftNode {
 
     /// 3.10: the leader hands over; no pre-vote, no waiting.
     mutating func receiveTimeoutNow(from node: NodeID, now: UInt64) {
-        guard role != .leader, canCampaign, !isLeftBehind(now: now), node == leader else { return }
+        guard role != .leader, canCampaign, !isDiskStuck(now: now), node == leader else { return }
         campaign(isForced: true, now: now)
     }
 

@@ -34,7 +34,7 @@ extension RaftNode {
             becomeFollower(term: term, leader: nil, now: now)
             return
         }
-        if isLeftBehind(now: now) {
+        if isDiskStuck(now: now), canOthersGoOn(now: now) {
             becomeFollower(term: term, leader: nil, now: now)
             return
         }
@@ -42,6 +42,21 @@ extension RaftNode {
             self.transfer = nil
         }
         if now >= heartbeatDue { isHeartbeatWanted = true }
+    }
+
+    /// Whether a majority would get further without this leader: its members have entries that the
+    /// disk here lacks, or wait for older ones that only this disk could give them. Where there is
+    /// no such majority, a slow leader is better than none.
+    private func canOthersGoOn(now: UInt64) -> Bool {
+        if commit > durable { return true }
+        let able = progress.count { peer in
+            guard peer.isVoter, peer.node != id, let ackedAt = peer.ackedAt,
+                now < ackedAt + timeoutMilliseconds
+            else { return false }
+            let isUnfed = peer.isWaitingForDisk || peer.state == .snapshot
+            return peer.match > durable || isUnfed && !Mutation.isOn(.unfedNotCounted)
+        }
+        return able >= Quorum.majority(of: membership.voters.count)
     }
 
     /// When the leader sent what a majority has answered.

@@ -72,7 +72,7 @@ extension RaftNode {
         if role == .leader {
             tickLeader(now: now)
         } else if now >= electionDeadline {
-            if canCampaign, !isLeftBehind(now: now) {
+            if canCampaign, !isDiskStuck(now: now) {
                 campaignRehearsal(now: now)
             } else {
                 resetElectionDeadline(now: now)

@@ -232,10 +232,61 @@ extension RaftMessage {
         try group.propose(leader, "b")
         group.run(milliseconds: 1_000)
         #expect(group.commands(leader) == ["a", "b"])
-        group.members[0].isHeld = false
-        group.sync(1)
+        group.release(1)
         group.run(milliseconds: 1_000)
         #expect(group.commands(1) == ["a", "b"])
+    }
+
+    /// Nothing is committed then, for the second follower can't catch up.
+    @Test(arguments: [false, true])
+    func `a leader whose stuck disk has what a follower needs lets others lead`(
+        needsSnapshot: Bool
+    ) throws {
+        var group = Group(voters: 3) { ($0.appendBytesMax, $0.tailBytesMax) = (64, 64) }
+        group.elect(1)
+        group.crash(3)
+        let missed = (0..<10).map { "missed \($0)" }
+        for command in missed { try group.propose(1, command) }
+        group.run(milliseconds: 1_000)
+        if needsSnapshot { group.compact(1) }
+        group.members[0].isHeld = true
+        group.start(3)
+        try group.propose(1, "a")
+        group.run(milliseconds: 2_000)
+        #expect(group.commands(2) == missed)
+        group.run(milliseconds: 10_000)
+        #expect(group[2].isLeader)
+        #expect(group.commands(3) == missed + ["a"])
+    }
+
+    /// The other could not be elected without a vote from this disk.
+    @Test func `a leader whose disk stands still stays where the others are too few`() throws {
+        var group = Group(voters: 3)
+        group.elect(1)
+        group.crash(3)
+        group.members[0].isHeld = true
+        try group.propose(1, "a")
+        group.run(milliseconds: 10_000)
+        #expect(group[1].isLeader)
+        group.release(1)
+        #expect(group.commands(1) == ["a"])
+    }
+
+    @Test func `who waits long for its disk does not campaign`() throws {
+        var group = Group(voters: 3)
+        group.elect(1)
+        group.members[1].isHeld = true
+        group.crash(3)
+        try group.propose(1, "a")
+        group.deliver()
+        group.crash(1)
+        group.now += 5_000
+        group.timeOut(2)
+        #expect(group.wire.isEmpty)
+        group.release(2)
+        group.drop()
+        group.timeOut(2)
+        #expect(group[2].role == .preCandidate)
     }
 
     /// Nobody else could do better, and what is read needs no disk.

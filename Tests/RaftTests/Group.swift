@@ -8,9 +8,10 @@ struct Group {
         var node: RaftNode?
         /// What a restart finds.
         var disk: RaftRecovery
-        /// The disk does not finish writes until it is released.
+        /// The disk does not finish writes until it is released, and reads nothing meanwhile.
         var isHeld = false
         var held: [RaftReady] = []
+        var heldReads: [RaftReady] = []
         var commands: [String] = []
         var reads: [UInt64: LogIndex?] = [:]
     }
@@ -70,6 +71,7 @@ struct Group {
     mutating func crash(_ number: Int) {
         members[number - 1].node = nil
         members[number - 1].held = []
+        members[number - 1].heldReads = []
         members[number - 1].commands = []
     }
 
@@ -175,8 +177,8 @@ struct Group {
             for read in ready.readStates {
                 members[number - 1].reads[read.token] = .some(read.index)
             }
-            for wanted in ready.entriesWanted { supply(number, wanted) }
-            for node in ready.snapshotsToSend { sendSnapshot(number, to: node) }
+            members[number - 1].heldReads.append(ready)
+            if !members[number - 1].isHeld { read(number) }
             if let mark = ready.snapshotToInstall { install(number, mark) }
             for entry in ready.committed {
                 if case .command(let bytes) = entry.payload {
@@ -199,6 +201,24 @@ struct Group {
             }
             if let write = ready.write { self[number].persisted(write: write, now: time) }
             wire += ready.messagesAfterPersist
+        }
+    }
+
+    /// The disk answers again.
+    mutating func release(_ number: Int) {
+        members[number - 1].isHeld = false
+        sync(number)
+        read(number)
+        pump(number)
+    }
+
+    /// What followers need from the disk is read.
+    private mutating func read(_ number: Int) {
+        let reads = members[number - 1].heldReads
+        members[number - 1].heldReads = []
+        for ready in reads {
+            for wanted in ready.entriesWanted { supply(number, wanted) }
+            for node in ready.snapshotsToSend { sendSnapshot(number, to: node) }
         }
     }
 

@@ -70,10 +70,7 @@ import Testing
         case "isolate": group.isolated.insert(first)
         case "heal": group.isolated = []
         case "hold": group.members[first - 1].isHeld = true
-        case "release":
-            group.members[first - 1].isHeld = false
-            group.sync(first)
-            group.pump(first)
+        case "release": group.release(first)
         case "crash": group.crash(first)
         case "start": group.start(first)
         case "compact": group.compact(first)

@@ -13,6 +13,7 @@ import Testing
             .damageIsSent: "a damaged store gives no snapshot, and says why",
             .walNotConfirmed: "what a failed sync left in memory lasts once it is written again",
             .onlyAnswersCommit: "a leader counts itself only when its entry is durable",
+            .unfedNotCounted: "a leader whose stuck disk has what a follower needs",
             .electionsCollide: "time-outs are spread over one to two times the minimum",
             .olderCopyUnnoticed: "a log without what it acknowledged is found out by a heartbeat",
             .installKeepsMembers: "a snapshot brings the members of its time",
