@@ -1,3 +1,4 @@
+import Foundation
 import Testing
 
 @testable import Gateway
@@ -23,6 +24,17 @@ import Testing
             for connection in connections { #expect(try await connection.response().body == body) }
             #expect(await unfinished == 0)
         }
+    }
+
+    @Test func `tables that can not be read are not taken for empty ones`() throws {
+        let folder = FileManager.default.temporaryDirectory.appending(path: UUID().uuidString)
+        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
+        defer { try? FileManager.default.removeItem(at: folder) }
+        #expect(throws: (any Error).self) { try ClosingSockets.count(on: 9000, under: folder.path) }
+        // A kernel without IPv6.
+        let line = "0: 0100007F:2328 0100007F:A1B2 04 00002000:00000000 04:00\n"
+        try Data(line.utf8).write(to: folder.appending(path: "tcp"))
+        #expect(try ClosingSockets.count(on: 9000, under: folder.path) == 1)
     }
 
     @Test(arguments: [

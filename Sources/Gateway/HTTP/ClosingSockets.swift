@@ -6,16 +6,21 @@ import Foundation
 /// machine, which go as soon as it has ended. A closed socket can't be asked; the kernel's tables
 /// have it (Linux, `Documentation/networking/proc_net_tcp.rst`).
 enum ClosingSockets {
-    private static let tables = ["/proc/self/net/tcp", "/proc/self/net/tcp6"]
     /// `FIN_WAIT1`, `LAST_ACK`, `CLOSING`: our end is said, and not acknowledged.
     private static let states: Set<Substring> = ["04", "09", "0B"]
 
-    /// Reads a line for each TCP socket of the network namespace. A table that is not there (no
-    /// IPv6) has none.
-    static func count(on port: Int) -> Int {
-        // Not `contents(atPath:)`, which takes the end of the first page for that of the file.
-        tables.compactMap { try? FileHandle(forReadingAtPath: $0)?.readToEnd() }
-            .reduce(0) { $0 + count(on: port, in: String(decoding: $1, as: UTF8.self)) }
+    /// Reads a line for each TCP socket of the network namespace.
+    ///
+    /// - Parameter folder: Has the tables. Not `/proc/net`, which systemd's `ProcSubset` hides.
+    /// - Throws: Where a table can't be read: nobody knows then. That of IPv6 may be missing.
+    static func count(on port: Int, under folder: String = "/proc/self/net") throws -> Int {
+        let hasIPv6 = FileManager.default.fileExists(atPath: folder + "/tcp6")
+        return try (hasIPv6 ? ["tcp", "tcp6"] : ["tcp"]).reduce(0) { sum, name in
+            // Not `contents(atPath:)`, which takes the end of the first page for that of the file.
+            let file = try FileHandle(forReadingFrom: URL(filePath: "\(folder)/\(name)"))
+            let table = String(decoding: try file.readToEnd() ?? Data(), as: UTF8.self)
+            return sum + count(on: port, in: table)
+        }
     }
 
     /// - Parameter table: Lines of `number: address:port address:port state unsent:unread …`.

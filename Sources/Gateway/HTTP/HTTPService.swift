@@ -154,20 +154,35 @@ package final class HTTPService: Sendable {
         }
         let deadline = ContinuousClock.now + timeout
         await wait(until: deadline) { isConnected }
-        await wait(until: deadline) { closing > 0 }
+        let unsent = await waitForKernel(until: deadline)
         let left = state.withLock { Array($0.channels.values) }
-        let unfinished = left.count + closing
         for channel in left { channel.close(promise: nil) }
-        return unfinished
+        return left.count + unsent
     }
 
     private var isConnected: Bool { state.withLock { !$0.channels.isEmpty } }
 
-    /// Connections that are closed, and whose clients have yet to get all of their answers.
-    private var closing: Int { state.withLock { $0.port }.map(ClosingSockets.count(on:)) ?? 0 }
+    /// - Returns: How many connections are closed by then, and whose clients are known to lack some
+    ///   of their answers.
+    private func waitForKernel(until deadline: ContinuousClock.Instant) async -> Int {
+        guard let port = state.withLock({ $0.port }) else { return 0 }
+        do {
+            try await wait(until: deadline) { try ClosingSockets.count(on: port) > 0 }
+            return try ClosingSockets.count(on: port)
+        } catch {
+            logger.warning(
+                """
+                the kernel's table of sockets can't be read, so its last bytes are not waited for: \
+                slow downloads may be cut if the container or the machine ends with this process
+                """, metadata: ["error": "\(error)"])
+            return 0
+        }
+    }
 
-    private func wait(until deadline: ContinuousClock.Instant, while condition: () -> Bool) async {
-        while !Task.isCancelled, ContinuousClock.now < deadline, condition() {
+    private func wait(
+        until deadline: ContinuousClock.Instant, while condition: () throws -> Bool
+    ) async rethrows {
+        while !Task.isCancelled, ContinuousClock.now < deadline, try condition() {
             try? await Task.sleep(for: GatewayLimits.stopCheck)
         }
     }
