@@ -42,7 +42,7 @@ final class HostLoop {
     /// Of the log, as it said last.
     private var segmentCount = 0
     private var isShortOfRoom = false
-    private var fullSince: MonotonicTime?
+    private var roomWait = RoomWait()
 
     struct Surroundings {
         var eventLoop: any EventLoop
@@ -135,7 +135,7 @@ final class HostLoop {
         let deadline = eventLoop.now
         for group in groups { group.expire(now: deadline, &effects) }
         if tickCount % maintenanceTicks == 0 { maintain(now: now) }
-        if let since = fullSince { waitForRoom(since: since, now: now) }
+        if roomWait.isWaiting { waitForRoom(now: now) }
         turn(now: now, &effects)
     }
 
@@ -237,13 +237,8 @@ final class HostLoop {
     private func receive(
         _ report: LogLane.Report, now: MonotonicTime, _ effects: inout HostEffects
     ) {
-        if report.isFull {
-            if fullSince == nil { logger.error("the disk of the Raft log is full") }
-            // A log that gets on, however slowly, is not given up.
-            if fullSince == nil || !report.acknowledgements.isEmpty { fullSince = now }
-        } else {
-            fullSince = nil
-        }
+        if report.isFull, !roomWait.isWaiting { logger.error("the disk of the Raft log is full") }
+        roomWait.hear(report, now: now)
         // Segments are few; a group pins only when there are more than usual.
         let isPinning = report.isFull || report.metrics.segmentCount > 3
         pin = isPinning ? report.pin?.range : nil
@@ -266,8 +261,8 @@ final class HostLoop {
     }
 
     /// The log waits for room: what is durable elsewhere goes, and it tries again.
-    private func waitForRoom(since: MonotonicTime, now: MonotonicTime) {
-        guard now.milliseconds < since.milliseconds + RaftHostLimits.fullDiskMilliseconds else {
+    private func waitForRoom(now: MonotonicTime) {
+        guard !roomWait.isInVain(now: now) else {
             return stop(.stopped("the disk of the Raft log is full"))
         }
         let every = max(1, RaftHostLimits.fullDiskRetryMilliseconds / tickMilliseconds)
