@@ -247,7 +247,7 @@ package final class SimulatedChunkDisk: ChunkDisk {
         var struck: [ChunkID] = []
         for _ in 0..<pages {
             guard let (name, page) = places.randomElement(using: &random) else { break }
-            if let chunk = chunks(in: name, through: page).last { struck.append(chunk) }
+            struck += extents(in: name).filter { $0.pages.contains(page) }.map(\.chunk)
             let offset = Int.random(in: 0..<Self.pageBytes, using: &random)
             if offset % 16 == 0, unreadableCount < ChunkStoreLimits.unreadablePagesMax {
                 makeUnreadable(name, page: page)
@@ -272,12 +272,17 @@ package final class SimulatedChunkDisk: ChunkDisk {
         }
     }
 
-    /// The chunks whose extents begin in a segment up to that page, in their order; whether or not
-    /// a process runs. See `ExtentHeader` for the places of mark and id.
-    private func chunks(in name: String, through last: Int = .max) -> [ChunkID] {
+    /// The chunks of a segment in their order, whether or not a process runs. See `ExtentHeader`
+    /// for the places of mark, id and lengths.
+    private func extents(in name: String) -> [(chunk: ChunkID, pages: ClosedRange<Int>)] {
         let pages = with { state in state.files[name].flatMap { state.contents[$0]?.pages } ?? [:] }
-        return pages.filter { $0.key <= last && $0.value[4..<8].elementsEqual("DSTC".utf8) }
-            .sorted { $0.key < $1.key }.compactMap { ChunkID(bytes: $0.value[16..<32]) }
+        return pages.filter { $0.value[4..<8].elementsEqual("DSTC".utf8) }
+            .sorted { $0.key < $1.key }.compactMap { first, header in
+                let lengths = [header[12..<14], header[56..<60]]
+                    .map { $0.reversed().reduce(0) { $0 << 8 | Int($1) } }
+                let last = first + max(lengths[0] + lengths[1] - 1, 0) / Self.pageBytes
+                return ChunkID(bytes: header[16..<32]).map { ($0, first...last) }
+            }
     }
 
     /// Removes one of the files of chunks: for a process that has ended.
@@ -286,7 +291,7 @@ package final class SimulatedChunkDisk: ChunkDisk {
     func loseSegment(using random: inout SeededRandom) -> [ChunkID] {
         guard let name = segmentNames.randomElement(using: &random) else { return [] }
         defer { with { $0.files[name] = nil } }
-        return chunks(in: name)
+        return extents(in: name).map(\.chunk)
     }
 
     // MARK: For tests
