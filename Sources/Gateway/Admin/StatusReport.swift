@@ -133,6 +133,6 @@ enum StatusReport {
         guard let longest = late.map(\.missingS).max() else { return nil }
         let copies = late.reduce(0) { $0 + $1.missingCopies }
         return "\(copies) copies of chunks are missing, some for \(longest / 60) min: the nodes "
-            + "that should have them are away, or have no room"
+            + "that should have them are away or have no room, or no good copy is left"
     }
 }
