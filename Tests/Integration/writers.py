@@ -136,6 +136,10 @@ def verify(case, cluster, writers, gateway=0):
             if is_kept or error.response["Error"]["Code"] != "NoSuchKey":
                 wrong.append(f"{key}: acked {acked}, but {error}")
             continue
+        except BotoCoreError as error:
+            # A download breaks off where a chunk other than its first is lost.
+            wrong.append(f"{key}: acked {acked}, but {error}")
+            continue
         if key in writers.deleted:
             wrong.append(f"{key}: deleted, but there")
         # A try after the acknowledged one may have come through without our hearing of it.

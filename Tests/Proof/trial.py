@@ -144,7 +144,7 @@ class Trial:
         """A storage node is drained, and gone the moment that it may be: what it alone has by then,
         it can hand to nobody. Another joins while many write."""
         cluster = self.cluster
-        cluster.wait_well(WELL_SECONDS_MAX)
+        self.wait_well()
         node = self.random.choice(cluster.of("storage"))
         cluster.retire(node, WELL_SECONDS_MAX)
         # Time passes between the copying of a partition and the map that tells of it.
@@ -170,17 +170,32 @@ class Trial:
 
     def recover(self):
         self.cluster.mend()
-        self.cluster.wait_well(WELL_SECONDS_MAX)
+        self.wait_well()
         self.tell("well", "again")
         self.wait_for_clients(requests=5)
 
-    def verify(self):
+    def wait_well(self):
+        """A cluster whose nodes all serve and that does not get well may have lost what it would
+        have to copy: that is the verdict then."""
+        try:
+            self.cluster.wait_well(WELL_SECONDS_MAX)
+        except AssertionError as unwell:
+            self.tell("unwell", f"{unwell}")
+            if all(node.is_ready() for node in self.cluster.nodes):
+                self.verify_objects()
+            raise
+
+    def verify_objects(self):
         self.stop_clients()
         case = unittest.TestCase()
         self.load.verify(case)
         for gateway in (0, 1):
             verify(case, self.cluster, self.writers, gateway)
         self.crowd.verify(self.cluster.s3())
+
+    def verify(self):
+        self.verify_objects()
+        case = unittest.TestCase()
         case.assertEqual([], self.cluster.complaints(), "what the disks could not follow")
         several = {led: who for led, who in self.cluster.leaders().items() if len(who) > 1}
         case.assertEqual({}, several, "terms with two leaders")
