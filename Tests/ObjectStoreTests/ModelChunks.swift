@@ -205,17 +205,23 @@ final class ModelStream: ChunkWriteStream {
             guard !state.isOver else { return (true, false) }
             state.queue.append(bytes)
             state.queuedBytes += bytes.readableBytes
+            count(held: bytes.readableBytes)
             state.isEnded = end
             let mustDrain = !state.isDraining
             state.isDraining = true
             return (state.queuedBytes < ModelChunks.windowBytes, mustDrain)
         }
-        model.state.withLock { model in
-            model.heldBytes += bytes.readableBytes
-            model.heldBytesPeak = max(model.heldBytesPeak, model.heldBytes)
-        }
         if mustDrain { Task { await self.drain() } }
         return isBelow
+    }
+
+    /// Under the stream's lock: else a write could be answered before its bytes are counted.
+    private func count(held: Int, drained: Int = 0) {
+        model.state.withLock { model in
+            model.heldBytes += held
+            model.heldBytesPeak = max(model.heldBytesPeak, model.heldBytes)
+            model.drainedBytes += drained
+        }
     }
 
     private func drain() async {
@@ -225,18 +231,14 @@ final class ModelStream: ChunkWriteStream {
                 state.withLock { $0.isDraining = false }
                 return
             }
-            let (isOver, waiting, drained) = state.withLock { state in
-                let drained = state.queuedBytes
+            let (isOver, waiting) = state.withLock { state in
+                count(held: -state.queuedBytes, drained: state.queuedBytes)
                 for piece in state.queue { state.received += piece.readableBytesView }
                 state.queue = []
                 state.queuedBytes = 0
                 state.isDraining = false
                 defer { state.writable = nil }
-                return (state.isOver, state.writable, drained)
-            }
-            model.state.withLock {
-                $0.heldBytes -= drained
-                $0.drainedBytes += drained
+                return (state.isOver, state.writable)
             }
             waiting?()
             if !isOver { finishIfEnded() }
@@ -276,18 +278,18 @@ final class ModelStream: ChunkWriteStream {
     func cancel() { over(.lost("cancelled")) }
 
     private func over(_ reply: ChunkWriteReply) {
-        let (isFirst, waiting, queued) = state.withLock { state in
-            guard !state.isOver else { return (false, (@Sendable () -> Void)?.none, 0) }
+        let (isFirst, waiting) = state.withLock { state in
+            guard !state.isOver else { return (false, (@Sendable () -> Void)?.none) }
             state.isOver = true
+            count(held: -state.queuedBytes)
             defer {
                 state.queue = []
                 state.queuedBytes = 0
                 state.writable = nil
             }
-            return (true, state.writable, state.queuedBytes)
+            return (true, state.writable)
         }
         guard isFirst else { return }
-        model.state.withLock { $0.heldBytes -= queued }
         Task {
             waiting?()
             self.onReply(reply)
