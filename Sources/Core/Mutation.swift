@@ -1,7 +1,8 @@
 /// Bugs that are built in on purpose, each switched on by its name: so that it can be measured
 /// whether the tests would find them. A build without the flag `DST_MUTATIONS` has none of them.
 ///
-/// What each does wrong, and who notices it: docs/TESTING.md.
+/// Tests/mutations.tsv describes each one; docs/internals/mutations.md says how to run them.
+/// The numbered sets were written by models that had read the product but not its tests.
 @usableFromInline
 package enum Mutation: String, CaseIterable, Sendable {
     // Raft.
@@ -28,7 +29,7 @@ package enum Mutation: String, CaseIterable, Sendable {
     case swapAnswers = "swap-answers"
     case answerFromFollower = "answer-from-follower"
 
-    // By another hand: consensus and catalogue.
+    // Set 1: consensus and catalogue.
 
     case preVotesCount = "pre-votes-count"
     case commitOlderTerm = "commit-older-term"
@@ -119,7 +120,7 @@ package enum Mutation: String, CaseIterable, Sendable {
 
     case smallFileUnsynced = "small-file-unsynced"
 
-    // By another hand: data.
+    // Set 2: the data path.
 
     case markPassesReserved = "mark-passes-reserved"
     case syncOneSegment = "sync-one-segment"
@@ -152,7 +153,7 @@ package enum Mutation: String, CaseIterable, Sendable {
     case drainGivesUpCopy = "drain-gives-up-copy"
     case gatewayKeepsMap = "gateway-keeps-map"
 
-    // By a third hand.
+    // Set 3: all modules.
 
     case replacedStaysWritten = "replaced-stays-written"
     case promiseOvertakesWrite = "promise-overtakes-write"
@@ -180,7 +181,7 @@ package enum Mutation: String, CaseIterable, Sendable {
     case fullStateIsAdded = "full-state-is-added"
     case fullLogStaysFull = "full-log-stays-full"
 
-    // By a third hand: all parts.
+    // Set 3, continued.
 
     case doubleCountedVote = "double-counted-vote"
     case leaseFromAnswer = "lease-from-answer"
@@ -204,8 +205,8 @@ package enum Mutation: String, CaseIterable, Sendable {
     case joinsAProposal = "joins-a-proposal"
     case knownAddressWins = "known-address-wins"
 
-    // By a fourth hand, with what they need to be noticed: nodes that stop in good order, links
-    // that break, and clients that use all there is.
+    // Set 4: detected with graceful shutdowns, broken connections and clients that use every
+    // operation.
 
     case corruptAsksFirstHolder = "corrupt-asks-first-holder"
     case refusedKeepsMemory = "refused-keeps-memory"
@@ -217,12 +218,12 @@ package enum Mutation: String, CaseIterable, Sendable {
     case stoppedNeverLost = "stopped-never-lost"
     case brokenHandshakeStays = "broken-handshake-stays"
 
-    // Where nodes look for copies that went bad or missing unread.
+    // Scrub and replica comparison.
 
     case scrubTrustsHeader = "scrub-trusts-header"
     case emptyNotCompared = "empty-not-compared"
 
-    // By a fifth hand.
+    // Set 5: all modules.
 
     case staleBodyRow = "stale-body-row"
     case inlineBodyStays = "inline-body-stays"
@@ -249,7 +250,7 @@ package enum Mutation: String, CaseIterable, Sendable {
     case strayWhileArriving = "stray-while-arriving"
     case failedImageKeepsRoom = "failed-image-keeps-room"
 
-    // By a sixth hand.
+    // Set 6: all modules.
 
     case rotTakenForTornTail = "rot-taken-for-torn-tail"
     case fullLogAcknowledges = "full-log-acknowledges"
@@ -262,7 +263,7 @@ package enum Mutation: String, CaseIterable, Sendable {
     case chunkSyncRetried = "chunk-sync-retried"
     case silentPeerKept = "silent-peer-kept"
 
-    // By a seventh hand.
+    // Set 7: all modules.
 
     case electionsCollide = "elections-collide"
     case olderCopyUnnoticed = "older-copy-unnoticed"
@@ -277,23 +278,23 @@ package enum Mutation: String, CaseIterable, Sendable {
     case scrubReadsOnePage = "scrub-reads-one-page"
     case heldUpReaderFails = "held-up-reader-fails"
 
-    // Found by worlds, and mended since.
+    // Real bugs that the simulator found, kept as regression checks.
 
     case fullWindowStays = "full-window-stays"
     case onlyHoldersAsked = "only-holders-asked"
 
-    // Where a process starts after a sync that failed.
+    // Restart after a failed sync.
 
     case logNotConfirmed = "log-not-confirmed"
     case chunksNotConfirmed = "chunks-not-confirmed"
     case walNotConfirmed = "wal-not-confirmed"
 
-    // Programs of two versions side by side.
+    // Mixed-version clusters.
 
     case rulesRaisedEarly = "rules-raised-early"
     case rulesNotKept = "rules-not-kept"
 
-    // By an eighth hand.
+    // Set 8: all modules.
 
     case olderTermUnanswered = "older-term-unanswered"
     case unwrittenCounts = "unwritten-counts"

@@ -42,9 +42,9 @@ import Testing
 
         @Test func `of each bug it is said what it does`() throws {
             let tests = URL(filePath: #filePath).deletingLastPathComponent()
-            let page = tests.appending(path: "../../docs/TESTING.md")
+            let page = tests.appending(path: "../mutations.tsv")
             let text = try String(contentsOf: page, encoding: .utf8)
-            let missing = Mutation.allCases.filter { !text.contains("\n| \($0.rawValue) | ") }
+            let missing = Mutation.allCases.filter { !text.contains("\n\($0.rawValue)\t") }
             #expect(missing.isEmpty)
         }
 
