@@ -18,6 +18,8 @@ package struct ClusterState: Sendable {
         package let rules: Int
         /// Given up while it drained: it goes on with that when it is back.
         package let wasDraining: Bool
+        /// When the node first registered, in milliseconds since 1970.
+        package let joinedMilliseconds: Int64
 
         /// Not drained, not given up, not removed.
         package var isMember: Bool { membership == .member }
@@ -221,7 +223,8 @@ extension ClusterState.Node {
             id: id, label: message.label, role: role, address: message.address,
             zone: message.zone, capacityBytes: message.capacityBytes,
             membership: message.membership, version: message.version,
-            rules: max(1, Int(message.rules)), wasDraining: message.wasDraining)
+            rules: max(1, Int(message.rules)), wasDraining: message.wasDraining,
+            joinedMilliseconds: message.joinedMs)
     }
 }
 
