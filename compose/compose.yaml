@@ -7,7 +7,7 @@
 #
 #   docker compose -f compose/compose.yaml up -d
 #
-# Variables (in the environment or in compose/.env), with their defaults: see docs/DEPLOYING.md.
+# Variables (in the environment or in compose/.env), with their defaults: docs/deploy/compose.md.
 
 x-node: &node
   image: ${DSTORAGE_IMAGE:-dstorage}

@@ -1,4 +1,4 @@
-"""Commands of docs/DEPLOYING.md that must know when to end, with a stand-in for compose/ctl."""
+"""Commands of docs/operate/upgrade.md that must know when to end, with a stand-in for compose/ctl."""
 
 import re
 import subprocess
@@ -17,7 +17,7 @@ case "$*" in "$FAILS "*) exit 1 ;; esac
 class Guide(unittest.TestCase):
     def asked(self, fails):
         """What the upgrade asks of compose/ctl, line by line, where one command fails."""
-        text = (CHECKOUT / "docs" / "DEPLOYING.md").read_text()
+        text = (CHECKOUT / "docs" / "operate" / "upgrade.md").read_text()
         blocks = re.findall(r"^```sh\n(.*?)^```$", text, re.MULTILINE | re.DOTALL)
         upgrade = next(block for block in blocks if "--force-recreate" in block)
         with tempfile.TemporaryDirectory() as directory:

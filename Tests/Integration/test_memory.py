@@ -9,7 +9,7 @@ from content import MIB, content
 from half_upload import HalfUpload
 from memory import limit, resident, resident_max
 
-# What docs/DEPLOYING.md tells operators to give a node of any role.
+# What docs/deploy/sizing.md tells operators to give a node of any role.
 DOCUMENTED_BYTES = 512 * MIB
 TOO_MANY = 16
 

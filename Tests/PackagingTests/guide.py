@@ -1,15 +1,15 @@
-"""The commands of docs/DEPLOYING-VMS.md, by the names that stand before their blocks."""
+"""The commands of the systemd guide and the pages it links to, by the names that stand before their blocks."""
 
 import re
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent.parent
-GUIDE = ROOT / "docs" / "DEPLOYING-VMS.md"
+PAGES = ["deploy/systemd.md", "operate/secrets.md", "operate/upgrade.md"]
 BLOCK = re.compile(r"^<!-- run: (\w+) -->\n```sh\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 
 
 def blocks():
-    return dict(BLOCK.findall(GUIDE.read_text()))
+    return dict(BLOCK.findall("".join((ROOT / "docs" / page).read_text() for page in PAGES)))
 
 
 def block(name):

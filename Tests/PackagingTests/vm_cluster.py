@@ -1,4 +1,4 @@
-"""A cluster of services on booted machines, set up as docs/DEPLOYING-VMS.md says."""
+"""A cluster of services on booted machines, set up as docs/deploy/systemd.md says."""
 
 import os
 import shutil
