@@ -80,7 +80,6 @@ let nioSSL = product("NIOSSL", "swift-nio-ssl")
 let nioTLS = product("NIOTLS", "swift-nio")
 let nioHTTP1 = product("NIOHTTP1", "swift-nio")
 let nioHTTPTypes = product("NIOHTTPTypes", "swift-nio-extras")
-let nioFoundation = product("NIOFoundationCompat", "swift-nio")
 let protobuf = product("SwiftProtobuf", "swift-protobuf")
 let crypto = product("Crypto", "swift-crypto")
 let x509 = product("X509", "swift-certificates")
@@ -90,10 +89,8 @@ let metrics = product("Metrics", "swift-metrics")
 let coreMetrics = product("CoreMetrics", "swift-metrics")
 let grdb = product("GRDB", "GRDB.swift")
 let collections = product("DequeModule", "swift-collections")
-let orderedCollections = product("OrderedCollections", "swift-collections")
 let lifecycle = product("ServiceLifecycle", "swift-service-lifecycle")
 let unixSignals = product("UnixSignals", "swift-service-lifecycle")
-let hummingbird = product("Hummingbird", "hummingbird")
 let hummingbirdCore = product("HummingbirdCore", "hummingbird")
 let httpTypes = product("HTTPTypes", "swift-http-types")
 let asyncHTTPClient = product("AsyncHTTPClient", "async-http-client")
@@ -173,7 +170,7 @@ let package = Package(
             "Gateway",
             [
                 "Core", "Messages", "AdminAPI", "Placement", "S3", "ClusterView", "Wire",
-                "ObjectStore", hummingbird, hummingbirdCore, httpTypes, nioCore, nioPosix, nioHTTP1,
+                "ObjectStore", hummingbirdCore, httpTypes, nioCore, nioPosix, nioHTTP1,
                 nioHTTPTypes, nioSSL, logging, metrics, lifecycle,
             ]),
         module(
@@ -281,4 +278,9 @@ if isFuzzed {
         .testTarget(
             name: "FuzzTests", dependencies: fuzzed, path: "Tests/Fuzz",
             exclude: ["README.md", "CFuzzer", "Program"], swiftSettings: testSettings))
+}
+
+// Set by scripts/check: one module's tests are built and linked without the others.
+if let checked = Context.environment["DST_CHECK"] {
+    package.targets.removeAll { $0.type == .test && $0.name != checked + "Tests" }
 }

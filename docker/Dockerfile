@@ -69,14 +69,14 @@ COPY Sources/CLibCrypto Sources/CLibCrypto
 # Package.resolved, where there is one, pins the versions.
 COPY Package.swift Package.resolve[d] ./
 RUN docker/stub-targets \
-    && swift build -c release --product dstnode \
+    && swift build -c release --product dstnode -debug-info-format none \
     && docker/stub-targets --remove
 
 FROM dependencies AS build
 ARG REVISION=unknown
 COPY Sources Sources
 RUN docker/stub-targets \
-    && DST_COMMIT=$REVISION swift build -c release --product dstnode \
+    && DST_COMMIT=$REVISION swift build -c release --product dstnode -debug-info-format none \
     && strip -o /usr/bin/dstnode .build/release/dstnode
 
 FROM runtime-base AS runtime

@@ -12,7 +12,9 @@ DST_COMMIT=$(git -C "$ROOT" rev-parse --short=12 HEAD 2>/dev/null || echo unknow
 export DST_COMMIT
 # Otherwise SwiftPM gives some dependencies their flags in another order each time, and compiles them
 # anew.
-BUILD=(env SWIFT_DETERMINISTIC_HASHING=1 swift build)
+# Debug information is most of the binary's size and much of the build time; backtraces still name
+# functions without it. DST_DEBUG_INFO=dwarf includes it, and rebuilds everything.
+BUILD=(env SWIFT_DETERMINISTIC_HASHING=1 swift build -debug-info-format "${DST_DEBUG_INFO:-none}")
 RELEASE=("${BUILD[@]}" -c release --product dstnode)
 
 say() { printf '\033[1m== [%3ds] %s\033[0m\n' $((SECONDS - STARTED)) "$*"; }
@@ -69,10 +71,34 @@ install_python_clients() {
     "$ROOT/.build/test-clients/bin/pip" install --quiet boto3
 }
 
+# Stock clients, in an environment of their own unless the machine has them.
+install_clients() {
+    install_packages python3 python3-venv rclone s3cmd curl
+    CLIENTS=$ROOT/.build/test-clients
+    if command -v aws >/dev/null && python3 -c 'import boto3' 2>/dev/null; then
+        PYTHON=python3
+    else
+        if [ ! -x "$CLIENTS/bin/aws" ]; then
+            say "installing awscli and boto3"
+            python3 -m venv "$CLIENTS"
+            "$CLIENTS/bin/pip" install --quiet awscli boto3
+        fi
+        PYTHON=$CLIENTS/bin/python3
+        export PATH=$CLIENTS/bin:$PATH
+    fi
+    # AWS CLI 2 is not on PyPI. Without micromamba its tests skip, or fail where CI=true.
+    local cli=$ROOT/.build/aws-cli-2
+    if [ ! -x "$cli/bin/aws" ] && command -v micromamba >/dev/null; then
+        say "installing AWS CLI 2"
+        micromamba create --quiet --yes --prefix "$cli" --override-channels --channel conda-forge 'awscli>=2' >/dev/null
+    fi
+    if [ -x "$cli/bin/aws" ]; then export AWS_CLI_2=$cli/bin/aws; fi
+}
+
 # The release program; its path in DSTNODE.
 build_release() {
     install_build_packages
-    say "building dstnode (release); the first time takes some minutes"
+    say "building dstnode (release); the first time takes 12 to 25 minutes on two cores"
     (cd "$ROOT" && "${RELEASE[@]}")
     DSTNODE=$(cd "$ROOT" && "${RELEASE[@]}" --show-bin-path)/dstnode
 }
