@@ -44,13 +44,19 @@ import Testing
         #expect(PartitionID(rawValue: 4096) == nil)
     }
 
-    @Test(arguments: [
-        ("0", 0), ("512", 512), ("8KiB", 8192), ("8 kib", 8192), ("100GB", 100_000_000_000),
-        ("1TiB", 1 << 40),
-    ])
+    @Test(
+        arguments: [
+            ("0", 0), ("512", 512), ("8KiB", 8192), ("8 kib", 8192), ("100GB", 100_000_000_000),
+            ("1TiB", 1 << 40), ("1.5TB", 1_500_000_000_000), ("100G", 100_000_000_000),
+            ("100Gi", 100 << 30), (".5GiB", 1 << 29), ("1.1KiB", 1126), ("\t2 k\r", 2000),
+            ("1 000 MB", 1_000_000_000), ("7B", 7),
+        ] as [(String, Int)])
     func `sizes`(text: String, bytes: Int) { #expect(ByteSize.parse(text) == bytes) }
 
-    @Test(arguments: ["", "KiB", "-1", "1.5GB", "8 parsecs", "99999999999999999999", "9999999TiB"])
+    @Test(arguments: [
+        "", "KiB", "-1", "1,5GB", "1.5", "1.GB", "1.2.3GB", ".", "1e3", "1iB", "1GBB", "8 parsecs",
+        "99999999999999999999", "9999999TiB",
+    ])
     func `what is no size`(text: String) { #expect(ByteSize.parse(text) == nil) }
 
     @Test func `sizes for people`() {
@@ -61,13 +67,26 @@ import Testing
 
     @Test(arguments: [
         ("10m", Duration.seconds(600)), ("500ms", .milliseconds(500)), ("24h", .seconds(86400)),
+        ("1h30m", .seconds(5400)), ("1h 30min", .seconds(5400)), ("1.5h", .seconds(5400)),
+        ("1H30M", .seconds(5400)), (" 90 minutes\r", .seconds(5400)), ("2w", .seconds(1_209_600)),
+        ("1d1s1ms", .milliseconds(86_401_001)), ("0", .zero),
     ])
     func `durations`(text: String, duration: Duration) {
         #expect(DurationText.parse(text) == duration)
     }
 
-    @Test(arguments: ["", "10", "m", "-1s", "1.5h", "5 years"])
+    @Test(arguments: [
+        "", "10", "m", "-1s", "1,5h", "5 years", "1h30", "30m1h", "1h1h", "1 0m", "3M",
+        "1000000001d", "1000000000d1ms",
+    ])
     func `what is no duration`(text: String) { #expect(DurationText.parse(text) == nil) }
+
+    @Test func `control and invisible characters are escaped, other text is not`() {
+        #expect("a\r\n\tb\u{1B}[2J".printable == #"a\r\n\tb\u001b[2J"#)
+        #expect("\u{FEFF}\u{9B}\u{202E}\u{A0}".printable == #"\ufeff\u009b\u202e\u00a0"#)
+        #expect("\u{E0041}".printable == #"\udb40\udc41"#)
+        #expect("Zürich 東京 a\\b".printable == "Zürich 東京 a\\b")
+    }
 
     @Test func `a disk thread runs jobs in order and refuses when full`() async throws {
         let thread = DiskThread(name: "test", jobCountMax: 1000)
