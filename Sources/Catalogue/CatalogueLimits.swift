@@ -15,6 +15,9 @@ package enum CatalogueLimits {
     package static let keysPerCommandMax = 1_000
     package static let entriesPerAnswerMax = 1_000
     package static var partsWithBodiesPerAnswerMax: Int { ProcessDoors.limit(100, tight: 1) }
+    /// An answer ends with the part that reaches this size: a hundred bodies of the most chunks
+    /// would exceed a message, and the memory that their reader has reserved.
+    package static let bodyBytesPerAnswerMax = 64 << 10
     /// Chunks of one body: 640 for 5 GiB in whole chunks; a writer may have cut shorter ones.
     package static let chunksPerBodyMax = 8_192
     package static let missingCopiesMax = 64 * 1024

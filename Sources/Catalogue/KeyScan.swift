@@ -66,10 +66,9 @@ struct KeyScan {
         guard !after.isEmpty, !ByteOrder.isLess(after, prefix) else {
             return Mutation.isOn(.listSkipsPrefixItself) ? prefix + [0] : prefix
         }
-        if let end = commonPrefixEnd(of: after), end == after.count,
-            !Mutation.isOn(.commonPrefixRepeats)
-        {
-            return ByteOrder.end(ofPrefix: after)
+        // A common prefix that is not greater than the marker is left out, with all its keys.
+        if let end = commonPrefixEnd(of: after), !Mutation.isOn(.commonPrefixRepeats) {
+            return ByteOrder.end(ofPrefix: Array(after[..<end]))
         }
         if Mutation.isOn(.listSkipsAtBorder) {
             return ByteOrder.end(ofPrefix: after).map { $0 + [0] }
@@ -78,7 +77,7 @@ struct KeyScan {
     }
 
     /// Where the key's common prefix ends, if it has one.
-    private func commonPrefixEnd(of key: [UInt8]) -> Int? {
+    func commonPrefixEnd(of key: [UInt8]) -> Int? {
         key.withUnsafeBytes { key in
             ByteOrder.hasPrefix(key, prefix) ? commonPrefixEnd(of: key) : nil
         }

@@ -31,7 +31,7 @@ extension RangeReader {
         // Within a key: the first search begins behind the upload named, not behind the key.
         var afterUpload = Array(query.afterUpload)
         if !afterUpload.isEmpty, !ByteOrder.isLess(afterKey, scan.prefix),
-            !Mutation.isOn(.uploadPageSkipsKey)
+            scan.commonPrefixEnd(of: afterKey) == nil, !Mutation.isOn(.uploadPageSkipsKey)
         {
             start = afterKey
         }
@@ -51,7 +51,11 @@ extension RangeReader {
             return statement
         } entry: { row in
             do throws(SQLiteError) {
-                list.uploads.append(try decode(ProtoUpload.self, row.bytes(2)))
+                // No listing shows headers, and a page of them can exceed a message.
+                var upload = try decode(ProtoUpload.self, row.bytes(2))
+                upload.head.headers = []
+                upload.head.userMetadata = []
+                list.uploads.append(upload)
             } catch {
                 damage = error
             }
@@ -74,6 +78,18 @@ extension RangeReader {
 
     // MARK: Parts
 
+    private static let pendingParts: StaticString = """
+        SELECT value, 0, body FROM parts WHERE upload = ?1 AND number > ?2 ORDER BY number LIMIT ?3
+        """
+
+    /// `layouts` has no index on `number`, so it must be the outer loop, which CROSS JOIN enforces.
+    /// Offsets ascend with numbers.
+    static let completedParts: StaticString = """
+        SELECT parts.value, layouts.offset, parts.body FROM layouts
+        CROSS JOIN parts ON parts.upload = layouts.upload AND parts.number = layouts.number
+        WHERE layouts.upload = ?1 AND layouts.number > ?2 ORDER BY layouts.offset LIMIT ?3
+        """
+
     func parts(_ query: ProtoListParts) throws(SQLiteError) -> [UInt8] {
         let upload = try storedUpload(query.bucket, query.key, query.upload)
         if upload == nil, !(try isCompleted(query.upload)) {
@@ -82,11 +98,7 @@ extension RangeReader {
         var limit = Self.limit(query.limit)
         if query.withBodies { limit = min(limit, CatalogueLimits.partsWithBodiesPerAnswerMax) }
         let rows = try connection.statement(
-            """
-            SELECT parts.value, layouts.offset, parts.body FROM parts
-            LEFT JOIN layouts ON layouts.upload = parts.upload AND layouts.number = parts.number
-            WHERE parts.upload = ?1 AND parts.number > ?2 ORDER BY parts.number LIMIT ?3
-            """)
+            upload == nil ? Self.completedParts : Self.pendingParts)
         let ahead = Mutation.isOn(.partsPageIsLast) ? 0 : 1
         rows.bind(1, query.upload).bind(2, Int64(query.afterNumber)).bind(3, limit + ahead)
         var list = try collect(rows, limit: limit, withBodies: query.withBodies)
@@ -124,15 +136,20 @@ extension RangeReader {
         _ rows: SQLiteStatement, limit: Int, withBodies: Bool
     ) throws(SQLiteError) -> ProtoPartList {
         var list = ProtoPartList()
+        var bodyBytes = 0
         defer { rows.reset() }
         while try rows.step() {
-            if list.parts.count == limit {
+            if list.parts.count == limit || bodyBytes >= CatalogueLimits.bodyBytesPerAnswerMax {
                 list.isTruncated = true
                 break
             }
             var part = try decode(ProtoPart.self, rows.bytes(0))
             part.offset = try rows.unsigned(1)
-            if withBodies { part.body = try decode(ProtoBody.self, rows.bytes(2)) }
+            if withBodies {
+                let body = rows.bytes(2)
+                bodyBytes += body.count
+                part.body = try decode(ProtoBody.self, body)
+            }
             list.parts.append(part)
         }
         return list

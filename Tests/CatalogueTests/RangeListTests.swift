@@ -103,9 +103,9 @@ struct RangeListTests {
         #expect(try store.list(after: "b").objects.map(\.key).count == 4)
         #expect(try store.list(delimiter: "/", after: "b/").objects.map(\.key) == [Data("c".utf8)])
         #expect(try store.list(delimiter: "/", after: "b/").commonPrefixes == [Data("d/".utf8)])
-        // Inside a common prefix: the rest of it still shows.
+        // A common prefix that is not greater than the marker is left out.
         let inside = try store.list(delimiter: "/", after: "b/1")
-        #expect(inside.commonPrefixes == [Data("b/".utf8), Data("d/".utf8)])
+        #expect(inside.commonPrefixes == [Data("d/".utf8)])
         #expect(try store.list(prefix: "b/", after: "zzz").objects.isEmpty)
         #expect(try store.list(prefix: "b/", after: "a").objects.count == 2)
         #expect(try store.list(limit: 0).isTruncated == false)
