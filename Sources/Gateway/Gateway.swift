@@ -122,6 +122,7 @@ package final class Gateway: Service {
             catalogue: catalogue, keys: keys, clocks: base.clocks, logger: base.logger,
             cluster: { follower.state },
             waitUntil: { await follower.wait(atMost: GatewayLimits.adminWait, until: $0) },
+            barrier: { try await follower.waitForGateways(toApply: $0) },
             report: { await StatusReport.ask(base.pool, follower) },
             fingerprint: { base.pool.authorityFingerprint })
         let application = S3Application(
@@ -183,7 +184,7 @@ package final class Gateway: Service {
         let unfinished = await service.shutdown(atMost: timeout - GatewayLimits.noticeTime)
         guard unfinished > 0 else { return }
         base.logger.warning(
-            "the gateway stops amid requests that take too long: their clients have to repeat them",
+            "shutdown timed out with requests in flight: their clients must retry",
             metadata: ["connections": "\(unfinished)", "waited": "\(timeout)"])
     }
 
@@ -242,11 +243,11 @@ final class GatewayStatus: Sendable {
         if let refusal = state.refusal { return .problem(refusal) }
         guard follower.isFresh else {
             let reason = follower.problem.map { ": \($0)" } ?? ""
-            return .problem("the gateway does not hear the cluster's leader\(reason)")
+            return .problem("the gateway has no contact with the coordinators\(reason)")
         }
         let cluster = follower.state
         guard cluster.replicationFactor > 0, cluster.partitions.allSatisfy({ !$0.nodes.isEmpty })
-        else { return .problem("there are too few storage nodes for the cluster map yet") }
+        else { return .problem("too few storage nodes have joined to create the cluster map") }
         let living = cluster.nodes(of: .storage).filter { node in
             cluster.liveness[node.id]?.state == .up
         }

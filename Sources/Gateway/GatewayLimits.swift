@@ -14,11 +14,21 @@ package enum GatewayLimits {
     package static let requestsInFlight = 1024
     /// A connection on which nothing happens for so long is closed.
     static let idleTimeout = TimeAmount.seconds(75)
-    /// What of a refused request's body, or behind bytes that are not HTTP, is read and dropped, so
-    /// that the client reads the answer before the connection ends.
+    /// What is read and dropped behind bytes that are not HTTP, so that the client reads the answer
+    /// before the connection ends.
     static let drainedBytesMax = 1 << 20
-    /// The same in time.
+    /// The body of a refused request is discarded in intervals of this length, while each brings
+    /// enough bytes: from 8 KiB/s on, for two minutes at most.
     static let drainMilliseconds = 2_000
+    static let drainIntervalBytesMin = 16 << 10
+    static let drainIntervalsMax = 60
+    /// Memory reserved for each byte of a request's document: the bytes, what is parsed from them,
+    /// and a response that escapes each character of a key in up to six.
+    static let documentMemoryFactor = 8
+    /// Memory reserved while a page of a listing is fetched and written: 1,000 of the longest keys.
+    static let listingBytes = 1_280 << 10
+    /// Times that a listing is made whose document keeps outgrowing its reservation.
+    static let listingAttemptsMax = 3
     /// A client that takes nothing, or sends nothing, for twice as long is given up.
     static let stallTimeout = Duration.seconds(60)
     /// The longest body that is sent without waiting until the client has taken it: what a kernel
@@ -35,7 +45,9 @@ package enum GatewayLimits {
     static let adminBodyBytesMax = 16 << 10
     /// Access keys of one cluster that are kept unsealed.
     static let accessKeysMax = 100_000
+    /// Labels of keys and tokens. The bytes keep the system range's state within one message.
     static let keyLabelCharactersMax = 64
+    static let keyLabelBytesMax = 128
     /// How long the admin API waits until this gateway sees what it has changed.
     static let adminWait = Duration.seconds(5)
     /// How long a join token may be good for: a minute to ten years.

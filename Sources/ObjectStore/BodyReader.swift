@@ -233,7 +233,7 @@ final class BodyReader {
         guard
             let plain = box.cipher.open(Array(inline.sealed), nonce: blockNonce(0)),
             plain.count == plainBytes
-        else { throw .damaged("an inline body does not open") }
+        else { throw .damaged("an inline body cannot be decrypted") }
         return ByteBuffer(bytes: plain[taken])
     }
 }

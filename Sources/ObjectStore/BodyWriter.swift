@@ -16,6 +16,8 @@ struct BodyClaims: Sendable {
     var contentMD5: [UInt8]?
     var checksum: ObjectChecksum.Algorithm?
     var declared: ObjectChecksum?
+    /// Compute CRC64NVME as well, whatever `checksum` is.
+    var needsDefaultCRC = false
 }
 
 /// A body that is durable and that nothing names yet.
@@ -23,11 +25,11 @@ struct StoredBody: Sendable {
     var body = ProtoBody()
     var missing: [ProtoMissingCopy] = []
     let size: Int
-    let md5: [UInt8]
-    let checksum: ObjectChecksum?
+    let digests: BodyDigests.Values
     let chunks: [(id: ChunkID, nodes: [NodeID])]
 
-    var etag: String { Hex.encode(md5) }
+    var etag: String { Hex.encode(digests.md5) }
+    var checksum: ObjectChecksum? { digests.checksum }
 }
 
 /// Stores one body: plaintext in; sealed inline, or in chunks on a quorum of replicas.
@@ -39,30 +41,29 @@ struct BodyWriter: Sendable {
     let writing: ChunkWriting
     let keys: KeyRing
 
-    /// - Parameter length: bytes that the source will give, exactly.
+    /// - Parameter length: bytes that the source will give, exactly; `nil`: unknown.
     /// - Throws: ``ObjectStoreError``, or what the source throws; nothing is left behind then.
     func store(
-        _ source: sending some ByteSource, length: Int, owner: BodyOwner, claims: BodyClaims
+        _ source: sending some ByteSource, length: Int?, owner: BodyOwner, claims: BodyClaims
     ) async throws -> StoredBody {
-        let pieces = PieceReader(
-            source, length: length, checksum: claims.checksum ?? claims.declared?.algorithm)
-        if Limits.sealedBytes(ofPlain: length) <= Limits.inlineBytesMax {
-            return try await storeInline(pieces, length: length, claims: claims)
+        var pieces = PieceReader(source, length: length, claims: claims)
+        let first = try await pieces.available()
+        if Limits.sealedBytes(ofPlain: first) <= Limits.inlineBytesMax {
+            return try await storeInline(pieces, length: first, claims: claims)
         }
         let dataKey = writing.random.bytes(BlockCipher.keyBytes)
         let wrapped = keys.wrap(dataKey, random: writing.random)
         var record = OwnerRecord(
             bucket: owner.bucket, key: owner.key, write: writing.random.identifier(),
-            bodyBytes: length, written: writing.clocks.wall, wrappedKey: wrapped)
+            bodyBytes: 0, written: writing.clocks.wall, wrappedKey: wrapped)
         record.upload = owner.upload
         record.part = owner.part
         var series = ChunkSeries(writing, keys: keys, owner: record)
         do {
-            let (md5, checksum) = try await send(
-                pieces, length: length, dataKey: dataKey, to: &series, claims: claims)
+            let digests = try await send(pieces, dataKey: dataKey, to: &series, claims: claims)
             var stored = StoredBody(
-                missing: series.missing, size: length, md5: md5, checksum: checksum,
-                chunks: series.chunks)
+                missing: series.missing, size: series.refs.reduce(0) { $0 + Int($1.bytes) },
+                digests: digests, chunks: series.chunks)
             stored.body.chunked.key = wrapped
             stored.body.chunked.chunks = series.refs
             return stored
@@ -91,19 +92,19 @@ struct BodyWriter: Sendable {
             Self.seal(&buffer, plainBytes: length, block: 0, with: &cipher)
             inline.sealed = Data(buffer.readableBytesView)
         }
-        let (md5, checksum) = try await pieces.finish(claims)
-        var stored = StoredBody(size: length, md5: md5, checksum: checksum, chunks: [])
+        let digests = try await pieces.finish(claims)
+        var stored = StoredBody(size: length, digests: digests, chunks: [])
         stored.body.inline = inline
         return stored
     }
 
     private func send(
-        _ pieces: consuming PieceReader<some ByteSource>, length: Int, dataKey: [UInt8],
+        _ pieces: consuming PieceReader<some ByteSource>, dataKey: [UInt8],
         to series: inout ChunkSeries, claims: BodyClaims
-    ) async throws -> (md5: [UInt8], checksum: ObjectChecksum?) {
+    ) async throws -> BodyDigests.Values {
         var cipher = BlockCipher(key: dataKey)
         var buffers = SendBuffers()
-        var left = length
+        var left = try await pieces.available()
         var chunk = 0
         while left > 0 {
             var block = chunk * blocksPerChunk
@@ -121,15 +122,16 @@ struct BodyWriter: Sendable {
                     let pace = ChunkPace(
                         bytes: pieceBytes, from: began, to: writing.clocks.monotonic)
                     let plainBytes = min(left, pace.chunkBytes)
-                    try series.begin(index: chunk, plainBytes: plainBytes)
+                    let bodyBytes = pieces.length ?? 0
+                    try series.begin(index: chunk, plainBytes: plainBytes, bodyBytes: bodyBytes)
                     remaining = plainBytes
                 }
                 remaining = remaining.map { $0 - pieceBytes }
-                left -= pieceBytes
                 try await series.send(buffer, end: remaining == 0)
                 buffers.sent(buffer)
             } while remaining != 0
             chunk += 1
+            left = try await pieces.available()
         }
         // The body is verified while the last replicas write.
         let digests = try await pieces.finish(claims)

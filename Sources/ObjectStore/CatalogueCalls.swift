@@ -19,6 +19,9 @@ extension ObjectService {
         _ kind: ProtoRangeCommand.OneOf_Kind, bucket: BucketID,
         conditions: WriteConditions = WriteConditions()
     ) async throws(ObjectStoreError) -> ProtoRangeResult {
+        if conditions.needsLookup {
+            return try await commitAfterLookup(kind, bucket: bucket, conditions: conditions)
+        }
         var command = ProtoRangeCommand()
         command.id = random.identifier(CommandID.self).data
         command.timeMs = clocks.wall.milliseconds
@@ -143,21 +146,21 @@ extension ObjectStoreError {
             self = .entityTooSmall(part: Self.partNumber(in: detail), size: 0)
         case .bucketNotEmpty: self = .bucketNotEmpty
         case .bucketAlreadyExists: self = .bucketAlreadyExists
-        case .tooMany: self = .slowDown("a limit of the catalogue: \(detail)")
+        case .tooMany: self = .slowDown("catalogue limit reached: \(detail)")
         case .chunkTooOld:
             self = .slowDown(
                 "storing the bytes took longer than SWEEP_AGE, or this gateway's clock is behind: "
                     + detail)
         case .noSuchAccessKey, .staleEpoch, .noSuchNode, .duplicateNodeLabel, .noSuchJoinToken:
-            self = .damaged("the catalogue answers \(failure) to a question about objects")
+            self = .damaged("unexpected catalogue error \(failure.rawValue) for an object request")
         case .commandTooOld:
             self = .uncertain(
-                "a command came again so late that the catalogue can't say whether it was applied, "
+                "the outcome of a retried command is unknown: the retry came too late, "
                     + "or this gateway's clock is behind: \(detail)")
         case .invalidCommand:
-            self = .damaged("the catalogue does not take a command: \(detail)")
+            self = .damaged("the catalogue rejected a command: \(detail)")
         case .UNRECOGNIZED(let code):
-            self = .uncertain("the catalogue answers with the unknown failure \(code)")
+            self = .uncertain("the catalogue returned the unknown error \(code)")
         }
     }
 

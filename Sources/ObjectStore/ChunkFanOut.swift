@@ -213,7 +213,7 @@ final class ChunkFanOut: Sendable {
             state.replicas[index].hasAnswered = true
             avoided.note(state.replicas[index].node, now: now)
             if let stream = state.replicas[index].stream { effects.cancelled.append(stream) }
-            let more = fail(index, "does not answer", &state, now)
+            let more = fail(index, "unresponsive", &state, now)
             effects.waiter = effects.waiter ?? more.waiter
             effects.cancelled += more.cancelled
         }

@@ -21,10 +21,11 @@ struct ChunkSeries {
         self.owner = owner
     }
 
-    mutating func begin(index: Int, plainBytes: Int) throws {
+    mutating func begin(index: Int, plainBytes: Int, bodyBytes: Int) throws {
         precondition(current == nil)
         owner.chunk = index
         owner.chunkBytes = plainBytes
+        owner.bodyBytes = bodyBytes
         let upload = try ChunkUpload(
             writing, sealedBytes: Limits.sealedBytes(ofPlain: plainBytes),
             owner: owner.sealed(by: keys, random: writing.random))

@@ -56,7 +56,12 @@ struct ChunkUpload {
         guard
             let choice = PartitionChoice.choose(
                 snapshot, avoiding: writing.avoided.current(now: now), random: &random)
-        else { throw .slowDown("no partition has enough nodes that take chunks") }
+        else {
+            throw .slowDown(
+                PartitionChoice.isClusterFull(snapshot)
+                    ? ObjectStoreError.clusterFull
+                    : "no partition has a write quorum of storage nodes that accept writes")
+        }
         let chunk = ChunkID(
             partition: choice.partition, born: writing.clocks.wall, using: &random)
         let fanOut = ChunkFanOut(

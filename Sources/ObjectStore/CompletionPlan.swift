@@ -43,8 +43,8 @@ struct CompletionPlan {
             guard isLast || part.size >= Limits.partBytesMin else {
                 throw .entityTooSmall(part: part.number, size: part.size)
             }
-            if let declared = wanted.checksum, let stored = part.checksum,
-                declared.algorithm != stored.algorithm || declared.value != stored.value
+            if let declared = wanted.checksum, declared != part.checksum,
+                declared != part.defaultChecksum
             {
                 throw .invalidPart(number: wanted.number)
             }
@@ -58,7 +58,9 @@ struct CompletionPlan {
     }
 
     private mutating func addChecksum(_ part: PartInfo) throws(ObjectStoreError) {
-        guard let checksum else { return }
+        guard let checksum else {
+            return checksums.append((part.defaultChecksum?.value ?? [], part.size))
+        }
         guard let stored = part.checksum, stored.algorithm == checksum.algorithm else {
             throw .invalidRequest(
                 "The upload was created using a \(checksum.algorithm.rawValue) checksum. The "
@@ -76,8 +78,11 @@ struct CompletionPlan {
     /// - Returns: `nil` if the client named a part by what is no MD5; no part has such an ETag.
     var etag: String? { MultipartETag.of(requested.map(\.etag)) }
 
-    /// - Returns: `nil` where no checksum was asked for.
+    /// CRC64NVME where the upload names no algorithm.
+    ///
+    /// - Returns: `nil` where it names none and release 0.1.0 wrote a part.
     var objectChecksum: ObjectChecksum? {
-        checksum.flatMap { ObjectChecksum.ofParts(checksums, $0.algorithm, $0.type) }
+        ObjectChecksum.ofParts(
+            checksums, checksum?.algorithm ?? .crc64nvme, checksum?.type ?? .fullObject)
     }
 }

@@ -19,6 +19,10 @@ package struct WriteConditions: Hashable, Sendable {
     package var ifMatch: String?
     /// `If-None-Match: *`: the key must not exist.
     package var ifNoneMatchAny = false
+    /// ETags, without quotes, that the object must not have.
+    package var ifNoneMatch: [String] = []
+    /// The size that the object must have, if it exists.
+    package var size: Int?
     package init(ifMatch: String? = nil, ifNoneMatchAny: Bool = false) {
         self.ifMatch = ifMatch
         self.ifNoneMatchAny = ifNoneMatchAny

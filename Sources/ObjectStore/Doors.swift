@@ -61,13 +61,17 @@ package struct ClusterSnapshot: Sendable {
         package var isSameZone: Bool
         /// Was removed from the cluster: whatever it had does not come back.
         package var hasLeft: Bool
+        /// Would accept writes if it had free space.
+        package var isFull: Bool
         package init(
-            state: State, acceptsWrites: Bool, isSameZone: Bool = false, hasLeft: Bool = false
+            state: State, acceptsWrites: Bool, isSameZone: Bool = false, hasLeft: Bool = false,
+            isFull: Bool = false
         ) {
             self.state = state
             self.acceptsWrites = acceptsWrites
             self.isSameZone = isSameZone
             self.hasLeft = hasLeft
+            self.isFull = isFull
         }
     }
     package var epoch: Epoch

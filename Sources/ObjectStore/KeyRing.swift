@@ -65,7 +65,7 @@ package struct KeyRing: Sendable {
         guard
             let key = cipher.open(Array(wrapped.sealed), nonce: Array(wrapped.nonce)),
             key.count == BlockCipher.keyBytes
-        else { throw .damaged("a wrapped data key does not open") }
+        else { throw .damaged("a wrapped data key cannot be decrypted") }
         return key
     }
 
@@ -75,9 +75,9 @@ package struct KeyRing: Sendable {
     package var problem: String? {
         let names = missing.all
         if names.isEmpty { return nil }
-        return "objects were sealed with another ENCRYPTION_KEY ("
+        return "objects were encrypted with another ENCRYPTION_KEY ("
             + names.map { Hex.encode($0.bigEndianBytes) }.joined(separator: ", ")
-            + ") than those of this gateway: give all gateways the same, the other values behind it"
+            + ") than this gateway's: give all gateways the same list, with older keys after the first"
     }
 }
 

@@ -6,10 +6,11 @@ import Synchronization
 ///
 /// Large requests leave a share to small ones, which have a line of their own: so clients with slow
 /// lines and large bodies, however many there are, stop only their like.
-final class MemoryBudget: Sendable {
+package final class MemoryBudget: Sendable {
     private struct Waiter {
         let number: UInt64
         let bytes: Int
+        let isLarge: Bool
         let deadline: MonotonicTime
         /// Takes whether there is room.
         let continuation: CheckedContinuation<Bool, Never>
@@ -27,8 +28,7 @@ final class MemoryBudget: Sendable {
         var largeLine: [Waiter] = []
         var nextNumber: UInt64 = 0
 
-        mutating func take(_ bytes: Int) -> Bool {
-            let isLarge = MemoryBudget.isLarge(bytes)
+        mutating func take(_ bytes: Int, isLarge: Bool) -> Bool {
             guard usedBytes + bytes <= bytesMax, !isLarge || largeBytes + bytes <= largeBytesMax
             else { return false }
             usedBytes += bytes
@@ -37,25 +37,22 @@ final class MemoryBudget: Sendable {
         }
 
         /// Nobody overtakes who waits in the same line.
-        mutating func takeInTurn(_ bytes: Int) -> Bool {
-            guard (MemoryBudget.isLarge(bytes) ? largeLine : smallLine).isEmpty else {
-                return false
-            }
-            return take(bytes)
+        mutating func takeInTurn(_ bytes: Int, isLarge: Bool) -> Bool {
+            (isLarge ? largeLine : smallLine).isEmpty && take(bytes, isLarge: isLarge)
         }
 
-        mutating func giveBack(_ bytes: Int) {
+        mutating func giveBack(_ bytes: Int, isLarge: Bool) {
             usedBytes -= bytes
-            if MemoryBudget.isLarge(bytes) { largeBytes -= bytes }
+            if isLarge { largeBytes -= bytes }
         }
 
         /// Those for whom there is room now, which they have when this returns.
         mutating func admit() -> [Waiter] {
             var admitted: [Waiter] = []
-            while let first = smallLine.first, take(first.bytes) {
+            while let first = smallLine.first, take(first.bytes, isLarge: false) {
                 admitted.append(smallLine.removeFirst())
             }
-            while let first = largeLine.first, take(first.bytes) {
+            while let first = largeLine.first, take(first.bytes, isLarge: true) {
                 admitted.append(largeLine.removeFirst())
             }
             return admitted
@@ -63,7 +60,7 @@ final class MemoryBudget: Sendable {
 
         /// - Returns: `false` where there will never be room, or too many wait in the same line.
         mutating func wait(_ waiter: Waiter) -> Bool {
-            let isLarge = MemoryBudget.isLarge(waiter.bytes)
+            let isLarge = waiter.isLarge
             guard waiter.bytes <= (isLarge ? largeBytesMax : bytesMax),
                 (isLarge ? largeLine : smallLine).count < ObjectStoreLimits.memoryWaitersMax
             else { return false }
@@ -90,10 +87,6 @@ final class MemoryBudget: Sendable {
         self.clocks = clocks
     }
 
-    private static func isLarge(_ bytes: Int) -> Bool {
-        bytes > ObjectStoreLimits.smallStreamBytesMax
-    }
-
     var usedBytes: Int { state.withLock { $0.usedBytes } }
 
     var waiterCount: Int { state.withLock { $0.smallLine.count + $0.largeLine.count } }
@@ -104,19 +97,24 @@ final class MemoryBudget: Sendable {
     /// Returns at once where there is room. Who holds memory already must not ask for more: all
     /// might wait for each other.
     ///
+    /// - Parameter isBrief: Most of it is returned before any client is waited for, so it counts as
+    ///   a small request.
     /// - Throws: ``ObjectStoreError/slowDown(_:)`` where there is none in time.
-    func reserve(_ bytes: Int) async throws(ObjectStoreError) -> Reservation {
-        if state.withLock({ $0.takeInTurn(bytes) }) {
-            return Reservation(budget: self, bytes: bytes)
+    func reserve(
+        _ bytes: Int, isBrief: Bool = false
+    ) async throws(ObjectStoreError) -> Reservation {
+        let isLarge = !isBrief && bytes > ObjectStoreLimits.smallStreamBytesMax
+        if state.withLock({ $0.takeInTurn(bytes, isLarge: isLarge) }) {
+            return Reservation(budget: self, bytes: bytes, isLarge: isLarge)
         }
-        guard await waitForRoom(bytes) else {
+        guard await waitForRoom(bytes, isLarge: isLarge) else {
             if Mutation.isOn(.refusedKeepsMemory) { state.withLock { $0.usedBytes += bytes } }
             throw .slowDown("all memory for requests is in use: see GATEWAY_MEMORY")
         }
-        return Reservation(budget: self, bytes: bytes)
+        return Reservation(budget: self, bytes: bytes, isLarge: isLarge)
     }
 
-    private func waitForRoom(_ bytes: Int) async -> Bool {
+    private func waitForRoom(_ bytes: Int, isLarge: Bool) async -> Bool {
         let number = state.withLock { state in
             state.nextNumber += 1
             return state.nextNumber
@@ -125,8 +123,8 @@ final class MemoryBudget: Sendable {
         return await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
                 let waiter = Waiter(
-                    number: number, bytes: bytes, deadline: MonotonicTime(milliseconds: deadline),
-                    continuation: continuation)
+                    number: number, bytes: bytes, isLarge: isLarge,
+                    deadline: MonotonicTime(milliseconds: deadline), continuation: continuation)
                 let (isWaiting, admitted) = state.withLock { state in
                     // There may be room since it was looked for.
                     (state.wait(waiter), state.admit())
@@ -153,22 +151,33 @@ final class MemoryBudget: Sendable {
         for waiter in admitted { waiter.continuation.resume(returning: true) }
     }
 
-    private func giveBack(_ bytes: Int) {
+    private func giveBack(_ bytes: Int, isLarge: Bool) {
         let admitted = state.withLock { state in
-            state.giveBack(bytes)
+            state.giveBack(bytes, isLarge: isLarge)
             return state.admit()
         }
         for waiter in admitted { waiter.continuation.resume(returning: true) }
     }
 
     /// Gives its bytes back when it goes.
-    final class Reservation: Sendable {
+    package final class Reservation: Sendable {
         private let budget: MemoryBudget
-        let bytes: Int
-        init(budget: MemoryBudget, bytes: Int) {
+        private let isLarge: Bool
+        private let held: Atomic<Int>
+        package var bytes: Int { held.load(ordering: .relaxed) }
+
+        fileprivate init(budget: MemoryBudget, bytes: Int, isLarge: Bool) {
             self.budget = budget
-            self.bytes = bytes
+            self.isLarge = isLarge
+            held = Atomic(bytes)
         }
-        deinit { budget.giveBack(bytes) }
+
+        /// Returns what exceeds `bytes` to the budget.
+        package func shrink(to bytes: Int) {
+            let (old, new) = held.min(bytes, ordering: .relaxed)
+            budget.giveBack(old - new, isLarge: isLarge)
+        }
+
+        deinit { budget.giveBack(bytes, isLarge: isLarge) }
     }
 }

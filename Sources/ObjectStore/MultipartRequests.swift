@@ -41,12 +41,12 @@ package struct PutPartRequest: Sendable {
     package var address: UploadAddress
     /// 1...10,000; anything else is refused.
     package var number: Int
-    package var length: Int
+    package var length: Int?
     package var contentMD5: [UInt8]?
-    /// As for ``PutRequest``; where `nil`, the upload's algorithm is computed and stored.
+    /// As for ``PutRequest``; must be the upload's algorithm, which is computed where it is `nil`.
     package var checksum: ObjectChecksum.Algorithm?
     package var declaredChecksum: ObjectChecksum?
-    package init(_ address: UploadAddress, number: Int, length: Int) {
+    package init(_ address: UploadAddress, number: Int, length: Int?) {
         self.address = address
         self.number = number
         self.length = length
@@ -60,6 +60,8 @@ package struct CopyPartRequest: Sendable {
     /// x-amz-copy-source-range: both inclusive, must lie within the source.
     package var sourceRange: ClosedRange<Int>?
     package var sourceConditions = ReadConditions()
+    /// As for ``CopyRequest``.
+    package var checkAccess: @Sendable () throws -> Void = {}
     package init(_ address: UploadAddress, number: Int, source: ObjectAddress) {
         self.address = address
         self.number = number
@@ -74,6 +76,8 @@ package struct PartInfo: Hashable, Sendable {
     package let etag: String
     package let modified: WallTime
     package let checksum: ObjectChecksum?
+    /// CRC64NVME, where the upload names no algorithm: the object's checksum is made of these.
+    package var defaultChecksum: ObjectChecksum?
 }
 
 package struct CompleteUploadRequest: Sendable {
@@ -94,6 +98,8 @@ package struct CompleteUploadRequest: Sendable {
     package var conditions = WriteConditions()
     /// From an `x-amz-checksum-…` header: of the whole object.
     package var declaredChecksum: ObjectChecksum?
+    /// x-amz-checksum-type.
+    package var declaredType: ChecksumType?
     /// x-amz-mp-object-size.
     package var declaredSize: Int?
     package init(_ address: UploadAddress, parts: [Part]) {

@@ -109,6 +109,12 @@ package struct ObjectInfo: Hashable, Sendable {
     /// 0 unless uploaded in parts.
     package var partCount: Int { Int(head.partCount) }
     package var checksum: ObjectChecksum? { ObjectChecksum(head.checksum) }
+
+    /// The checksum of one of its parts, in the object's algorithm.
+    package func checksum(of part: PartInfo) -> ObjectChecksum? {
+        guard let algorithm = checksum?.algorithm else { return nil }
+        return part.checksum?.algorithm == algorithm ? part.checksum : part.defaultChecksum
+    }
 }
 
 /// Headers and metadata for an object to be.

@@ -1,11 +1,11 @@
 import Core
 import NIOCore
 
-/// PutObject. `length` is the body's decoded length, which S3 requires to be known.
+/// PutObject.
 package struct PutRequest: Sendable {
     package var address: ObjectAddress
-    /// Bytes of the body, exactly.
-    package var length: Int
+    /// Bytes of the body, exactly; `nil` where only its end will tell.
+    package var length: Int?
     package var attributes = ObjectAttributes()
     package var conditions = WriteConditions()
     /// Content-MD5, 16 bytes; compared with the bytes received.
@@ -16,7 +16,7 @@ package struct PutRequest: Sendable {
     /// From an `x-amz-checksum-…` header.
     package var declaredChecksum: ObjectChecksum?
 
-    package init(_ address: ObjectAddress, length: Int) {
+    package init(_ address: ObjectAddress, length: Int?) {
         self.address = address
         self.length = length
     }
@@ -38,6 +38,8 @@ package struct GetResult: Sendable {
     package let range: Range<Int>
     /// A range or part was asked for and found: 206, unless it is empty.
     package let isPartial: Bool
+    /// Of the part that was asked for, if it has one.
+    package var partChecksum: ObjectChecksum?
     /// The first bytes are verified already.
     package let body: ObjectBody
 }
@@ -54,6 +56,16 @@ package struct HeadResult: Sendable {
     package let info: ObjectInfo
     package let range: Range<Int>
     package let isPartial: Bool
+    /// Of the part that was asked for, if it has one.
+    package var partChecksum: ObjectChecksum?
+}
+
+/// GetObjectAttributes.
+package struct AttributesResult: Sendable {
+    package let info: ObjectInfo
+    /// One page; empty unless the object was uploaded in parts.
+    package var parts: [PartInfo] = []
+    package var isTruncated = false
 }
 
 /// CopyObject, within this store: the bytes stream through this process, unless an object is copied
@@ -65,8 +77,12 @@ package struct CopyRequest: Sendable {
     package var conditions = WriteConditions()
     /// `nil`: directive COPY. Else REPLACE with these.
     package var replacement: ObjectAttributes?
-    /// `nil`: the source's algorithm, if it has one.
+    /// `nil`: the source's algorithm, or else CRC64NVME.
     package var checksum: ObjectChecksum.Algorithm?
+    /// The request names a storage class or an encryption, which makes a copy onto itself legal.
+    package var setsStorage = false
+    /// Called as the bytes are read; what it throws ends the copy.
+    package var checkAccess: @Sendable () throws -> Void = {}
     package init(from source: ObjectAddress, to destination: ObjectAddress) {
         self.source = source
         self.destination = destination

@@ -71,8 +71,8 @@ extension ObjectService {
             }
         }
         throw .slowDown(
-            "bucket \(bucket.name) has more uploads under way than one deletion aborts; the next "
-                + "goes on")
+            "bucket \(bucket.name) has more uploads in progress than one request aborts; "
+                + "delete it again to continue")
     }
 
     /// Some of them.

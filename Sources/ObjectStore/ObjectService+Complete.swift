@@ -23,6 +23,7 @@ extension ObjectService {
             guard let info = try await completedBefore(request, bucket),
                 !Mutation.isOn(.repeatedCompleteFails)
             else { throw .noSuchUpload }
+            try Self.check(request, size: info.size, checksum: info.checksum)
             return info
         }
     }
@@ -44,8 +45,11 @@ extension ObjectService {
                 limit: limit)
         }
         try plan.finish()
-        let checksum = try Self.check(plan, request)
-        guard let etag = plan.etag else { throw .damaged("parts with ETags that are no MD5") }
+        let checksum = plan.objectChecksum
+        try Self.check(request, size: plan.size, checksum: checksum)
+        guard let etag = plan.etag else {
+            throw .damaged("the ETag of a stored part is not an MD5")
+        }
         var command = ProtoCompleteUpload()
         command.bucket = bucket.id.rawValue
         command.key = address.object.key.data
@@ -54,7 +58,10 @@ extension ObjectService {
             .with {
                 $0.number = UInt32(part.number)
                 $0.etag = part.etag
-                $0.checksum = Data(part.checksum?.value ?? [])
+                // The catalogue compares it with the stored checksum, which a default CRC is not.
+                if upload.head.checksum.algorithm != .none {
+                    $0.checksum = Data(part.checksum?.value ?? [])
+                }
             }
         }
         command.head = upload.head
@@ -74,19 +81,26 @@ extension ObjectService {
 
     /// What the client says the whole would be.
     private static func check(
-        _ plan: CompletionPlan, _ request: CompleteUploadRequest
-    ) throws(ObjectStoreError) -> ObjectChecksum? {
-        if let declared = request.declaredSize, declared != plan.size {
+        _ request: CompleteUploadRequest, size: Int, checksum: ObjectChecksum?
+    ) throws(ObjectStoreError) {
+        if let declared = request.declaredSize, declared != size {
             throw .invalidRequest(
                 "The provided 'x-amz-mp-object-size' header value \(declared) does not match "
-                    + "what was computed: \(plan.size)")
+                    + "what was computed: \(size)")
         }
-        let checksum = plan.objectChecksum
-        if let declared = request.declaredChecksum {
-            guard declared.algorithm == checksum?.algorithm, declared.value == checksum?.value
-            else { throw .badDigest(declared: declared.algorithm.rawValue) }
+        if let type = request.declaredType, (type == .composite) != (checksum?.isComposite ?? false)
+        {
+            throw .badDigest(declared: "x-amz-checksum-type")
         }
-        return checksum
+        guard let declared = request.declaredChecksum else { return }
+        guard let checksum else {
+            throw .invalidRequest(
+                "The checksum cannot be verified: the upload names no checksum algorithm, and some "
+                    + "parts were stored by an older version. Complete it without a checksum.")
+        }
+        guard declared.algorithm == checksum.algorithm, declared.value == checksum.value else {
+            throw .badDigest(declared: declared.algorithm.rawValue)
+        }
     }
 
     private func completedBefore(

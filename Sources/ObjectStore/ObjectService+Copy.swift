@@ -6,8 +6,17 @@ import NIOCore
 /// A stored body as the source of a new one.
 struct BodySource: ByteSource {
     private var iterator: ObjectBody.AsyncIterator
-    init(_ body: ObjectBody) { iterator = body.makeAsyncIterator() }
-    mutating func next() async throws -> ByteBuffer? { try await iterator.next() }
+    private let checkAccess: @Sendable () throws -> Void
+
+    init(_ body: ObjectBody, _ checkAccess: @escaping @Sendable () throws -> Void) {
+        iterator = body.makeAsyncIterator()
+        self.checkAccess = checkAccess
+    }
+
+    mutating func next() async throws -> ByteBuffer? {
+        try checkAccess()
+        return try await iterator.next()
+    }
 }
 
 extension ObjectService {
@@ -15,13 +24,14 @@ extension ObjectService {
     /// object copied to itself, for the sake of its metadata, stay where they are.
     package func copy(_ request: CopyRequest) async throws -> ObjectInfo {
         if request.source == request.destination {
-            guard let replacement = request.replacement else {
+            guard request.replacement != nil || request.setsStorage || request.checksum != nil
+            else {
                 throw ObjectStoreError.invalidRequest(
                     "This copy request is illegal because it is trying to copy an object to itself "
                         + "without changing the object's metadata, storage class, website redirect "
                         + "location or encryption attributes.")
             }
-            if let info = try await replaceAttributes(request, replacement) { return info }
+            if let info = try await replaceAttributes(request) { return info }
             return try await untilUnchanged { try await rewrite(request, replacesSource: true) }
         }
         return try await rewrite(request, replacesSource: false)
@@ -40,15 +50,16 @@ extension ObjectService {
             ?? ObjectAttributes(headers: info.headers, userMetadata: info.userMetadata)
         if !Mutation.isOn(.copyCommitsAnyway) { put.conditions = request.conditions }
         put.checksum =
-            request.checksum ?? ObjectChecksum.Algorithm(info.head.checksum.algorithm)
+            request.checksum ?? ObjectChecksum.Algorithm(info.head.checksum.algorithm) ?? .crc64nvme
+        let source = BodySource(body, request.checkAccess)
         guard replacesSource, !Mutation.isOn(.selfCopyRewrites) else {
             try await checkDestination(of: request)
-            return try await self.put(put, body: BodySource(body), hasMemory: true)
+            return try await self.put(put, body: source, hasMemory: true)
         }
         try request.conditions.check(info)
         put.conditions.ifMatch = info.etag
         do {
-            return try await self.put(put, body: BodySource(body), hasMemory: true)
+            return try await self.put(put, body: source, hasMemory: true)
         } catch ObjectStoreError.preconditionFailed {
             throw ObjectStoreError.preconditionFailed(condition: Self.headChanged)
         }
@@ -80,12 +91,10 @@ extension ObjectService {
     /// conditions hold in the moment of the change.
     ///
     /// - Returns: `nil` where the bytes are needed after all, for another checksum.
-    private func replaceAttributes(
-        _ request: CopyRequest, _ attributes: ObjectAttributes
-    ) async throws -> ObjectInfo? {
+    private func replaceAttributes(_ request: CopyRequest) async throws -> ObjectInfo? {
         try await untilUnchanged {
             try await withBucket(request.source.bucket) { bucket throws(ObjectStoreError) in
-                try await replaceAttributes(request, attributes, in: bucket)
+                try await replaceAttributes(request, in: bucket)
             }
         }
     }
@@ -100,14 +109,14 @@ extension ObjectService {
             }
         }
         throw ObjectStoreError.slowDown(
-            "the object was overwritten again and again while its metadata changed")
+            "the object kept being overwritten while its metadata was replaced")
     }
 
     /// Not a header's name: the precondition is our own.
     private static let headChanged = "the head as it was read"
 
     private func replaceAttributes(
-        _ request: CopyRequest, _ attributes: ObjectAttributes, in bucket: BucketInfo
+        _ request: CopyRequest, in bucket: BucketInfo
     ) async throws(ObjectStoreError) -> ObjectInfo? {
         let key = request.source.key
         var head = try await find(key, bucket, withBody: false).head
@@ -126,8 +135,8 @@ extension ObjectService {
         command.ifEtag = head.etag
         command.ifModifiedMs = head.modifiedMs
         command.modifiedMs = clocks.wall.milliseconds
-        command.headers = attributes.headers
-        command.userMetadata = attributes.userMetadata
+        command.headers = request.replacement?.headers ?? head.headers
+        command.userMetadata = request.replacement?.userMetadata ?? head.userMetadata
         do {
             _ = try await commit(.replaceHead(command), bucket: bucket.id)
         } catch .preconditionFailed {

@@ -30,12 +30,13 @@ extension ObjectService {
         let found = try await find(request.address.key, bucket, withBody: true)
         let info = ObjectInfo(found.head)
         try request.conditions.check(info)
-        let range = try await self.range(
+        let (range, partChecksum) = try await self.range(
             info, found.body, bucket, request.conditions.allow(request.range, of: info),
             partNumber: request.partNumber)
         let body = try await open(found, bucket, range ?? 0..<info.size)
         return GetResult(
-            info: info, range: range ?? 0..<info.size, isPartial: range != nil, body: body)
+            info: info, range: range ?? 0..<info.size, isPartial: range != nil,
+            partChecksum: partChecksum, body: body)
     }
 
     package func head(_ request: HeadRequest) async throws(ObjectStoreError) -> HeadResult {
@@ -44,11 +45,12 @@ extension ObjectService {
                 request.address.key, bucket, withBody: request.partNumber != nil)
             let info = ObjectInfo(found.head)
             try request.conditions.check(info)
-            let range = try await self.range(
+            let (range, partChecksum) = try await self.range(
                 info, found.body, bucket, request.conditions.allow(request.range, of: info),
                 partNumber: request.partNumber)
             return HeadResult(
-                info: info, range: range ?? 0..<info.size, isPartial: range != nil)
+                info: info, range: range ?? 0..<info.size, isPartial: range != nil,
+                partChecksum: partChecksum)
         }
     }
 
@@ -62,26 +64,49 @@ extension ObjectService {
         return try await ask(.getObject(question), bucket: bucket.id).object
     }
 
-    /// - Returns: `nil` where the whole object is asked for.
+    /// - Returns: The bytes, `nil` where the whole object is asked for; and a part's checksum.
     private func range(
         _ info: ObjectInfo, _ body: ProtoBody, _ bucket: BucketInfo, _ range: ByteRange?,
         partNumber: Int?
-    ) async throws(ObjectStoreError) -> Range<Int>? {
-        if let range { return try range.resolve(size: info.size) }
-        guard let partNumber else { return nil }
+    ) async throws(ObjectStoreError) -> (Range<Int>?, ObjectChecksum?) {
+        if let range { return (try range.resolve(size: info.size), nil) }
+        guard let partNumber else { return (nil, nil) }
         guard partNumber >= 1, partNumber <= Limits.partCountMax else { throw .invalidPartNumber }
         guard case .multipart(let multipart) = body.kind else {
             guard partNumber == 1 else { throw .invalidPartNumber }
-            return 0..<info.size
+            return (0..<info.size, info.checksum)
         }
+        let parts = try await parts(of: multipart, bucket, after: partNumber - 1, limit: 1).parts
+        guard let part = parts.first, part.number == partNumber else { throw .invalidPartNumber }
+        return (Int(part.offset)..<Int(part.offset + part.size), info.checksum(of: PartInfo(part)))
+    }
+
+    private func parts(
+        of body: ProtoMultipartBody, _ bucket: BucketInfo, after: Int, limit: Int
+    ) async throws(ObjectStoreError) -> ProtoPartList {
         var question = ProtoListParts()
         question.bucket = bucket.id.rawValue
-        question.upload = multipart.upload
-        question.afterNumber = UInt32(partNumber - 1)
-        question.limit = 1
-        let parts = try await ask(.listParts(question), bucket: bucket.id).parts.parts
-        guard let part = parts.first, part.number == partNumber else { throw .invalidPartNumber }
-        return Int(part.offset)..<Int(part.offset + part.size)
+        question.upload = body.upload
+        question.afterNumber = UInt32(min(after, Limits.partCountMax))
+        question.limit = UInt32(limit)
+        return try await ask(.listParts(question), bucket: bucket.id).parts
+    }
+
+    /// GetObjectAttributes, with at most `partLimit` of the parts behind the number `after`.
+    package func attributes(
+        of address: ObjectAddress, conditions: ReadConditions, after: Int, partLimit: Int
+    ) async throws(ObjectStoreError) -> AttributesResult {
+        try await withBucket(address.bucket) { bucket throws(ObjectStoreError) in
+            let found = try await find(address.key, bucket, withBody: partLimit > 0)
+            let info = ObjectInfo(found.head)
+            try conditions.check(info)
+            guard case .multipart(let body) = found.body.kind, partLimit > 0 else {
+                return AttributesResult(info: info)
+            }
+            let list = try await parts(of: body, bucket, after: after, limit: partLimit)
+            return AttributesResult(
+                info: info, parts: list.parts.map(PartInfo.init), isTruncated: list.isTruncated)
+        }
     }
 
     /// The body of what was found, its first bytes read.
@@ -108,7 +133,7 @@ extension ObjectService {
         let reader = BodyReader(reading, cursor, blocksMax: blocksMax)
         let first = try await reader.next(fetchesAhead: Mutation.isOn(.lookAheadLost))
         guard let first, first.readableBytes > 0 else {
-            throw .damaged("a body without bytes")
+            throw .damaged("a stored body is empty although its object is not")
         }
         assert(first.readableBytes <= stepBytes)
         guard first.readableBytes < range.count else {

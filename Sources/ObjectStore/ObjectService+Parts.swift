@@ -10,7 +10,7 @@ extension ObjectService {
         _ request: CreateUploadRequest
     ) async throws(ObjectStoreError) -> CreateUploadResult {
         let type = try Self.checksumType(request)
-        let id: UploadID = random.identifier()
+        let id = nextUploadID()
         try await withBucket(request.address.bucket) { bucket throws(ObjectStoreError) in
             var command = ProtoCreateUpload()
             command.bucket = bucket.id.rawValue
@@ -28,6 +28,17 @@ extension ObjectService {
         }
         return CreateUploadResult(
             upload: id, checksum: request.checksum, checksumType: type)
+    }
+
+    /// Uploads of one key are listed by id, and S3 lists them by age: so an id begins with the time.
+    /// 48 bits of milliseconds, 16 that order the ids of one millisecond, 64 random ones.
+    private func nextUploadID() -> UploadID {
+        let now = UInt64(clamping: clocks.wall.milliseconds) << 16
+        let high = lastUpload.withLock { last in
+            last = max(last &+ 1, now)
+            return last
+        }
+        return UploadID(high: high, low: random.next())
     }
 
     /// S3's table of which algorithm does what.
@@ -66,10 +77,17 @@ extension ObjectService {
         _ request: PutPartRequest, body: sending some ByteSource, hasMemory: Bool
     ) async throws -> PartInfo {
         try Self.check(request.number)
-        guard request.length <= Limits.partBytesMax else {
+        guard request.length ?? 0 <= Limits.partBytesMax else {
             throw ObjectStoreError.entityTooLarge(bytesMax: Limits.partBytesMax)
         }
         let (bucket, upload) = try await find(request.address)
+        let expected = ObjectChecksum.Algorithm(upload.head.checksum.algorithm)
+        let actual = request.checksum ?? request.declaredChecksum?.algorithm
+        if let expected, let actual, expected != actual {
+            throw ObjectStoreError.invalidRequest(
+                "Checksum Type mismatch occurred, expected checksum Type: \(expected.rawValue), "
+                    + "actual checksum Type: \(actual.rawValue)")
+        }
         let reservation = try await hasMemory ? nil : reserveForWrite(of: request.length)
         defer { withExtendedLifetime(reservation) {} }
         let key = request.address.object.key
@@ -78,10 +96,8 @@ extension ObjectService {
             owner: BodyOwner(
                 bucket: bucket.id, key: key, upload: request.address.upload, part: request.number),
             claims: BodyClaims(
-                contentMD5: request.contentMD5,
-                checksum: request.checksum ?? request.declaredChecksum?.algorithm
-                    ?? ObjectChecksum.Algorithm(upload.head.checksum.algorithm),
-                declared: request.declaredChecksum))
+                contentMD5: request.contentMD5, checksum: actual ?? expected,
+                declared: request.declaredChecksum, needsDefaultCRC: expected == nil))
         var command = ProtoPutPart()
         command.bucket = bucket.id.rawValue
         command.key = key.data
@@ -91,6 +107,7 @@ extension ObjectService {
         command.part.etag = stored.etag
         command.part.modifiedMs = clocks.wall.milliseconds
         if let checksum = stored.checksum { command.part.checksum = checksum.proto }
+        command.part.defaultCrc = Data(stored.digests.defaultCRC)
         command.part.body = stored.body
         command.missing = stored.missing
         let part = command.part
@@ -112,7 +129,7 @@ extension ObjectService {
         }
         return try await putPart(
             PutPartRequest(request.address, number: request.number, length: body.length),
-            body: BodySource(body), hasMemory: true)
+            body: BodySource(body, request.checkAccess), hasMemory: true)
     }
 
     private static func check(_ number: Int) throws(ObjectStoreError) {
@@ -152,6 +169,8 @@ extension PartInfo {
         self.init(
             number: Int(proto.number), size: Int(proto.size), etag: proto.etag,
             modified: WallTime(milliseconds: proto.modifiedMs),
-            checksum: ObjectChecksum(proto.checksum))
+            checksum: ObjectChecksum(proto.checksum),
+            defaultChecksum: proto.defaultCrc.isEmpty
+                ? nil : ObjectChecksum(algorithm: .crc64nvme, value: Array(proto.defaultCrc)))
     }
 }

@@ -18,7 +18,7 @@ extension ObjectService {
     func put(
         _ request: PutRequest, body: sending some ByteSource, hasMemory: Bool
     ) async throws -> ObjectInfo {
-        guard request.length <= Limits.partBytesMax else {
+        guard request.length ?? 0 <= Limits.partBytesMax else {
             throw ObjectStoreError.entityTooLarge(bytesMax: Limits.partBytesMax)
         }
         let bucket = try await resolve(request.address.bucket)
@@ -44,9 +44,10 @@ extension ObjectService {
     }
 
     func reserveForWrite(
-        of length: Int
+        of length: Int?
     ) async throws(ObjectStoreError) -> MemoryBudget.Reservation {
-        try await budget.reserve(Self.memoryForWrite(of: length))
+        try await budget.reserve(
+            length.map(Self.memoryForWrite) ?? ObjectStoreLimits.putStreamBytesUnknownLength)
     }
 
     static func memoryForWrite(of length: Int) -> Int {
@@ -82,27 +83,10 @@ extension ObjectService {
             writer.discard(stored)
             guard try await lookUp(bucket.name).id != bucket.id else { throw .noSuchBucket }
             // The owner records name the bucket of that name that is gone.
-            throw .slowDown("bucket \(bucket.name) was deleted and made again meanwhile")
+            throw .slowDown("bucket \(bucket.name) was deleted and created again during the upload")
         } catch {
             writer.discard(stored)
             throw error
         }
-    }
-}
-
-extension WriteConditions {
-    /// What the catalogue checks at apply, against an object that was read.
-    func check(_ info: ObjectInfo) throws(ObjectStoreError) {
-        if ifNoneMatchAny { throw .preconditionFailed(condition: "If-None-Match") }
-        guard let ifMatch, ifMatch != "*", ifMatch != info.etag else { return }
-        throw .preconditionFailed(condition: "If-Match")
-    }
-
-    var proto: ProtoPrecondition {
-        var proto = ProtoPrecondition()
-        // Empty stands for no condition there; no object has an empty ETag, nor one of quotes.
-        proto.ifMatch = ifMatch.map { $0.isEmpty ? "\"\"" : $0 } ?? ""
-        proto.ifNoneMatchAny = ifNoneMatchAny
-        return proto
     }
 }

@@ -1,6 +1,7 @@
 import Core
 import Messages
 import NIOCore
+import Synchronization
 
 /// S3's operations on objects, without HTTP and without sockets. Any thread; holds no state that
 /// outlives an operation, but what nodes failed a moment ago.
@@ -15,6 +16,8 @@ package final class ObjectService: Sendable {
     private let chunks: any ChunkDoor
     private let keys: KeyRing
     private let watch: WriteWatch
+    /// The high half of the newest upload id.
+    let lastUpload = Mutex<UInt64>(0)
 
     package init(
         cluster: any ClusterDoor, catalogue: any CatalogueDoor, chunks: any ChunkDoor,
@@ -56,6 +59,16 @@ package final class ObjectService: Sendable {
     package var chunkWritesInFlight: Int { watch.count }
     /// What operations hold just now, as counted against the limit.
     package var memoryBytesUsed: Int { budget.usedBytes }
+
+    /// Memory for a buffer that the caller holds, such as a document. A caller holds at most one
+    /// reservation at a time.
+    ///
+    /// - Parameter isBrief: Most of it is returned before any client is waited for.
+    package func reserveMemory(
+        _ bytes: Int, isBrief: Bool = false
+    ) async throws(ObjectStoreError) -> MemoryBudget.Reservation {
+        try await budget.reserve(bytes, isBrief: isBrief)
+    }
 
     /// What a body in `bucket` is read with.
     func reading(_ bucket: BucketID) -> ChunkReading {

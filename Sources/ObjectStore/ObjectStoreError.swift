@@ -20,6 +20,8 @@ package enum ObjectStoreError: Error, Hashable, Sendable {
     case tooManyBuckets
     /// 412 PreconditionFailed, naming the header that failed (`If-Match`, …) where it is known.
     case preconditionFailed(condition: String)
+    /// 409 ConditionalRequestConflict: other writes to the key kept overtaking a conditional one.
+    case conditionalConflict
     /// 304, with the object's headers, no body.
     case notModified(ObjectInfo)
     /// 416 InvalidRange, `Content-Range: bytes */size`.
@@ -56,4 +58,8 @@ package enum ObjectStoreError: Error, Hashable, Sendable {
     /// 500 InternalError: no good copy of the object's bytes could be read, or a record that cannot
     /// be understood. The text is for the log, at error level.
     case damaged(String)
+
+    /// The text of ``slowDown(_:)`` when too few storage nodes have free space; clients get it too.
+    package static let clusterFull =
+        "The cluster is full. Add storage nodes or disk space, or delete objects."
 }

@@ -22,6 +22,8 @@ package enum ObjectStoreLimits {
     package static let headAttemptsMax = 8
     /// Keys in one deleteMany; entries in one page of a list.
     package static let pageEntriesMax = 1000
+    /// Conditional deletes of one request that are in flight at once.
+    static let deletesInFlightMax = 128
     /// Parts that a completion looks at in one go.
     static var partsPerPage: Int { ProcessDoors.limit(pageEntriesMax, tight: 2) }
     /// Parts in one look-up of a multipart body.
@@ -70,6 +72,8 @@ package enum ObjectStoreLimits {
     package static let memoryWait: UInt64 = 5_000
     /// What one stream is counted as: see the module's page.
     package static let putStreamBytes = 3 << 20
+    /// With the buffer that reads a chunk ahead, which grows to the next power of two.
+    static let putStreamBytesUnknownLength = putStreamBytes + 2 * chunkBytesMin
     package static let getStreamBytes = 3 << 20
     package static let getStreamBytesLean = 1 << 20
     package static let smallStreamBytesMin = 64 << 10

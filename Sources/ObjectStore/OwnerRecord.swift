@@ -21,7 +21,7 @@ import Messages
 /// |     40 |     4 | part         | 0 unless a part                            |
 /// |     44 |     4 | chunk        | position in the body, from 0               |
 /// |     48 |     4 | chunk bytes  | plaintext                                  |
-/// |     52 |     8 | body bytes   | plaintext                                  |
+/// |     52 |     8 | body bytes   | plaintext; 0 if unknown, never in the last chunk |
 /// |     60 |     8 | written      | milliseconds since 1970                    |
 /// |     68 |    12 | key nonce    | the wrapped data key of the body …         |
 /// |     80 |    48 | key sealed   | … under the same key-encryption key        |
@@ -95,7 +95,7 @@ package struct OwnerRecord: Hashable, Sendable {
             let write = CommandID(bytes: plain[8..<24]),
             let upload = UploadID(bytes: plain[24..<40]),
             let bodyBytes = Int(exactly: Self.number(plain, 52, 8))
-        else { throw .damaged("an owner record does not open") }
+        else { throw .damaged("an owner record cannot be decrypted") }
         self.bucket = BucketID(rawValue: Self.number(plain, 0, 8))
         self.write = write
         self.upload = upload == UploadID(high: 0, low: 0) ? nil : upload

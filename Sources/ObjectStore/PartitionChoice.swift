@@ -35,6 +35,14 @@ struct PartitionChoice: Hashable, Sendable {
         return nil
     }
 
+    /// Whether free space alone is missing: a write quorum of nodes is up, counting the full ones.
+    static func isClusterFull(_ snapshot: ClusterSnapshot) -> Bool {
+        let up = snapshot.health.values.filter {
+            $0.state == .up && ($0.acceptsWrites || $0.isFull)
+        }
+        return up.count > snapshot.replicationFactor / 2 && up.contains(where: \.isFull)
+    }
+
     private enum Tier: CaseIterable {
         case all, allOfMap, quorum
 

@@ -7,13 +7,30 @@ struct PieceReader<Source: ByteSource>: ~Copyable {
     private var piece = ByteBuffer()
     private var digests: BodyDigests
     private var receivedBytes = 0
-    private let length: Int
+    /// `nil` until the source has ended, where the client did not announce it.
+    private(set) var length: Int?
 
-    init(_ source: Source, length: Int, checksum: ObjectChecksum.Algorithm?) {
-        precondition(length >= 0)
+    init(_ source: Source, length: Int?, claims: BodyClaims) {
+        precondition(length ?? 0 >= 0)
         self.source = source
         self.length = length
-        digests = BodyDigests(checksum)
+        digests = BodyDigests(claims)
+    }
+
+    /// Bytes that ``fill(_:count:)`` can take. Of a body of unknown length it buffers until it has
+    /// more than the shortest chunk, or the end: a chunk's length is announced before its bytes.
+    mutating func available() async throws -> Int {
+        while length == nil, piece.readableBytes <= ObjectStoreLimits.chunkBytesMin {
+            guard let next = try await source.next() else {
+                length = receivedBytes
+                break
+            }
+            try receive(next)
+            piece.discardReadBytes()
+            piece.writeImmutableBuffer(next)
+        }
+        guard let length else { return ObjectStoreLimits.chunkBytesMin }
+        return length - receivedBytes + piece.readableBytes
     }
 
     /// Appends exactly `count` bytes to `buffer`: the payload's one copy.
@@ -25,6 +42,7 @@ struct PieceReader<Source: ByteSource>: ~Copyable {
                     throw ObjectStoreError.incompleteBody
                 }
                 try receive(next)
+                piece = next
                 continue
             }
             let taken = min(missing, piece.readableBytes)
@@ -38,20 +56,21 @@ struct PieceReader<Source: ByteSource>: ~Copyable {
 
     private mutating func receive(_ next: ByteBuffer) throws {
         receivedBytes += next.readableBytes
-        guard receivedBytes <= length else { throw ObjectStoreError.incompleteBody }
+        guard receivedBytes <= length ?? .max else { throw ObjectStoreError.incompleteBody }
+        guard receivedBytes <= Limits.partBytesMax else {
+            throw ObjectStoreError.entityTooLarge(bytesMax: Limits.partBytesMax)
+        }
         digests.update(next)
-        piece = next
     }
 
     /// The body's end: what was declared is compared with what came.
-    consuming func finish(
-        _ claims: BodyClaims
-    ) async throws -> (md5: [UInt8], checksum: ObjectChecksum?) {
+    consuming func finish(_ claims: BodyClaims) async throws -> BodyDigests.Values {
         while let next = try await source.next() { try receive(next) }
         guard receivedBytes == length else { throw ObjectStoreError.incompleteBody }
         let trailing = source.trailingChecksum
-        let (md5, checksum) = digests.finish()
-        if let declared = claims.contentMD5, declared != md5 {
+        let values = digests.finish()
+        let checksum = values.checksum
+        if let declared = claims.contentMD5, declared != values.md5 {
             throw ObjectStoreError.badDigest(declared: "Content-MD5")
         }
         for declared in [claims.declared, trailing].compactMap({ $0 }) {
@@ -63,6 +82,6 @@ struct PieceReader<Source: ByteSource>: ~Copyable {
                 throw ObjectStoreError.badDigest(declared: declared.algorithm.rawValue)
             }
         }
-        return (md5, checksum)
+        return values
     }
 }

@@ -134,7 +134,7 @@ struct ReadCursor: Sendable {
         let chunkBytes = Int(ref.bytes)
         guard let id = ChunkID(bytes: ref.id), chunkBytes <= Limits.chunkBytesMax,
             chunkStart + chunkBytes <= range.upperBound
-        else { throw .damaged("a chunk reference that cannot be") }
+        else { throw .damaged("a chunk reference is invalid") }
         let first = (position - chunkStart) / Limits.blockBytes
         let wantedEnd = min(end - chunkStart, chunkBytes)
         let last = (wantedEnd - (Mutation.isOn(.readPassesBorder) ? 0 : 1)) / Limits.blockBytes

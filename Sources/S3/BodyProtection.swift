@@ -3,8 +3,8 @@ import Core
 /// What the headers promise about the body: its size, its digests, or that a trailer will name
 /// them.
 package struct BodyProtection: Sendable {
-    /// Payload bytes, framing not counted.
-    package let bytes: Int
+    /// Payload bytes, framing not counted; `nil` with chunked transfer encoding and no length.
+    package let bytes: Int?
     /// `Content-MD5`: 16 bytes.
     package let md5: [UInt8]?
     /// To be computed and kept with the object.
@@ -17,19 +17,11 @@ package struct BodyProtection: Sendable {
     package init(_ headers: S3Headers, payload: PayloadMode) throws(S3Error) {
         bytes = try Self.bytes(headers, payload: payload)
         md5 = try Self.md5(headers)
-        var checksum: ChecksumValue?
-        for field in headers {
-            guard let algorithm = ChecksumAlgorithm(headerName: field.name) else { continue }
-            guard checksum == nil else {
-                throw S3Error(
-                    .invalidRequest,
-                    "Expecting a single x-amz-checksum- header. Multiple checksum Types are not "
-                        + "allowed.")
-            }
-            checksum = ChecksumValue(algorithm: algorithm, text: field.value)
-            guard checksum != nil else { throw Self.invalid(field.name) }
+        checksum = try ChecksumValue(in: headers)
+        if let checksum, checksum.isComposite {
+            throw S3Error(
+                .invalidRequest, "Value for \(checksum.algorithm.headerName) header is invalid.")
         }
-        self.checksum = checksum
         trailerName = try Self.trailer(headers, payload: payload)
         let trailing = trailerName.flatMap { ChecksumAlgorithm(headerName: $0) }
         if checksum != nil && trailing != nil {
@@ -38,14 +30,9 @@ package struct BodyProtection: Sendable {
                 "Expecting a single x-amz-checksum- header or trailer, not both.")
         }
         algorithm = checksum?.algorithm ?? trailing
-        guard let declared = headers["x-amz-sdk-checksum-algorithm"] else { return }
-        guard let declared = ChecksumAlgorithm(rawValue: declared.uppercased()) else {
-            throw S3Error(
-                .invalidRequest,
-                "Checksum algorithm provided is unsupported. Please try again with any of the "
-                    + "valid types: [CRC32, CRC32C, CRC64NVME, SHA1, SHA256]")
-        }
-        guard declared == algorithm else {
+        // A checksum that was sent outranks the algorithm that the SDK names.
+        if algorithm == nil, let declared = headers["x-amz-sdk-checksum-algorithm"] {
+            _ = try ChecksumAlgorithm(requested: declared)
             throw S3Error(
                 .invalidRequest,
                 "x-amz-sdk-checksum-algorithm specified, but no corresponding x-amz-checksum-* or "
@@ -53,23 +40,39 @@ package struct BodyProtection: Sendable {
         }
     }
 
-    private static func invalid(_ name: String) -> S3Error {
-        S3Error(.invalidRequest, "Value for \(name) header is invalid.")
-    }
-
     private static func bytes(
         _ headers: S3Headers, payload: PayloadMode
-    ) throws(S3Error) -> Int {
+    ) throws(S3Error) -> Int? {
+        let transfer = headers["transfer-encoding"]
+        if let transfer, transfer.lowercased().trimmingSpaces != "chunked" {
+            throw .notImplemented("Transfer-Encoding: \(transfer)")
+        }
+        if !payload.isChunked { try checkUnframed(headers, isStreamed: transfer != nil) }
         let name = payload.isChunked ? "x-amz-decoded-content-length" : "content-length"
         guard let text = headers[name] else {
-            // A request without a body need not say so; one with a body of unknown size may not.
-            if !payload.isChunked && !headers.has("transfer-encoding") { return 0 }
-            throw S3Error(.missingContentLength)
+            guard !payload.isChunked else { throw S3Error(.missingContentLength) }
+            return transfer == nil ? 0 : nil
         }
         guard let bytes = Int(text), bytes >= 0 else {
             throw .invalidArgument(name, text, "\(name) is not a number of bytes.")
         }
         return bytes
+    }
+
+    /// Refuses a body that is announced as aws-chunked under a payload mode that would store its
+    /// framing as data. Framing adds bytes, so a body of its decoded length has none.
+    private static func checkUnframed(_ headers: S3Headers, isStreamed: Bool) throws(S3Error) {
+        let decoded = headers["x-amz-decoded-content-length"]
+        let isAnnounced = headers.contains {
+            $0.name == "content-encoding" && $0.value.lowercased().contains("aws-chunked")
+        }
+        guard isAnnounced || decoded != nil else { return }
+        guard isStreamed || Int(headers["content-length"] ?? "0") != Int(decoded ?? "0") else {
+            return
+        }
+        throw .invalidArgument(
+            "x-amz-content-sha256", headers["x-amz-content-sha256"] ?? "",
+            "An aws-chunked body needs one of the STREAMING values of x-amz-content-sha256.")
     }
 
     private static func md5(_ headers: S3Headers) throws(S3Error) -> [UInt8]? {
@@ -118,14 +121,15 @@ package struct BodyDecoder: ~Copyable {
     private var chunked: ChunkedBodyDecoder?
     private var digest: Digest?
     private let expectedHash: [UInt8]
-    private let bytes: Int
+    private let bytes: Int?
     private var receivedBytes = 0
 
-    package init(payload: PayloadMode, signing: ChunkSigning, bytes: Int) {
+    /// - Parameter bytes: ``BodyProtection/bytes``.
+    package init(payload: PayloadMode, signing: ChunkSigning, bytes: Int?) {
         self.bytes = bytes
         expectedHash = if case .sha256(let hash) = payload { hash } else { [] }
         if payload.isChunked {
-            chunked = ChunkedBodyDecoder(mode: payload, signing: signing, decodedBytes: bytes)
+            chunked = ChunkedBodyDecoder(mode: payload, signing: signing, decodedBytes: bytes ?? 0)
         } else if !expectedHash.isEmpty {
             digest = Digest(.sha256)
         }
@@ -140,7 +144,7 @@ package struct BodyDecoder: ~Copyable {
         guard offset < piece.count else { return nil }
         let range = offset..<piece.count
         receivedBytes += range.count
-        guard receivedBytes <= bytes else { throw S3Error(.incompleteBody) }
+        guard receivedBytes <= bytes ?? .max else { throw S3Error(.incompleteBody) }
         digest?.update(UnsafeRawBufferPointer(rebasing: piece[range]))
         offset = piece.count
         return range
@@ -149,7 +153,7 @@ package struct BodyDecoder: ~Copyable {
     /// - Returns: The trailers.
     package mutating func finish() throws(S3Error) -> S3Headers {
         if let trailers = try chunked?.finish() { return trailers }
-        guard receivedBytes == bytes else { throw S3Error(.incompleteBody) }
+        guard bytes == nil || receivedBytes == bytes else { throw S3Error(.incompleteBody) }
         if let digest = digest.take() {
             let hash = digest.finish()
             guard isEqualInConstantTime(hash, expectedHash) else {

@@ -38,17 +38,15 @@ package enum ChecksumAlgorithm: String, Sendable, CaseIterable {
         self = algorithm
     }
 
-    /// Whether an upload in parts has a checksum of checksums, unless the client says otherwise
-    /// ("Checking object integrity", Amazon S3 User Guide).
-    package var isCompositeByDefault: Bool { self != .crc64nvme }
-
-    /// Whether an upload in parts may have this type of checksum.
-    package func allows(composite: Bool) -> Bool {
-        switch self {
-        case .crc32, .crc32c: true
-        case .crc64nvme: !composite
-        case .sha1, .sha256: composite
+    /// - Parameter requested: The value of a header that names an algorithm.
+    package init(requested: String) throws(S3Error) {
+        guard let algorithm = Self(rawValue: requested.uppercased()) else {
+            throw S3Error(
+                .invalidRequest,
+                "Checksum algorithm provided is unsupported. Please try again with any of the "
+                    + "valid types: [CRC32, CRC32C, CRC64NVME, SHA1, SHA256]")
         }
+        self = algorithm
     }
 }
 
@@ -92,6 +90,26 @@ package struct ChecksumValue: Hashable, Sendable {
             partCount = count
         }
         self.init(algorithm: algorithm, bytes: bytes, compositePartCount: partCount)
+    }
+
+    /// The request's `x-amz-checksum-…` header, if it has one.
+    package init?(in headers: S3Headers) throws(S3Error) {
+        var found: ChecksumValue?
+        for field in headers {
+            guard let algorithm = ChecksumAlgorithm(headerName: field.name) else { continue }
+            guard found == nil else {
+                throw S3Error(
+                    .invalidRequest,
+                    "Expecting a single x-amz-checksum- header. Multiple checksum Types are not "
+                        + "allowed.")
+            }
+            found = ChecksumValue(algorithm: algorithm, text: field.value)
+            guard found != nil else {
+                throw S3Error(.invalidRequest, "Value for \(field.name) header is invalid.")
+            }
+        }
+        guard let found else { return nil }
+        self = found
     }
 }
 

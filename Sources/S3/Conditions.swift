@@ -25,7 +25,7 @@ package struct ReadConditionHeaders: Equatable, Sendable {
         ifRange = headers[prefix + "if-range"].map { IfRange($0) }
     }
 
-    private static func tags(_ list: String?) -> [String] {
+    fileprivate static func tags(_ list: String?) -> [String] {
         guard let list else { return [] }
         return list.split(separator: ",").map { item in
             var tag = String(item).trimmingSpaces
@@ -55,23 +55,34 @@ package struct WriteConditionHeaders: Equatable, Sendable {
     package let ifMatch: String?
     /// `If-None-Match: *`: nothing may be there.
     package let isCreateOnly: Bool
+    /// The ETags of `If-None-Match`, without quotes.
+    package let ifNoneMatch: [String]
+    /// `x-amz-if-match-size`.
+    package let size: Int?
 
-    /// - Throws: `NotImplemented` for conditions that S3 has not on writes.
+    /// - Throws: `NotImplemented` for conditions on dates; `InvalidArgument`.
     package init(_ headers: S3Headers) throws(S3Error) {
         ifMatch = headers["if-match"].map { ETag.withoutQuotes($0.trimmingSpaces) }
-        if let text = headers["if-none-match"] {
-            guard text.trimmingSpaces == "*" else {
-                throw .notImplemented("If-None-Match: \(text)")
-            }
-            isCreateOnly = true
-        } else {
-            isCreateOnly = false
+        let tags = ReadConditionHeaders.tags(headers["if-none-match"])
+        guard !tags.isEmpty || !headers.has("if-none-match") else {
+            throw .invalidArgument("If-None-Match", "", "If-None-Match must be * or ETags.")
         }
+        isCreateOnly = tags.contains("*")
+        ifNoneMatch = isCreateOnly ? [] : tags
+        size = try Self.size(headers["x-amz-if-match-size"], name: "x-amz-if-match-size")
         for name in ["if-modified-since", "if-unmodified-since"] where headers.has(name) {
             throw .notImplemented(name)
         }
         guard ifMatch == nil || !isCreateOnly else {
             throw .notImplemented("If-Match with If-None-Match")
         }
+    }
+
+    static func size(_ text: String?, name: String) throws(S3Error) -> Int? {
+        guard let text else { return nil }
+        guard let size = Int(text.trimmingSpaces), size >= 0 else {
+            throw .invalidArgument(name, text, "\(name) is not a number of bytes.")
+        }
+        return size
     }
 }

@@ -1,4 +1,4 @@
-/// `x-amz-copy-source`: `/bucket/key` or `bucket/key`, percent-encoded.
+/// `x-amz-copy-source`: `/bucket/key` or `bucket/key`, percent-encoded, with `+` as a space.
 package struct CopySource: Equatable, Sendable {
     package let bucket: String
     package let key: [UInt8]
@@ -12,7 +12,7 @@ package struct CopySource: Equatable, Sendable {
         }
         if utf8.first == UInt8(ascii: "/") { utf8.removeFirst() }
         // Clients may encode the slash after the bucket too.
-        guard let path = PercentCoding.decode(utf8),
+        guard let path = PercentCoding.decode(utf8, plusIsSpace: true),
             let slash = path.firstIndex(of: UInt8(ascii: "/")), slash > 0
         else { throw Self.invalid(text) }
         let key = Array(path[(slash + 1)...])

@@ -1,44 +1,56 @@
-/// Which of S3's own headers a request may carry. Never accepts in silence what asks for something
-/// that is not built.
+/// Which headers a request may carry. A header that asks for a guarantee this server does not give
+/// is refused; any other is ignored, including those that future SDKs will add.
 package enum HeaderRules {
-    /// Headers that ask for nothing, or for something that is done elsewhere.
-    private static let accepted: Set<String> = [
-        "x-amz-date", "x-amz-content-sha256", "x-amz-decoded-content-length", "x-amz-trailer",
-        "x-amz-user-agent", "x-amz-sdk-checksum-algorithm", "x-amz-checksum-algorithm",
-        "x-amz-checksum-type", "x-amz-checksum-mode", "x-amz-copy-source",
-        "x-amz-copy-source-range", "x-amz-copy-source-if-match",
-        "x-amz-copy-source-if-none-match", "x-amz-copy-source-if-modified-since",
-        "x-amz-copy-source-if-unmodified-since", "x-amz-metadata-directive", "x-amz-max-parts",
-        "x-amz-part-number-marker", "x-amz-optional-object-attributes", "x-amz-request-payer",
-        "x-amz-expected-bucket-owner", "x-amz-source-expected-bucket-owner",
-        "x-amz-mp-object-size", "x-amz-te", "x-amz-api-version",
+    /// Headers with a ``guaranteeWords`` word that are honoured, or that waive a guarantee.
+    private static let honoured: Set<String> = [
+        "x-amz-sdk-checksum-algorithm", "x-amz-checksum-algorithm", "x-amz-checksum-type",
+        "x-amz-checksum-mode", "x-amz-copy-source-if-match", "x-amz-copy-source-if-none-match",
+        "x-amz-copy-source-if-modified-since", "x-amz-copy-source-if-unmodified-since",
+        "x-amz-if-match-size", "x-amz-expected-bucket-owner", "x-amz-source-expected-bucket-owner",
+        "x-amz-bypass-governance-retention", "x-amz-server-side-encryption-bucket-key-enabled",
     ]
 
-    /// Headers of which only these values ask for no more than there is, in any case.
-    private static let values: [String: [String]] = [
-        "x-amz-acl": ["private", "bucket-owner-full-control"],
-        "x-amz-storage-class": ["", "standard"],
+    /// Words that mark a name as asking for a guarantee of any request: a condition, integrity,
+    /// encryption, a second factor, or a write that is not a plain replacement.
+    private static let guaranteeWords: Set<Substring> = [
+        "if", "expected", "checksum", "encryption", "kms", "mfa", "offset", "append", "rename",
+    ]
+
+    /// Words that mark a name as a property of what a PUT or POST creates.
+    private static let propertyWords: Set<Substring> = [
+        "acl", "grant", "ownership", "lock", "retention", "retain", "hold", "tagging", "annotation",
+        "class", "redirect", "namespace", "replication", "expiration",
+    ]
+
+    /// Values, in lower case, that ask for no more than every object and bucket has.
+    private static let defaults: [String: [String]] = [
+        "x-amz-acl": ["private", "bucket-owner-read", "bucket-owner-full-control"],
+        "x-amz-storage-class": ["standard"],
         "x-amz-server-side-encryption": ["aes256"],
-        "x-amz-server-side-encryption-bucket-key-enabled": ["false"],
-        "x-amz-tagging": [""],
-        "x-amz-tagging-directive": ["copy"],
+        "x-amz-tagging-directive": ["copy", "replace"],
+        "x-amz-object-annotation-directive": ["copy", "exclude"],
         "x-amz-object-ownership": ["bucketownerenforced"],
-        "x-amz-bucket-object-lock-enabled": ["false"],
-        "x-amz-object-lock-legal-hold": ["off"],
-        "x-amz-website-redirect-location": [""],
+        "x-amz-bucket-namespace": ["global"],
     ]
 
-    /// - Throws: `NotImplemented`, naming the header.
-    package static func check(_ headers: S3Headers) throws(S3Error) {
+    /// - Throws: `NotImplemented`, naming the header; `InvalidStorageClass`.
+    package static func check(_ headers: S3Headers, method: String = "PUT") throws(S3Error) {
+        let creates = method == "PUT" || method == "POST"
         for field in headers where field.name.utf8.starts(with: "x-amz-".utf8) {
             let name = field.name
-            if accepted.contains(name) || name.utf8.starts(with: "x-amz-meta-".utf8) { continue }
+            if name == "x-amz-date" || name == "x-amz-content-sha256" { continue }
+            if honoured.contains(name) || name.utf8.starts(with: "x-amz-meta-".utf8) { continue }
             if ChecksumAlgorithm(headerName: name) != nil { continue }
-            if let values = values[name] {
-                if values.contains(field.value.lowercased().trimmingSpaces) { continue }
-                if name == "x-amz-storage-class" && !storageClasses.contains(field.value) {
-                    throw S3Error(.invalidStorageClass)
-                }
+            let words = name.split(separator: "-")
+            guard
+                words.contains(where: guaranteeWords.contains)
+                    || creates && words.contains(where: propertyWords.contains)
+            else { continue }
+            let value = field.value.lowercased().trimmingSpaces
+            let isOff = ["", "false", "off"].contains(value) && !words.contains("if")
+            if isOff || defaults[name]?.contains(value) == true { continue }
+            if name == "x-amz-storage-class" && !storageClasses.contains(field.value) {
+                throw S3Error(.invalidStorageClass)
             }
             // Not the value: it may be a customer's key.
             throw .notImplemented(name)
@@ -48,7 +60,34 @@ package enum HeaderRules {
     private static let storageClasses = [
         "REDUCED_REDUNDANCY", "STANDARD_IA", "ONEZONE_IA", "INTELLIGENT_TIERING", "GLACIER",
         "GLACIER_IR", "DEEP_ARCHIVE", "OUTPOSTS", "SNOW", "EXPRESS_ONEZONE", "FSX_OPENZFS",
+        "FSX_ONTAP", "AWS_BACKUP_WARM", "AWS_BACKUP_LOW_COST_WARM",
     ]
+
+    /// Refuses a header that would narrow a write but belongs to another operation. Ignoring it
+    /// would replace or delete more than the client meant.
+    ///
+    /// - Throws: `InvalidRequest`.
+    package static func check(_ headers: S3Headers, fit operation: S3Operation) throws(S3Error) {
+        let misplaced: [String]
+        switch operation {
+        case .putObject, .uploadPart: misplaced = ["x-amz-copy-source-", "x-amz-if-"]
+        case .copyObject: misplaced = ["x-amz-copy-source-range", "x-amz-if-"]
+        case .uploadPartCopy, .completeMultipartUpload: misplaced = ["x-amz-if-"]
+        case .deleteObject: misplaced = []
+        case .deleteBucket, .deleteObjects, .abortMultipartUpload: misplaced = ["if-", "x-amz-if-"]
+        default: return
+        }
+        for field in headers {
+            let name = field.name
+            guard name != "content-range", name != "range",
+                !misplaced.contains(where: { name.utf8.starts(with: $0.utf8) })
+            else {
+                throw S3Error(.invalidRequest, "\(operation.name) does not take \(name).")
+            }
+        }
+        let hasLength = headers.has("content-length") || headers.has("transfer-encoding")
+        guard hasLength || !operation.takesObjectBody else { throw S3Error(.missingContentLength) }
+    }
 
     /// The sizes that S3 limits.
     ///

@@ -25,14 +25,19 @@ package struct ListParameters: Equatable, Sendable {
     package static func limit(
         _ query: S3Query, _ name: String, max: Int = S3Limits.pageMax
     ) throws(S3Error) -> Int {
-        guard let text = query[name], !text.isEmpty else { return max }
+        min(try number(query[name], named: name) ?? max, max)
+    }
+
+    /// A limit or a marker; `nil` where it is absent or empty.
+    package static func number(_ text: String?, named name: String) throws(S3Error) -> Int? {
+        guard let text, !text.isEmpty else { return nil }
         guard let value = Int(text), value >= 0, value <= Int(Int32.max) else {
             throw .invalidArgument(
                 name, text,
                 "Argument \(name) must be an integer between 0 and "
                     + "2147483647")
         }
-        return min(value, max)
+        return value
     }
 
     /// A key, prefix or marker as the listing shows it.

@@ -22,6 +22,10 @@ package struct DeleteDocument: Equatable, Sendable {
         package let key: [UInt8]
         /// ETag without quotes, or `*`; `nil`: no condition.
         package let ifMatch: String?
+        /// The object must have this size; `nil`: no condition.
+        package var size: Int?
+        /// The entry names the version `null`, and so does its result.
+        package var namesVersion = false
     }
 
     package let entries: [Entry]
@@ -50,7 +54,7 @@ package struct DeleteDocument: Equatable, Sendable {
         guard let key = element.text(of: "Key"), !key.isEmpty else { throw XMLReader.malformed }
         for child in element.children {
             switch child.name {
-            case "Key", "ETag": continue
+            case "Key", "ETag", "Size": continue
             case "VersionId":
                 // The only version of an object that was never versioned is `null`.
                 guard ["", "null"].contains(child.text) else {
@@ -60,7 +64,9 @@ package struct DeleteDocument: Equatable, Sendable {
             }
         }
         return Entry(
-            key: Array(key.utf8), ifMatch: element.text(of: "ETag").map(ETag.withoutQuotes))
+            key: Array(key.utf8), ifMatch: element.text(of: "ETag").map(ETag.withoutQuotes),
+            size: try WriteConditionHeaders.size(element.text(of: "Size"), name: "Size"),
+            namesVersion: element.text(of: "VersionId") == "null")
     }
 }
 
@@ -103,9 +109,12 @@ package struct CompleteDocument: Equatable, Sendable {
                 "PartNumber", text, "PartNumber must be >= 1 and <= \(Limits.partCountMax)")
         }
         var checksum: ChecksumValue?
-        for algorithm in ChecksumAlgorithm.allCases {
-            guard let text = element.text(of: algorithm.elementName) else { continue }
-            checksum = ChecksumValue(algorithm: algorithm, text: text)
+        for child in element.children where child.name.hasPrefix("Checksum") {
+            // Some clients write every checksum element, the unused ones empty.
+            if child.text.isEmpty { continue }
+            let algorithm = try ChecksumAlgorithm(requested: String(child.name.dropFirst(8)))
+            guard checksum == nil else { throw XMLReader.malformed }
+            checksum = ChecksumValue(algorithm: algorithm, text: child.text)
             guard checksum != nil else { throw XMLReader.malformed }
         }
         return Part(

@@ -9,11 +9,11 @@ package enum S3Operation: Equatable, Sendable {
     case getBucketSetting(BucketSetting)
     /// Removes a setting that cannot be there.
     case deleteBucketSetting(BucketSetting)
-    case listObjects, listObjectsV2
+    case listObjects, listObjectsV2, listObjectVersions
     case deleteObjects
     case listMultipartUploads
     case getObject, headObject, putObject, copyObject, deleteObject
-    case getObjectACL, getObjectTagging
+    case getObjectACL, getObjectTagging, getObjectAttributes, listObjectAnnotations
     case createMultipartUpload, uploadPart, uploadPartCopy
     case completeMultipartUpload, abortMultipartUpload, listParts
     /// Part of S3, not of this server. The name is for the error and the metrics.
@@ -32,6 +32,7 @@ package enum S3Operation: Equatable, Sendable {
         case .deleteBucketSetting: "DeleteBucketSetting"
         case .listObjects: "ListObjects"
         case .listObjectsV2: "ListObjectsV2"
+        case .listObjectVersions: "ListObjectVersions"
         case .deleteObjects: "DeleteObjects"
         case .listMultipartUploads: "ListMultipartUploads"
         case .getObject: "GetObject"
@@ -41,6 +42,8 @@ package enum S3Operation: Equatable, Sendable {
         case .deleteObject: "DeleteObject"
         case .getObjectACL: "GetObjectAcl"
         case .getObjectTagging: "GetObjectTagging"
+        case .getObjectAttributes: "GetObjectAttributes"
+        case .listObjectAnnotations: "ListObjectAnnotations"
         case .createMultipartUpload: "CreateMultipartUpload"
         case .uploadPart: "UploadPart"
         case .uploadPartCopy: "UploadPartCopy"
@@ -54,17 +57,6 @@ package enum S3Operation: Equatable, Sendable {
 
     /// The request's body carries the bytes of an object.
     package var takesObjectBody: Bool { self == .putObject || self == .uploadPart }
-
-    package static func of(
-        _ head: S3RequestHead, target: S3Target, query: S3Query
-    ) -> S3Operation {
-        if target.bucket == nil {
-            return head.method == "GET" ? .listBuckets : .methodNotAllowed
-        }
-        // The first parameter that names a part of S3 decides; others mean nothing here.
-        if target.key == nil { return bucketOperation(head.method, query) }
-        return objectOperation(head, query)
-    }
 }
 
 /// Settings of a bucket that S3 has and this server reads out as they are by default.
@@ -88,80 +80,6 @@ package enum BucketSetting: String, Sendable, CaseIterable {
         switch self {
         case .policy, .cors, .lifecycle, .tagging, .website, .replication: true
         default: false
-        }
-    }
-}
-
-extension S3Operation {
-    private static let otherBucketParameters = [
-        "versions", "inventory", "metrics", "analytics", "intelligent-tiering", "session",
-        "metadataTable", "metadataConfiguration", "abac",
-    ]
-
-    private static func bucketOperation(_ method: String, _ query: S3Query) -> S3Operation {
-        for parameter in query.parameters {
-            if let setting = BucketSetting(rawValue: parameter.name) {
-                switch method {
-                case "GET": return .getBucketSetting(setting)
-                case "DELETE" where setting.isDeletable: return .deleteBucketSetting(setting)
-                default: return .notImplemented("\(method) ?\(parameter.name)")
-                }
-            }
-            if otherBucketParameters.contains(parameter.name) {
-                return .notImplemented("\(method) ?\(parameter.name)")
-            }
-            switch (method, parameter.name) {
-            case ("GET", "uploads"): return .listMultipartUploads
-            case ("POST", "delete"): return .deleteObjects
-            case ("GET", "list-type"):
-                return parameter.value == "2"
-                    ? .listObjectsV2 : .notImplemented("list-type=\(parameter.value)")
-            default: continue
-            }
-        }
-        switch method {
-        case "GET": return .listObjects
-        case "HEAD": return .headBucket
-        case "PUT": return .createBucket
-        case "DELETE": return .deleteBucket
-        case "POST": return .notImplemented("POST Object")
-        case "OPTIONS": return .notImplemented("OPTIONS")
-        default: return .methodNotAllowed
-        }
-    }
-
-    private static let otherObjectParameters = [
-        "attributes", "torrent", "retention", "legal-hold", "restore", "select", "renameObject",
-        "encryption", "annotation",
-    ]
-
-    private static func objectOperation(_ head: S3RequestHead, _ query: S3Query) -> S3Operation {
-        let method = head.method
-        for parameter in query.parameters {
-            let name = parameter.name
-            if otherObjectParameters.contains(name) { return .notImplemented("\(method) ?\(name)") }
-            switch (method, name) {
-            case ("GET", "acl"): return .getObjectACL
-            case ("GET", "tagging"): return .getObjectTagging
-            case (_, "acl"), (_, "tagging"): return .notImplemented("\(method) ?\(name)")
-            case ("POST", "uploads"): return .createMultipartUpload
-            case ("PUT", "append"), ("POST", "append"): return .notImplemented("append")
-            case ("GET", "uploadId"): return .listParts
-            case ("POST", "uploadId"): return .completeMultipartUpload
-            case ("DELETE", "uploadId"): return .abortMultipartUpload
-            case ("PUT", "uploadId"), ("PUT", "partNumber"):
-                return head.headers.has("x-amz-copy-source") ? .uploadPartCopy : .uploadPart
-            default: continue
-            }
-        }
-        switch method {
-        case "GET": return .getObject
-        case "HEAD": return .headObject
-        case "PUT": return head.headers.has("x-amz-copy-source") ? .copyObject : .putObject
-        case "DELETE": return .deleteObject
-        case "POST": return .notImplemented("POST Object")
-        case "OPTIONS": return .notImplemented("OPTIONS")
-        default: return .methodNotAllowed
         }
     }
 }

@@ -25,6 +25,19 @@ package struct S3RequestHead: Sendable {
             self.init(method: method, path: target, headers: headers)
         }
     }
+
+    /// The URL that the client used, without its query. A proxy that ends TLS says so in
+    /// `X-Forwarded-Proto` or `Forwarded` (RFC 7239); the first entry is the client's. Any sender
+    /// is believed, since the URL goes back to that sender alone.
+    package var location: String {
+        func first(_ name: String) -> [String] {
+            let entry = headers[name]?.lowercased().split(separator: ",").first ?? ""
+            return entry.split(separator: ";").map { String($0.filter { !" \t\"".contains($0) }) }
+        }
+        let isSecure =
+            first("x-forwarded-proto") == ["https"] || first("forwarded").contains("proto=https")
+        return "\(isSecure ? "https" : "http")://\(headers["host"] ?? "")\(path)"
+    }
 }
 
 /// Header fields in the order sent; names in lower case. An array: requests have ten of them, and

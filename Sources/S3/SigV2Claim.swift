@@ -28,6 +28,21 @@ package struct SigV2Claim: Sendable {
         }
     }
 
+    /// Presigners move the signed headers into the query, and S3 reads them there. A header that
+    /// was sent outranks its parameter.
+    ///
+    /// - Returns: The head to verify and to act on.
+    package static func head(_ head: S3RequestHead, completedBy query: S3Query) -> S3RequestHead {
+        var completed = head
+        for parameter in query.parameters {
+            let name = parameter.name.lowercased()
+            let isSigned =
+                name.hasPrefix("x-amz-") || name == "content-type" || name == "content-md5"
+            if isSigned, !head.headers.has(name) { completed.headers.append(name, parameter.value) }
+        }
+        return completed
+    }
+
     /// - Parameter bucketOfHost: The bucket that a virtual-host style request names by its host.
     package func verify(
         _ head: S3RequestHead, bucketOfHost: String?, secret: String, now: WallTime
@@ -44,7 +59,7 @@ package struct SigV2Claim: Sendable {
         guard lifetime <= Int64(S3Limits.presignedSecondsMax + S3Limits.clockSkewSeconds) else {
             throw S3Error(.accessDenied, "A presigned request may be valid for a week at most.")
         }
-        if head.headers.has("x-amz-security-token") { throw S3Error(.invalidToken) }
+        if head.headers["x-amz-security-token"]?.isEmpty == false { throw S3Error(.invalidToken) }
         if let payload = head.headers["x-amz-content-sha256"], payload != PayloadMode.unsignedText {
             throw .notImplemented("x-amz-content-sha256 with Signature Version 2")
         }

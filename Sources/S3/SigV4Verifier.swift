@@ -109,13 +109,10 @@ extension SigV4Claim {
         guard signedHeaders.contains("host") else {
             throw S3Error(.accessDenied, "The host header must be signed.")
         }
-        if head.headers.has("x-amz-security-token") { throw S3Error(.invalidToken) }
+        if head.headers["x-amz-security-token"]?.isEmpty == false { throw S3Error(.invalidToken) }
         for field in head.headers where field.name.utf8.starts(with: "x-amz-".utf8) {
-            // A presigned request's payload hash may come as a header that was not signed, as
-            // long as it claims nothing.
-            let isHarmless =
-                isPresigned && field.name == "x-amz-content-sha256"
-                && field.value == PayloadMode.unsignedText
+            // Its value is the last line of the canonical request, so it is signed either way.
+            let isHarmless = field.name == "x-amz-content-sha256"
             guard isHarmless || signedHeaders.contains(where: { $0 == field.name }) else {
                 throw S3Error(
                     .accessDenied,

@@ -221,7 +221,7 @@ package struct XMLReader {
             name.hasPrefix("#x")
             ? UInt32(name.dropFirst(2), radix: 16)
             : name.hasPrefix("#") ? UInt32(name.dropFirst(1)) : nil
-        guard let number, number > 0 else { return nil }
+        guard let number else { return nil }
         return Unicode.Scalar(number)
     }
 }

@@ -58,9 +58,16 @@ package struct XMLWriter {
         case UInt8(ascii: "\""): raw("&quot;")
         // A reader would turn it into a line feed otherwise.
         case UInt8(ascii: "\r"): raw("&#13;")
+        case ..<0x20, 0x7F: reference(byte)
+        // The second byte of U+0080...U+009F, the C1 controls.
+        case 0x80...0x9F where bytes.last == 0xC2:
+            bytes.removeLast()
+            reference(byte)
         default: bytes.append(byte)
         }
     }
+
+    private mutating func reference(_ scalar: UInt8) { raw("&#x\(String(scalar, radix: 16));") }
 
     private mutating func raw(_ text: String) { bytes.append(contentsOf: text.utf8) }
 }

@@ -58,7 +58,7 @@ struct WholeStateTests {
                 $0.id = String(repeating: "K", count: 20)
                 $0.sealedSecret = secret
                 $0.isEnabled = true
-                $0.label = String(repeating: "l", count: 64)
+                $0.label = String(repeating: "l", count: 128)
                 $0.createdMs = now
             }
         }

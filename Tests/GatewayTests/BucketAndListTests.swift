@@ -51,7 +51,7 @@ import Testing
             #expect(try await world.ask("GET", "/bucket?policy").code == "NoSuchBucketPolicy")
             #expect(try await world.ask("PUT", "/bucket?versioning").code == "NotImplemented")
             #expect(try await world.ask("DELETE", "/bucket?policy").status == 204)
-            #expect(try await world.ask("GET", "/bucket?versions").status == 501)
+            #expect(try await world.ask("GET", "/bucket?inventory").status == 501)
         }
     }
 
@@ -110,7 +110,7 @@ import Testing
             #expect(rest.child("Contents")?.text(of: "Key") == "z%26%3C%3E")
             #expect(rest.child("CommonPrefixes")?.text(of: "Prefix") == "%C3%A9%2B/")
             #expect(
-                try await world.ask("GET", "/bucket?list-type=2&continuation-token=").code
+                try await world.ask("GET", "/bucket?list-type=2&continuation-token=z").code
                     == "InvalidArgument")
             let none = try read(try await world.ask("GET", "/bucket?max-keys=0"))
             #expect(none.child("Contents") == nil && none.text(of: "IsTruncated") == "false")

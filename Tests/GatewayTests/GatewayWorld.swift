@@ -55,6 +55,7 @@ final class GatewayWorld: Sendable {
         let admin = AdminApplication(
             catalogue: catalogue, keys: keys, clocks: clocks, logger: logger,
             cluster: { ClusterState() }, waitUntil: { $0(ClusterState()) },
+            barrier: { _ in },
             report: { StatusReport.make([], state: .init(), isFresh: true) },
             fingerprint: { String(repeating: "ab", count: 32) })
         let fresh = FreshFlag()

@@ -114,7 +114,8 @@ import Testing
             for node in snapshot.health.keys { snapshot.health[node]?.state = .down }
         }
         await #expect(
-            throws: ObjectStoreError.slowDown("no partition has enough nodes that take chunks")
+            throws: ObjectStoreError.slowDown(
+                "no partition has a write quorum of storage nodes that accept writes")
         ) { try await world.put("k", pattern(20_000)) }
         // What needs no chunk goes on.
         try await world.put("small", pattern(100))

@@ -199,7 +199,7 @@ func pattern(_ count: Int, seed: UInt64 = 0) -> [UInt8] {
 }
 
 func checksum(_ bytes: [UInt8], _ algorithm: ObjectChecksum.Algorithm) -> [UInt8] {
-    var digests = BodyDigests(algorithm)
+    var digests = BodyDigests(BodyClaims(checksum: algorithm))
     digests.update(ByteBuffer(bytes: bytes))
     return digests.finish().checksum?.value ?? []
 }

@@ -82,7 +82,7 @@ import Testing
             ([("content-md5", "abc")], .invalidDigest),
             ([("content-md5", "YWJj")], .invalidDigest),
             ([("content-length", "-1")], .invalidArgument),
-            ([("transfer-encoding", "chunked")], .missingContentLength),
+            ([("transfer-encoding", "gzip, chunked")], .notImplemented),
             ([("x-amz-checksum-crc32", "xx")], .invalidRequest),
             (
                 [("x-amz-checksum-crc32", "y/Q5Jg=="), ("x-amz-checksum-crc32c", "4waSgw==")],

@@ -66,7 +66,7 @@ import Testing
         #expect(try CopySource("/b/k").bucket == "b")
         #expect(try CopySource("b/a%2Bb%20c").key == Array("a+b c".utf8))
         #expect(try CopySource("b%2Fa/b?versionId=null").key == Array("a/b".utf8))
-        #expect(try CopySource("b/a+b").key == Array("a+b".utf8))
+        #expect(try CopySource("b/a+b%2Bc").key == Array("a b+c".utf8))
         for text in ["", "b", "/b/", "/", "b/%zz"] {
             #expect(code { _ = try CopySource(text) } == .invalidArgument, "\(text)")
         }
@@ -96,8 +96,10 @@ import Testing
         let write = try WriteConditionHeaders(S3Headers([("if-none-match", "*")]))
         #expect(write.isCreateOnly)
         #expect(try WriteConditionHeaders(S3Headers([("if-match", "\"x\"")])).ifMatch == "x")
+        let tags = S3Headers([("if-none-match", "\"x\", y")])
+        #expect(try WriteConditionHeaders(tags).ifNoneMatch == ["x", "y"])
         #expect(
-            code { _ = try WriteConditionHeaders(S3Headers([("if-none-match", "\"x\"")])) }
+            code { _ = try WriteConditionHeaders(S3Headers([("if-modified-since", "x")])) }
                 == .notImplemented)
     }
 

@@ -22,7 +22,7 @@ import Testing
         ("GET", "/b/?versioning", .getBucketSetting(.versioning)),
         ("PUT", "/b?versioning", .notImplemented("PUT ?versioning")),
         ("DELETE", "/b?policy", .deleteBucketSetting(.policy)),
-        ("GET", "/b?versions", .notImplemented("GET ?versions")),
+        ("GET", "/b?versions", .listObjectVersions),
         ("POST", "/b?delete", .deleteObjects), ("POST", "/b?delete=", .deleteObjects),
         ("POST", "/b", .notImplemented("POST Object")), ("GET", "/b/k", .getObject),
         ("GET", "/b/k?x-id=GetObject", .getObject), ("HEAD", "/b/k", .headObject),
@@ -34,10 +34,39 @@ import Testing
         ("GET", "/b/k?uploadId=x", .listParts), ("GET", "/b/k?acl", .getObjectACL),
         ("PUT", "/b/k?acl", .notImplemented("PUT ?acl")),
         ("PUT", "/b/k?tagging", .notImplemented("PUT ?tagging")),
-        ("GET", "/b/k?attributes", .notImplemented("GET ?attributes")),
+        ("GET", "/b/k?attributes", .getObjectAttributes),
         ("PATCH", "/b/k", .methodNotAllowed), ("POST", "/", .methodNotAllowed),
     ]) func `routes`(method: String, target: String, expected: S3Operation) throws {
         #expect(try operation(method, target) == expected)
+    }
+
+    @Test(arguments: [
+        "uploads", "partNumber=1", "lifecycle", "policy", "delete", "versions", "brandNew",
+        "new=1", "Uploads", "versionId=null&versionId=1", "policy&cors", "uploadId=x&acl",
+        "metadataJournalTable", "prefix=a", "list-type=2", "annotation", "select-type=2",
+    ]) func `no stray parameter reaches a destructive operation`(query: String) throws {
+        let destructive: [S3Operation] = [
+            .putObject, .deleteObject, .createBucket, .deleteBucket, .abortMultipartUpload,
+        ]
+        for method in ["PUT", "DELETE"] {
+            for path in ["/b", "/b/k"] {
+                #expect(!destructive.contains(try operation(method, "\(path)?\(query)")))
+            }
+        }
+        #expect(try !operation("DELETE", "/b/k?uploadId=x&partNumber=1").isSupported)
+    }
+
+    @Test func `parameters that select nothing are ignored`() throws {
+        #expect(try operation("GET", "/b/k?cachebust=1") == .getObject)
+        let presigned = "x-id=PutObject&X-Amz-Date=1&Content-Type=a&x-trace=1&Expires=1"
+        #expect(try operation("PUT", "/b/k?\(presigned)") == .putObject)
+        #expect(try operation("DELETE", "/b/k?versionId=null") == .deleteObject)
+    }
+
+    @Test func `a property of new objects asks nothing of a read`() throws {
+        try HeaderRules.check(S3Headers([("x-amz-acl", "public-read")]), method: "GET")
+        let key = S3Headers([("x-amz-server-side-encryption-customer-key", "k")])
+        #expect(code { try HeaderRules.check(key, method: "GET") } == .notImplemented)
     }
 
     @Test func `a copy is a put with a source`() throws {
@@ -71,7 +100,9 @@ import Testing
         "x-amz-server-side-encryption: aws:kms", "x-amz-storage-class: GLACIER",
         "x-amz-server-side-encryption-customer-algorithm: AES256",
         "x-amz-object-lock-mode: GOVERNANCE", "x-amz-website-redirect-location: /x",
-        "x-amz-mfa: 1", "x-amz-something-new: 1", "x-amz-write-offset-bytes: 5",
+        "x-amz-mfa: 1", "x-amz-if-something-new: 1", "x-amz-write-offset-bytes: 5",
+        "x-amz-checksum-xxhash3: x", "x-amz-rename-source: a", "x-amz-object-lock-event-hold: ON",
+        "x-amz-if-match-last-modified-time: x", "x-amz-copy-source-if-newer: x",
     ]) func `asks for something that is not built`(header: String) {
         let parts = header.split(separator: ":", maxSplits: 1)
         let headers = S3Headers([(String(parts[0]), String(parts[1].dropFirst()))])
@@ -81,6 +112,8 @@ import Testing
     @Test(arguments: [
         "x-amz-acl: private", "x-amz-storage-class: STANDARD", "x-amz-meta-x: y",
         "x-amz-server-side-encryption: AES256", "x-amz-checksum-crc32: x", "content-type: a/b",
+        "x-amz-something-new: 1", "x-amz-tagging-directive: REPLACE", "x-amz-grant-read: ",
+        "x-amz-object-annotation-directive: EXCLUDE", "x-amz-bypass-governance-retention: true",
     ]) func `asks for no more than there is`(header: String) throws {
         let parts = header.split(separator: ":", maxSplits: 1)
         try HeaderRules.check(S3Headers([(String(parts[0]), String(parts[1].dropFirst()))]))

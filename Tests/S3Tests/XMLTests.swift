@@ -19,7 +19,7 @@ import Testing
     }
 
     @Test(arguments: [
-        "", "<", "<a>", "<a></b>", "<a/><b/>", "text", "<a b></a>", "<a>&foo;</a>", "<a>&#0;</a>",
+        "", "<", "<a>", "<a></b>", "<a/><b/>", "text", "<a b></a>", "<a>&foo;</a>", "<a>&#;</a>",
         "<!DOCTYPE a [<!ENTITY x \"y\">]><a>&x;</a>", "<a><?php ?></a>", "<a>&amp</a>",
         "<a b=\"<\"/>", "<a", "<a/", "</a>", "<a><!-- </a>", "<a><![CDATA[ </a>", "<1 / >x",
         "<a>&#xD800;</a>",

@@ -17,6 +17,8 @@ final class AdminApplication: Sendable {
     typealias Wait = @Sendable (@escaping @Sendable (ClusterState) -> Bool) async -> Bool
 
     private let waitUntil: Wait
+    /// Returns once no gateway serves by a revision older than this one; bounded in time.
+    private let barrier: @Sendable (UInt64) async throws -> Void
     private let report: @Sendable () async -> ClusterReport
     /// Of the cluster's certificate authority.
     private let fingerprint: @Sendable () -> String?
@@ -28,6 +30,7 @@ final class AdminApplication: Sendable {
     init(
         catalogue: any CatalogueDoor, keys: AccessKeys, clocks: any Clocks, logger: Logger,
         cluster: @escaping @Sendable () -> ClusterState, waitUntil: @escaping Wait,
+        barrier: @escaping @Sendable (UInt64) async throws -> Void,
         report: @escaping @Sendable () async -> ClusterReport,
         fingerprint: @escaping @Sendable () -> String?
     ) {
@@ -37,6 +40,7 @@ final class AdminApplication: Sendable {
         self.logger = logger
         self.cluster = cluster
         self.waitUntil = waitUntil
+        self.barrier = barrier
         self.report = report
         self.fingerprint = fingerprint
     }
@@ -91,14 +95,10 @@ final class AdminApplication: Sendable {
     }
 
     private func create(_ body: [UInt8]) async throws -> Reply {
-        guard let wish = try? JSONDecoder().decode(NewAccessKey.self, from: Data(body)),
-            wish.label.count <= GatewayLimits.keyLabelCharactersMax
-        else {
-            throw S3Error(
-                .invalidRequest,
-                "The body must be {\"label\": TEXT} with at most "
-                    + "\(GatewayLimits.keyLabelCharactersMax) characters.")
+        guard let wish = try? JSONDecoder().decode(NewAccessKey.self, from: Data(body)) else {
+            throw S3Error(.invalidRequest, "The body must be {\"label\": TEXT}.")
         }
+        try AdminLabel.check(wish.label)
         let created = Self.draw()
         var random = SystemRandomNumberGenerator()
         let nonce = (0..<BlockCipher.nonceBytes).map { _ in
@@ -106,7 +106,7 @@ final class AdminApplication: Sendable {
         }
         guard let sealed = keys.seal(secret: created.secret, id: created.id, nonce: nonce) else {
             throw S3Error(
-                .notImplemented, "This gateway has no cluster secret and can make no keys.")
+                .notImplemented, "This gateway has no cluster secret, so it cannot create keys.")
         }
         var key = ProtoAccessKey()
         key.id = created.id
@@ -114,7 +114,7 @@ final class AdminApplication: Sendable {
         key.isEnabled = true
         key.label = wish.label
         try await propose(.putAccessKey(.with { $0.key = key }))
-        logger.notice("an access key was made", metadata: ["access.key": "\(created.id)"])
+        logger.notice("access key created", metadata: ["access.key": "\(created.id)"])
         return try Self.json(created)
     }
 
@@ -136,17 +136,19 @@ final class AdminApplication: Sendable {
     private func reseal() async throws -> ResealedAccessKeys {
         let (resealed, unreadable) = keys.resealed()
         var report = ResealedAccessKeys(count: 0, unreadable: unreadable)
+        var revision: UInt64?
         for key in resealed {
             do {
-                try await propose(.putAccessKey(.with { $0.key = key }))
+                revision = try await door.propose(.putAccessKey(.with { $0.key = key }))
                 report.count += 1
             } catch let error as S3Error where error.code == .noSuchAccessKey {
                 // Somebody has deleted it a moment ago.
                 continue
             }
         }
+        if let revision { try await barrier(revision) }
         logger.notice(
-            "access keys were sealed anew",
+            "access keys re-encrypted",
             metadata: ["count": "\(report.count)", "unreadable": "\(unreadable.count)"])
         return report
     }
@@ -165,7 +167,7 @@ final class AdminApplication: Sendable {
         case ("POST", "disable"): try await setEnabled(id, false)
         case ("DELETE", ""):
             try await propose(.deleteAccessKey(.with { $0.id = id }))
-            logger.notice("an access key was deleted", metadata: ["access.key": "\(id)"])
+            logger.notice("access key deleted", metadata: ["access.key": "\(id)"])
         default: throw Self.notFound(head.path)
         }
         return Reply(204)
@@ -179,7 +181,7 @@ final class AdminApplication: Sendable {
                     $0.isEnabled = isEnabled
                 }))
         logger.notice(
-            "an access key was \(isEnabled ? "enabled" : "disabled")",
+            isEnabled ? "access key enabled" : "access key disabled",
             metadata: ["access.key": "\(id)"])
     }
 
@@ -197,7 +199,8 @@ final class AdminApplication: Sendable {
         S3Error(.methodNotAllowed, "The admin API has no \(path) with this method.")
     }
 
+    /// Changes an access key, and returns when the change is in effect on every gateway.
     private func propose(_ kind: ProtoSystemCommand.OneOf_Kind) async throws {
-        try await door.propose(kind)
+        try await barrier(try await door.propose(kind))
     }
 }

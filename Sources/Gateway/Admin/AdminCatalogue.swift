@@ -14,7 +14,9 @@ struct AdminCatalogue: Sendable {
         MonotonicTime(milliseconds: clocks.monotonic.milliseconds + ObjectStoreLimits.catalogue)
     }
 
-    func propose(_ kind: ProtoSystemCommand.OneOf_Kind) async throws {
+    /// - Returns: The system range's revision after the command.
+    @discardableResult
+    func propose(_ kind: ProtoSystemCommand.OneOf_Kind) async throws -> UInt64 {
         var random = SystemRandomNumberGenerator()
         var command = ProtoSystemCommand()
         command.id = Data(CommandID.random(using: &random).bytes)
@@ -25,6 +27,7 @@ struct AdminCatalogue: Sendable {
             result = try await catalogue.propose(system: command, deadline: deadline)
         } catch { throw Self.s3Error(error) }
         try Self.check(result.failure, result.detail)
+        return result.revision
     }
 
     func ask(_ kind: ProtoSystemQuery.OneOf_Kind) async throws -> ProtoSystemAnswer {
@@ -50,7 +53,7 @@ struct AdminCatalogue: Sendable {
         case .noSuchAccessKey: throw S3Error(.noSuchAccessKey)
         case .noSuchJoinToken: throw S3Error(.invalidRequest, "There is no such join token.")
         case .tooMany: throw S3Error(.invalidRequest, "There are too many \(detail).")
-        default: throw S3Error(.internalError, "\(failure): \(detail)")
+        default: throw S3Error(.internalError, "Catalogue error \(failure.rawValue): \(detail)")
         }
     }
 }

@@ -42,7 +42,7 @@ struct AdminNodes: Sendable {
         let named = cluster.nodes.values.filter { $0.label == name || "\($0.id)" == name }
         let living = named.filter { $0.membership == .member || $0.membership == .draining }
         guard let node = living.first ?? named.first(where: { $0.membership != .left }) else {
-            throw Self.refused("No node has the label or id '\(name)'.")
+            throw Self.refused("No node has the name or id '\(name)'.")
         }
         return node
     }
@@ -69,8 +69,8 @@ struct AdminNodes: Sendable {
         let held = cluster.partitionCount(of: node.id)
         guard held == 0 else {
             throw Self.refused(
-                "\(node.label) still counts as a holder of \(held) partitions: drain it, or wait until "
-                    + "their copies are made elsewhere (REPAIR_DELAY), or use force.")
+                "\(node.label) is still a replica node of \(held) partitions: drain it, or wait until "
+                    + "their copies are rebuilt elsewhere (REPAIR_DELAY), or use force.")
         }
         if node.role == .coordinator {
             let members = cluster.nodes(of: .coordinator).filter { $0.isMember }
@@ -95,7 +95,7 @@ struct AdminNodes: Sendable {
         // So that the status that is asked for next shows it.
         _ = await waitUntil { $0.nodes[node.id]?.membership == membership }
         logger.notice(
-            "a node's membership was changed by an operator",
+            "node membership changed by an operator",
             metadata: ["node": "\(node.label) \(node.id)", "membership": "\(membership)"])
     }
 

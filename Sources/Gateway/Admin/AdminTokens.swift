@@ -34,9 +34,9 @@ package struct AdminTokens: Sendable {
 
     package func create(_ wish: NewJoinToken) async throws -> CreatedJoinToken {
         guard let role = NodeRole(rawValue: wish.role), role != .coordinator,
-            wish.label.count <= GatewayLimits.keyLabelCharactersMax,
             GatewayLimits.joinTokenSeconds.contains(wish.expiresSeconds)
         else { throw Self.badWish }
+        try AdminLabel.check(wish.label)
         guard let fingerprint else {
             throw S3Error(.serviceUnavailable, "This gateway has no certificate yet.")
         }
@@ -52,7 +52,7 @@ package struct AdminTokens: Sendable {
         }
         try await door.propose(.putJoinToken(put))
         logger.notice(
-            "a join token was made",
+            "join token created",
             metadata: ["token": "\(Hex.encode(token.id))", "role": "\(role.rawValue)"])
         return CreatedJoinToken(
             id: Hex.encode(token.id), token: token.text, expiresMilliseconds: expiry)
@@ -63,8 +63,7 @@ package struct AdminTokens: Sendable {
             .invalidRequest,
             "The body must be {\"role\": \"storage\" or \"gateway\", \"expiresSeconds\": "
                 + "\(GatewayLimits.joinTokenSeconds.lowerBound) to "
-                + "\(GatewayLimits.joinTokenSeconds.upperBound), \"label\": TEXT} with a label of "
-                + "at most \(GatewayLimits.keyLabelCharactersMax) characters.")
+                + "\(GatewayLimits.joinTokenSeconds.upperBound), \"label\": TEXT}.")
     }
 
     package func revoke(_ id: String) async throws {
@@ -73,7 +72,7 @@ package struct AdminTokens: Sendable {
                 .invalidRequest, "A join token's id is \(JoinToken.idBytes * 2) hex digits.")
         }
         try await door.propose(.revokeJoinToken(.with { $0.id = Data(bytes) }))
-        logger.notice("a join token was revoked", metadata: ["token": "\(id)"])
+        logger.notice("join token revoked", metadata: ["token": "\(id)"])
     }
 }
 

@@ -29,6 +29,12 @@ enum RoomReport {
         }
         let free = disks.reduce(0) { $0 + $1.freeBytes / 100 }
         let all = disks.reduce(free) { $0 + $1.usedBytes / 100 }
+        let fullCount = disks.count {
+            $0.usedBytes + $0.freeBytes > 0 && $0.freeBytes < PlacementLimits.refusalBytes
+        }
+        if fullCount > 0, disks.count - fullCount <= state.replicationFactor / 2 {
+            return "the cluster is full: add nodes or larger disks, or delete objects"
+        }
         guard all > 0, free * 100 < all * GatewayLimits.clusterFreePercentMin else { return nil }
         return "the storage nodes are \(100 - free * 100 / all) % full: add nodes or larger disks, "
             + "or delete objects"

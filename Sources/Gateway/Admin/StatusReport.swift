@@ -44,8 +44,8 @@ enum StatusReport {
         }
         let counts = state.partitionCounts
         var general: [String] = (problems[nil] ?? []).map(\.text)
-        if !isFresh { general.append("this gateway has not heard the cluster's leader lately") }
-        if leader == nil { general.append("no coordinator says that it leads the system range") }
+        if !isFresh { general.append("this gateway has lost contact with the coordinators") }
+        if leader == nil { general.append("the system range has no leader") }
         let coordinators = state.nodes(of: .coordinator).filter(\.isMember).count
         if replies.count < coordinators {
             general.append("\(replies.count) of \(coordinators) coordinators answer")
@@ -133,6 +133,6 @@ enum StatusReport {
         guard let longest = late.map(\.missingS).max() else { return nil }
         let copies = late.reduce(0) { $0 + $1.missingCopies }
         return "\(copies) copies of chunks are missing, some for \(longest / 60) min: the nodes "
-            + "that should have them are away or have no room, or no good copy is left"
+            + "that should have them are down or full, or no good copy is left"
     }
 }

@@ -98,7 +98,7 @@ package final class ChunksOverWire: ChunkDoor {
             errands.subtract(1, ordering: .relaxed)
             guard case .failure(let error) = result else { return }
             logger.debug(
-                "an errand was not run",
+                "background request to a storage node failed",
                 metadata: ["method": "\(method)", "node": "\(node)", "error": "\(error)"])
         }
     }

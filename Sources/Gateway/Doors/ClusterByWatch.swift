@@ -2,6 +2,7 @@ import ClusterView
 import Core
 import Messages
 import ObjectStore
+import Placement
 import Synchronization
 
 /// The cluster as the watch tells it, in the form that operations want.
@@ -69,7 +70,9 @@ package final class ClusterByWatch: ClusterDoor {
                 node.isMember && liveness.map { !$0.refusesWrites && $0.freeBytes > 0 } ?? false
             health[node.id] = ClusterSnapshot.Health(
                 state: state, acceptsWrites: takesWrites,
-                isSameZone: !zone.isEmpty && node.zone == zone, hasLeft: node.membership == .left)
+                isSameZone: !zone.isEmpty && node.zone == zone, hasLeft: node.membership == .left,
+                isFull: node.isMember && !takesWrites
+                    && liveness?.freeBytes ?? .max < PlacementLimits.refusalBytes)
         }
         return health
     }

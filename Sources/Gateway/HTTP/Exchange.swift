@@ -36,6 +36,10 @@ final class Exchange: @unchecked Sendable {
     /// What the client had still to take when ``isStuck()`` was asked last; -1 before.
     private let bytesLeft = Atomic<Int>(-1)
     private let clocks: any Clocks
+    /// Covers the request's document or the response's, until the response is sent.
+    var reservation: MemoryBudget.Reservation?
+    /// Set once the request is authenticated, unless by the root key, which cannot be revoked.
+    var grant: AccessGrant?
 
     init(
         _ request: Request, writer: consuming ResponseWriter, channel: any Channel, id: String,
@@ -116,6 +120,7 @@ final class Exchange: @unchecked Sendable {
     ///   answer was begun in vain (``AnswerBegunInVain``): the connection is to be closed.
     func send(_ reply: Reply) async throws {
         guard let writer = writer.take() else { preconditionFailure("a request has one answer") }
+        defer { reservation = nil }
         await stopReadingIfLast()
         if hasBegun {
             if reply.status >= 300, lateFailure == .brokenConnection { throw AnswerBegunInVain() }
@@ -191,6 +196,7 @@ final class Exchange: @unchecked Sendable {
         while true {
             stopWaiting()
             guard let piece = try await iterator.next() else { break }
+            try grant?.check()
             startWaiting()
             sentBytes += piece.readableBytes
             try await target.write(piece)
@@ -233,14 +239,23 @@ final class Exchange: @unchecked Sendable {
         try? await channel.setOption(.autoRead, value: false).get()
     }
 
-    /// Reads on a little, so that a client that is still sending gets to read the answer.
+    /// Discards the rest of the body, because closing with unread bytes resets the connection, and a
+    /// client that reads only after it has sent everything would lose the response. Closes the
+    /// connection of a client that is too slow, or takes too long in all.
     func drain() async {
-        guard hasUnreadBody, !expectsContinue else { return }
-        let deadline = clocks.monotonic.milliseconds + UInt64(GatewayLimits.drainMilliseconds)
-        let limit = receivedBytes + GatewayLimits.drainedBytesMax
-        while receivedBytes < limit, clocks.monotonic.milliseconds < deadline,
-            (try? await nextPiece()) != nil
-        {}
+        guard hasUnreadBody else { return }
+        // A client may send its body without waiting for 100 Continue.
+        expectsContinue = false
+        let progress = DrainProgress()
+        let interval = TimeAmount.milliseconds(Int64(GatewayLimits.drainMilliseconds))
+        let timer = channel.eventLoop.scheduleRepeatedTask(initialDelay: interval, delay: interval)
+        {
+            [channel] _ in
+            if !progress.endInterval() { channel.close(promise: nil) }
+        }
+        defer { timer.cancel() }
+        // An error ends the connection, as the end of the body does.
+        while let piece = try? await nextPiece() { progress.add(piece.readableBytes) }
     }
 }
 
@@ -256,7 +271,7 @@ enum LateFailure {
 /// See ``LateFailure/brokenConnection``.
 struct AnswerBegunInVain: Error, CustomStringConvertible {
     var description: String {
-        "its answer had begun: the connection ends, so that the client does not take it for done"
+        "the response had begun, so the connection was closed to signal the failure"
     }
 }
 

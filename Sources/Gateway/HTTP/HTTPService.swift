@@ -127,7 +127,7 @@ package final class HTTPService: Sendable {
             }
             for exchange in stalled where await exchange.isStuck() {
                 logger.info(
-                    "a connection is closed: its client has stopped",
+                    "connection closed: the client stopped sending or reading",
                     metadata: ["request.id": "\(exchange.id)"])
                 exchange.channel.close(promise: nil)
             }
@@ -172,7 +172,7 @@ package final class HTTPService: Sendable {
         } catch {
             logger.warning(
                 """
-                the kernel's table of sockets can't be read, so its last bytes are not waited for: \
+                cannot read the kernel's socket table, so shutdown does not wait for unsent data: \
                 slow downloads may be cut if the container or the machine ends with this process
                 """, metadata: ["error": "\(error)"])
             return 0

@@ -18,8 +18,6 @@ struct Authenticator: Sendable {
     struct Identity: Sendable {
         let proof: SigV4Proof
         let isRoot: Bool
-        /// The query carries the signature, which covers all of it.
-        var isPresigned = false
         /// The signature covers little: good for single objects only.
         var isVersion2 = false
     }
@@ -33,18 +31,21 @@ struct Authenticator: Sendable {
             let proof = try claim.verify(
                 head, secret: entry.secret, region: region, now: clocks.wall, keys: cache)
             try check(entry)
-            return Identity(
-                proof: proof, isRoot: entry.isRoot, isPresigned: claim.isPresigned)
+            return Identity(proof: proof, isRoot: entry.isRoot)
         }
         guard let claim = SigV2Claim.parse(head, query: query) else {
             throw S3Error(.accessDenied)
         }
         let entry = try entry(claim.accessKey)
         let proof = try claim.verify(
-            head, bucketOfHost: bucketOfHost, secret: entry.secret, now: clocks.wall)
+            SigV2Claim.head(head, completedBy: query), bucketOfHost: bucketOfHost,
+            secret: entry.secret, now: clocks.wall)
         try check(entry)
         return Identity(proof: proof, isRoot: entry.isRoot, isVersion2: true)
     }
+
+    /// For a key that has authenticated a request before.
+    func checkStillValid(_ accessKey: String) throws(S3Error) { try check(try entry(accessKey)) }
 
     private func entry(_ accessKey: String) throws(S3Error) -> AccessKeys.Entry {
         guard let entry = keys.entry(accessKey) else {

@@ -14,7 +14,8 @@ extension ObjectAttributes {
             case "content-encoding":
                 // `aws-chunked` is how the body travels, not what it is.
                 let value = field.value.split(separator: ",")
-                    .filter { Self.trimmed($0) != "aws-chunked" }.joined(separator: ",")
+                    .filter { Self.trimmed($0).lowercased() != "aws-chunked" }.joined(
+                        separator: ",")
                 if !value.isEmpty {
                     self.headers.append(Self.pair(field.name, Self.trimmed(value[...])))
                 }
@@ -63,6 +64,8 @@ extension ReadConditions {
 extension WriteConditions {
     init(_ headers: WriteConditionHeaders) {
         self.init(ifMatch: headers.ifMatch, ifNoneMatchAny: headers.isCreateOnly)
+        ifNoneMatch = headers.ifNoneMatch
+        size = headers.size
     }
 }
 

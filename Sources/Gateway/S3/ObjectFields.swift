@@ -4,10 +4,9 @@ import S3
 
 /// The header fields of an object, in answers.
 enum ObjectFields {
-    /// - Parameters:
-    ///   - query: Of a GET or HEAD: `response-content-type` and its like replace what is stored.
-    ///   - withChecksum: `x-amz-checksum-mode: ENABLED`, and all of the object is asked for.
-    static func of(_ info: ObjectInfo, query: S3Query, withChecksum: Bool) -> HTTPFields {
+    /// - Parameter query: Of a GET or HEAD: `response-content-type` and its like replace what is
+    ///   stored.
+    static func of(_ info: ObjectInfo, query: S3Query) -> HTTPFields {
         var fields = HTTPFields()
         fields.reserveCapacity(12)
         addValidators(info, to: &fields)
@@ -15,16 +14,22 @@ enum ObjectFields {
         addStored(info, query, to: &fields)
         for item in info.userMetadata {
             if let name = HTTPField.Name("x-amz-meta-" + item.name) {
-                fields.append(HTTPField(name: name, value: item.value))
+                fields.append(HTTPField(name: name, value: EncodedWords.encodeIfNeeded(item.value)))
             }
         }
         fields.append(HTTPField(name: .serverSideEncryption, value: "AES256"))
-        if withChecksum { add(info.checksum, partCount: info.partCount, to: &fields) }
         return fields
     }
 
-    /// What a 304 repeats, and what an answer to a write says.
-    static func addValidators(_ info: ObjectInfo, to fields: inout HTTPFields) {
+    /// A 304 repeats the fields of the 200 that caches go by (RFC 9110 section 15.4.5).
+    static func addNotModified(_ info: ObjectInfo, query: S3Query?, to fields: inout HTTPFields) {
+        addValidators(info, to: &fields)
+        var stored = HTTPFields()
+        addStored(info, query, to: &stored)
+        fields.append(contentsOf: stored.filter { $0.name == .cacheControl || $0.name == .expires })
+    }
+
+    private static func addValidators(_ info: ObjectInfo, to fields: inout HTTPFields) {
         fields.append(HTTPField(name: .eTag, value: ETag.quoted(info.etag)))
         fields.append(HTTPField(name: .lastModified, value: HTTPDate.format(info.modified)))
     }
@@ -56,7 +61,7 @@ enum ObjectFields {
     ]
 
     private static func addStored(
-        _ info: ObjectInfo, _ query: S3Query, to fields: inout HTTPFields
+        _ info: ObjectInfo, _ query: S3Query?, to fields: inout HTTPFields
     ) {
         var hasType = false
         for item in info.headers {
@@ -67,7 +72,7 @@ enum ObjectFields {
         if !hasType {
             fields.append(HTTPField(name: .contentType, value: "binary/octet-stream"))
         }
-        guard !query.isEmpty else { return }
+        guard let query, !query.isEmpty else { return }
         for (parameter, name) in overrides {
             if let value = query[parameter] { fields[name] = value }
         }

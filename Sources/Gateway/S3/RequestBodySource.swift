@@ -29,6 +29,7 @@ final class RequestBodySource: ByteSource {
                 try finish()
                 break
             }
+            try exchange.grant?.check()
             piece = next
             offset = 0
         }
@@ -49,6 +50,7 @@ final class RequestBodySource: ByteSource {
     @inline(never)
     private func finish() throws {
         let trailers = try decoder.finish()
+        try exchange.grant?.checkBeforeCommit()
         isEnded = true
         if protection.trailerName != nil {
             trailingChecksum = try protection.checksum(in: trailers).map { ObjectChecksum($0) }
@@ -91,17 +93,20 @@ extension Exchange {
     ///
     /// - Parameter isSummed: A checksum header is about this body, not about the object that the
     ///   request completes.
+    /// - Parameter reserve: Called with the most bytes that may come, before any is read.
     func collect(
         _ proof: SigV4Proof, bytesMax: Int, isSummed: Bool = true,
-        tooLarge: S3ErrorCode = .malformedXML
+        tooLarge: S3ErrorCode = .malformedXML, reserve: (Int) async throws -> Void = { _ in }
     ) async throws -> [UInt8] {
         let headers = isSummed ? head.headers : head.headers.withoutChecksums
         let protection = try BodyProtection(headers, payload: proof.payload)
-        guard protection.bytes <= bytesMax else { throw S3Error(tooLarge) }
+        guard protection.bytes ?? 0 <= bytesMax else { throw S3Error(tooLarge) }
+        try await reserve(protection.bytes ?? bytesMax)
         let source = RequestBodySource(self, proof, protection)
         var bytes: [UInt8] = []
-        bytes.reserveCapacity(protection.bytes)
+        bytes.reserveCapacity(protection.bytes ?? 0)
         while let piece = try await source.next() {
+            guard bytes.count + piece.readableBytes <= bytesMax else { throw S3Error(tooLarge) }
             bytes.append(contentsOf: piece.readableBytesView)
         }
         if let md5 = protection.md5, Digest.of(bytes, .md5) != md5 { throw S3Error(.badDigest) }

@@ -14,6 +14,7 @@ final class RequestMetrics: Sendable {
     private struct State {
         var counters: [Key: Counter] = [:]
         var timers: [String: Timer] = [:]
+        var inFlight = 0
     }
 
     private let state = Mutex(State())
@@ -52,7 +53,17 @@ final class RequestMetrics: Sendable {
         if sent > 0 { self.sent.increment(by: sent) }
     }
 
-    func set(inFlight count: Int) { inFlight.record(count) }
+    /// The gauge is set under the lock, so that its last value is the last count.
+    ///
+    /// - Returns: Requests in flight after the change.
+    @discardableResult
+    func addInFlight(_ change: Int) -> Int {
+        state.withLock { state in
+            state.inFlight += change
+            inFlight.record(state.inFlight)
+            return state.inFlight
+        }
+    }
 
     private func made(_ key: Key) -> Counter {
         Counter(

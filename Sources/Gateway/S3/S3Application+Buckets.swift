@@ -5,18 +5,27 @@ import S3
 extension S3Application {
     func listBuckets(_ request: S3Request) async throws -> Reply {
         let limit = try ListParameters.limit(request.query, "max-buckets", max: 10_000)
+        guard limit > 0 else {
+            throw S3Error.invalidArgument(
+                "max-buckets", "0", "Argument max-buckets must be an integer between 1 and 10000")
+        }
         if let wanted = request.query["bucket-region"], !configuration.isRegion(wanted) {
-            return .xml(200, Self.document(of: [], next: nil, prefix: nil))
+            return .xml(200, Self.document(of: [], next: nil, prefix: nil, region: nil))
         }
         let prefix = request.query["prefix"]
         let page = try await objects.listBuckets(
             prefix: prefix ?? "", after: request.query["continuation-token"] ?? "",
-            limit: max(limit, 1))
-        return .xml(200, Self.document(of: page.buckets, next: page.nextAfter, prefix: prefix))
+            limit: limit)
+        let isFiltered = ["max-buckets", "prefix", "continuation-token", "bucket-region"]
+            .contains(where: request.query.has)
+        let region = isFiltered ? request.query["bucket-region"] ?? configuration.location : nil
+        return .xml(
+            200,
+            Self.document(of: page.buckets, next: page.nextAfter, prefix: prefix, region: region))
     }
 
     private static func document(
-        of buckets: [BucketInfo], next: String?, prefix: String?
+        of buckets: [BucketInfo], next: String?, prefix: String?, region: String?
     ) -> [UInt8] {
         var xml = XMLWriter(capacity: 256 + buckets.count * 128)
         xml.openRoot("ListAllMyBucketsResult")
@@ -26,6 +35,7 @@ extension S3Application {
             xml.open("Bucket")
             xml.element("Name", bucket.name)
             xml.element("CreationDate", ISODate.format(bucket.created))
+            if let region { xml.element("BucketRegion", region) }
             xml.close("Bucket")
         }
         xml.close("Buckets")
@@ -40,7 +50,7 @@ extension S3Application {
         guard BucketName.isValid(name) else {
             throw S3Error(.invalidBucketName, details: [("BucketName", name)])
         }
-        let document = try await request.document()
+        let document = try await document(of: request)
         if let wanted = try CreateBucketDocument.locationConstraint(document),
             !configuration.isRegion(wanted)
         {
@@ -49,7 +59,14 @@ extension S3Application {
                 "The \(wanted) location constraint is incompatible for the region specific "
                     + "endpoint this request was sent to.")
         }
-        _ = try await objects.createBucket(name, owner: Self.owner)
+        do {
+            _ = try await objects.createBucket(name, owner: Self.owner)
+        } catch {
+            // S3 answers 200 in this region alone. Swift 6.3.1 crashes on this as a catch pattern.
+            guard error == .bucketAlreadyOwnedByYou, configuration.location == "us-east-1" else {
+                throw error
+            }
+        }
         var reply = Reply(200)
         reply.fields.append(HTTPField(name: .location, value: "/\(name)"))
         return reply

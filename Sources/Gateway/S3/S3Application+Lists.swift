@@ -25,11 +25,7 @@ extension S3Application {
         let token = request.query["continuation-token"]
         let startAfter = request.query["start-after"]
         var list = Self.list(try request.bucket(), parameters)
-        if let token {
-            guard !token.isEmpty else {
-                throw S3Error.invalidArgument(
-                    "continuation-token", token, "The continuation token provided is incorrect")
-            }
+        if let token, !token.isEmpty {
             list.start = .continuing(token: token)
         } else if let startAfter, !startAfter.isEmpty {
             list.start = .after(Array(startAfter.utf8))
@@ -45,6 +41,35 @@ extension S3Application {
         Self.write(
             page, parameters, withOwner: request.query["fetch-owner"] == "true", to: &xml)
         xml.close("ListBucketResult")
+        return .xml(200, xml.bytes)
+    }
+
+    /// No bucket has versioning, so each object is its own latest version, `null`.
+    func listObjectVersions(_ request: S3Request) async throws -> Reply {
+        let parameters = try ListParameters(request.query, limitName: "max-keys")
+        let marker = request.query["key-marker"] ?? ""
+        let version = request.query["version-id-marker"] ?? ""
+        guard version.isEmpty || version == "null" && !marker.isEmpty else {
+            throw S3Error.invalidArgument(
+                "version-id-marker", version,
+                marker.isEmpty
+                    ? "A version-id marker cannot be specified without a key marker."
+                    : "Invalid version id specified")
+        }
+        var list = Self.list(try request.bucket(), parameters)
+        if !marker.isEmpty { list.start = .after(Array(marker.utf8)) }
+        let page = try await objects.list(list)
+        var xml = XMLWriter(capacity: 512 + page.objects.count * 384)
+        xml.openRoot("ListVersionsResult")
+        Self.writeHead(parameters, list.bucket, page.isTruncated, to: &xml)
+        xml.element("KeyMarker", utf8: parameters.shown(marker.utf8))
+        xml.element("VersionIdMarker", version)
+        if page.isTruncated {
+            xml.element("NextKeyMarker", utf8: parameters.shown(page.nextMarker))
+            xml.element("NextVersionIdMarker", "null")
+        }
+        Self.write(page, parameters, withOwner: true, asVersions: true, to: &xml)
+        xml.close("ListVersionsResult")
         return .xml(200, xml.bytes)
     }
 
@@ -71,14 +96,20 @@ extension S3Application {
     }
 
     private static func write(
-        _ page: ListPage, _ parameters: ListParameters, withOwner: Bool, to xml: inout XMLWriter
+        _ page: ListPage, _ parameters: ListParameters, withOwner: Bool, asVersions: Bool = false,
+        to xml: inout XMLWriter
     ) {
+        let entry = asVersions ? "Version" : "Contents"
         for object in page.objects {
-            xml.open("Contents")
+            xml.open(entry)
             if parameters.isURLEncoded {
                 xml.element("Key", utf8: parameters.shown(object.key.bytes))
             } else {
                 xml.element("Key", utf8: object.key.bytes)
+            }
+            if asVersions {
+                xml.element("VersionId", "null")
+                xml.element("IsLatest", true)
             }
             xml.element("LastModified", ISODate.format(object.modified))
             xml.element("ETag", ETag.quoted(object.etag))
@@ -90,7 +121,7 @@ extension S3Application {
             xml.element("Size", object.size)
             if withOwner { xml.owner(owner) }
             xml.element("StorageClass", "STANDARD")
-            xml.close("Contents")
+            xml.close(entry)
         }
         for prefix in page.commonPrefixes {
             xml.open("CommonPrefixes")

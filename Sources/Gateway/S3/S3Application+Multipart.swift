@@ -9,7 +9,7 @@ extension S3Application {
         create.attributes = ObjectAttributes(request.headers)
         let algorithm = try request.checksumAlgorithm()
         create.checksum = algorithm.map { ObjectChecksum.Algorithm($0) }
-        create.checksumType = try request.checksumType(algorithm)
+        create.checksumType = try request.checksumType()
         let result = try await objects.createUpload(create)
         var xml = XMLWriter()
         xml.openRoot("InitiateMultipartUploadResult")
@@ -58,6 +58,7 @@ extension S3Application {
             }
             copy.sourceRange = first...last
         }
+        copy.checkAccess = { [grant = request.exchange.grant] in try grant?.checkBeforeCommit() }
         let part = try await request.exchange.breakingSilence(
             every: configuration.silenceMax, failingBy: .brokenConnection
         ) {
@@ -67,15 +68,18 @@ extension S3Application {
             200,
             CopyDocuments.result(
                 "CopyPartResult", etag: part.etag, modified: part.modified,
-                checksum: part.checksum?.named(partCount: 0)))
+                checksum: part.checksum?.named(partCount: 0), withType: false))
     }
 
     func completeUpload(_ request: S3Request) async throws -> Reply {
         let address = try request.upload()
         let conditions = WriteConditions(try WriteConditionHeaders(request.headers))
         let declared = try request.declaredChecksum()
-        let document = try CompleteDocument(
-            try await request.document(isSummed: false))
+        let type = try request.checksumType()
+        let document = try CompleteDocument(try await document(of: request, isSummed: false))
+        if let declared, declared.isComposite, declared.compositePartCount != document.parts.count {
+            throw ObjectStoreError.badDigest(declared: declared.algorithm.rawValue)
+        }
         var complete = CompleteUploadRequest(
             address,
             parts: document.parts.map {
@@ -84,7 +88,8 @@ extension S3Application {
                     checksum: $0.checksum.map { ObjectChecksum($0) })
             })
         complete.conditions = conditions
-        complete.declaredChecksum = declared
+        complete.declaredChecksum = declared.map { ObjectChecksum($0) }
+        complete.declaredType = type
         complete.declaredSize = try request.declaredObjectSize()
         let info = try await request.exchange.breakingSilence(
             every: configuration.silenceMax, failingBy: .document
@@ -93,7 +98,7 @@ extension S3Application {
         }
         var xml = XMLWriter()
         xml.openRoot("CompleteMultipartUploadResult")
-        xml.element("Location", "http://\(request.headers["host"] ?? "")\(request.head.path)")
+        xml.element("Location", request.head.location)
         xml.element("Bucket", address.object.bucket)
         xml.element("Key", utf8: address.object.key.bytes)
         xml.element("ETag", ETag.quoted(info.etag))
@@ -115,15 +120,8 @@ extension S3Application {
     func listParts(_ request: S3Request) async throws -> Reply {
         var list = ListPartsRequest(try request.upload())
         list.limit = try ListParameters.limit(request.query, "max-parts")
-        let marker = request.query["part-number-marker"] ?? ""
-        if !marker.isEmpty {
-            guard let after = Int(marker), (0...Int(Int32.max)).contains(after) else {
-                throw S3Error.invalidArgument(
-                    "part-number-marker", marker,
-                    "Argument part-number-marker must be an integer between 0 and 2147483647")
-            }
-            list.after = after
-        }
+        let marker = "part-number-marker"
+        list.after = try ListParameters.number(request.query[marker], named: marker) ?? 0
         let page = try await objects.listParts(list)
         let isURLEncoded = request.query["encoding-type"] == "url"
         let key = list.address.object.key.bytes
@@ -235,41 +233,18 @@ extension ChecksumType {
 
 extension S3Request {
     /// `x-amz-checksum-type`: how the checksum of an object in parts comes from those of its parts.
-    func checksumType(_ algorithm: ChecksumAlgorithm?) throws(S3Error) -> ChecksumType? {
-        guard let text = headers["x-amz-checksum-type"] else { return nil }
-        guard let algorithm else {
-            throw S3Error(
-                .invalidRequest,
-                "The x-amz-checksum-type header can only be used with the x-amz-checksum-algorithm "
-                    + "header.")
-        }
-        let type: ChecksumType
-        switch text.uppercased() {
-        case "COMPOSITE": type = .composite
-        case "FULL_OBJECT": type = .fullObject
+    func checksumType() throws(S3Error) -> ChecksumType? {
+        switch headers["x-amz-checksum-type"]?.uppercased() {
+        case nil: return nil
+        case "COMPOSITE": return .composite
+        case "FULL_OBJECT": return .fullObject
         default: throw S3Error(.invalidRequest, "Value for x-amz-checksum-type header is invalid.")
         }
-        guard algorithm.allows(composite: type == .composite) else {
-            throw S3Error(
-                .invalidRequest,
-                "The \(type.name) checksum type cannot be used with the "
-                    + "\(algorithm.rawValue.lowercased()) checksum algorithm.")
-        }
-        return type
     }
 
     /// `x-amz-checksum-…` of a whole object in parts: about the object, not about this request's
     /// body.
-    func declaredChecksum() throws(S3Error) -> ObjectChecksum? {
-        for field in headers {
-            guard let algorithm = ChecksumAlgorithm(headerName: field.name) else { continue }
-            guard let value = ChecksumValue(algorithm: algorithm, text: field.value) else {
-                throw S3Error(.invalidRequest, "Value for \(field.name) header is invalid.")
-            }
-            return ObjectChecksum(value)
-        }
-        return nil
-    }
+    func declaredChecksum() throws(S3Error) -> ChecksumValue? { try ChecksumValue(in: headers) }
 
     func declaredObjectSize() throws(S3Error) -> Int? {
         guard let text = headers["x-amz-mp-object-size"] else { return nil }

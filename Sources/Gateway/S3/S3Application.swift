@@ -4,7 +4,6 @@ import Logging
 import NIOCore
 import ObjectStore
 import S3
-import Synchronization
 
 /// Answers S3's requests: who is it, may it be, what is asked for, do it, say so.
 final class S3Application: HTTPApplication {
@@ -33,7 +32,6 @@ final class S3Application: HTTPApplication {
     private let metrics: RequestMetrics
     let logger: Logger
     private let clocks: any Clocks
-    private let inFlight = Atomic<Int>(0)
 
     init(
         configuration: Configuration, objects: ObjectService, authenticator: Authenticator,
@@ -52,9 +50,8 @@ final class S3Application: HTTPApplication {
 
     func respond(to exchange: Exchange) async throws {
         let start = ContinuousClock.now
-        let count = inFlight.add(1, ordering: .relaxed).newValue
-        metrics.set(inFlight: count)
-        defer { inFlight.subtract(1, ordering: .relaxed) }
+        let count = metrics.addInFlight(1)
+        defer { metrics.addInFlight(-1) }
         var operation = "Unknown"
         let reply: Reply
         if count > configuration.requestsInFlightMax {
@@ -80,9 +77,7 @@ final class S3Application: HTTPApplication {
         do {
             try HeaderRules.checkSizes(head)
             let query = try S3Query(head.query)
-            guard isFresh() else {
-                throw S3Error(.serviceUnavailable, "This gateway does not hear the cluster.")
-            }
+            guard isFresh() else { throw S3Error.noContact }
             let host = head.headers["host"]
             let bucketOfHost = S3Target.bucket(inHost: host, domain: configuration.domain)
             let identity = try authenticator.authenticate(
@@ -92,8 +87,14 @@ final class S3Application: HTTPApplication {
                 operation = "Admin"
                 return try await admin.reply(to: exchange, identity)
             }
-            if identity.isPresigned {
+            if !identity.isRoot {
+                exchange.grant = AccessGrant(
+                    accessKey: identity.proof.accessKey, authenticator: authenticator,
+                    isFresh: isFresh)
+            }
+            if !query.isEmpty {
                 try head.takeHeaders(from: query)
+                if identity.isVersion2 { head = SigV2Claim.head(head, completedBy: query) }
                 try HeaderRules.checkSizes(head)
             }
             let target = try S3Target(
@@ -103,7 +104,8 @@ final class S3Application: HTTPApplication {
             guard !identity.isVersion2 || SigV2Claim.allows(kind) else {
                 throw SigV4Claim.unsupported
             }
-            try HeaderRules.check(head.headers)
+            try HeaderRules.check(head.headers, method: head.method)
+            try HeaderRules.check(head.headers, fit: kind)
             let request = S3Request(
                 exchange: exchange, head: head, target: target, query: query,
                 proof: identity.proof)
@@ -121,11 +123,14 @@ final class S3Application: HTTPApplication {
         case .putObject: try await putObject(request)
         case .deleteObject: try await deleteObject(request)
         case .copyObject: try await copyObject(request)
-        case .getObjectACL, .getObjectTagging: try await objectSetting(operation, request)
-        case .listObjects: try await listObjects(request)
-        case .listObjectsV2: try await listObjectsV2(request)
+        case .getObjectACL, .getObjectTagging, .listObjectAnnotations:
+            try await objectSetting(operation, request)
+        case .getObjectAttributes: try await listing(request, objectAttributes)
+        case .listObjectVersions: try await listing(request, listObjectVersions)
+        case .listObjects: try await listing(request, listObjects)
+        case .listObjectsV2: try await listing(request, listObjectsV2)
         case .deleteObjects: try await deleteObjects(request)
-        case .listBuckets: try await listBuckets(request)
+        case .listBuckets: try await listing(request, listBuckets)
         case .createBucket: try await createBucket(request)
         case .headBucket: try await headBucket(request)
         case .deleteBucket: try await deleteBucket(request)
@@ -136,8 +141,8 @@ final class S3Application: HTTPApplication {
         case .uploadPartCopy: try await copyPart(request)
         case .completeMultipartUpload: try await completeUpload(request)
         case .abortMultipartUpload: try await abortUpload(request)
-        case .listParts: try await listParts(request)
-        case .listMultipartUploads: try await listUploads(request)
+        case .listParts: try await listing(request, listParts)
+        case .listMultipartUploads: try await listing(request, listUploads)
         case .notImplemented(let what): throw S3Error.notImplemented(what)
         case .methodNotAllowed: throw S3Error(.methodNotAllowed)
         }
@@ -152,12 +157,14 @@ final class S3Application: HTTPApplication {
             if let complaint = error.complaint {
                 logger.log(
                     level: complaint.isDamage ? .error : .info,
-                    "an operation was not done",
+                    "S3 operation failed",
                     metadata: ["request.id": "\(exchange.id)", "reason": "\(complaint.text)"])
             }
             var reply = refusal(S3Error(answering: error), exchange)
             if case .notModified(let info) = error {
-                ObjectFields.addValidators(info, to: &reply.fields)
+                // The query was parsed before the operation ran.
+                let query = try? S3Query(exchange.head.query)
+                ObjectFields.addNotModified(info, query: query, to: &reply.fields)
             }
             if case .invalidRange(let size) = error {
                 reply.fields.append(HTTPField(name: .contentRange, value: "bytes */\(size)"))

@@ -15,6 +15,7 @@ extension S3Error {
         case .tooManyBuckets: self.init(.tooManyBuckets)
         case .preconditionFailed(let condition):
             self.init(.preconditionFailed, details: [("Condition", condition)])
+        case .conditionalConflict: self.init(.conditionalRequestConflict)
         case .notModified: self.init(.notModified)
         case .invalidRange(let size):
             self.init(.invalidRange, details: [("ActualObjectSize", "\(size)")])
@@ -34,6 +35,8 @@ extension S3Error {
         case .incompleteBody: self.init(.incompleteBody)
         case .invalidRequest(let text): self.init(.invalidRequest, text)
         case .invalidArgument(let text): self.init(.invalidArgument, text)
+        case .slowDown(ObjectStoreError.clusterFull):
+            self.init(.slowDown, ObjectStoreError.clusterFull)
         case .slowDown: self.init(.slowDown)
         case .uncertain, .damaged: self.init(.internalError)
         }

@@ -41,11 +41,6 @@ struct S3Request {
         return number
     }
 
-    /// - Parameter isSummed: See ``Exchange/collect(_:bytesMax:isSummed:tooLarge:)``.
-    func document(isSummed: Bool = true) async throws -> [UInt8] {
-        try await exchange.collect(proof, bytesMax: S3Limits.xmlBytesMax, isSummed: isSummed)
-    }
-
     /// The only version of an object that was never versioned is `null`.
     func checkVersion() throws(S3Error) {
         guard let version = query["versionId"], version != "null" else { return }

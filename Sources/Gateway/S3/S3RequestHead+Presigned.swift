@@ -25,7 +25,7 @@ extension S3RequestHead {
             guard HTTPField.Name(name) != nil, HTTPField.isValidValue(parameter.value) else {
                 throw .invalidArgument(
                     parameter.name, parameter.value,
-                    "This parameter stands for a header, and no header can be like it.")
+                    "This parameter stands for a header, but is not a valid header.")
             }
             headers.append(name, parameter.value)
         }

@@ -391,6 +391,9 @@ package nonisolated struct ProtoWatchRequest: Sendable {
   /// of the last reply: liveness versions count within a term
   package var leaderTerm: UInt64 = 0
 
+  /// Not a watch: the reply, a bare status, comes once no gateway serves by an older revision.
+  package var barrier: UInt64 = 0
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -1080,7 +1083,7 @@ nonisolated extension ProtoHeartbeatReply: SwiftProtobuf.Message, SwiftProtobuf.
 
 nonisolated extension ProtoWatchRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".WatchRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}revision\0\u{3}liveness_version\0\u{3}wait_ms\0\u{3}leader_term\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}revision\0\u{3}liveness_version\0\u{3}wait_ms\0\u{3}leader_term\0\u{1}barrier\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1092,6 +1095,7 @@ nonisolated extension ProtoWatchRequest: SwiftProtobuf.Message, SwiftProtobuf._M
       case 2: try { try decoder.decodeSingularUInt64Field(value: &self.livenessVersion) }()
       case 3: try { try decoder.decodeSingularUInt32Field(value: &self.waitMs) }()
       case 4: try { try decoder.decodeSingularUInt64Field(value: &self.leaderTerm) }()
+      case 5: try { try decoder.decodeSingularUInt64Field(value: &self.barrier) }()
       default: break
       }
     }
@@ -1110,6 +1114,9 @@ nonisolated extension ProtoWatchRequest: SwiftProtobuf.Message, SwiftProtobuf._M
     if self.leaderTerm != 0 {
       try visitor.visitSingularUInt64Field(value: self.leaderTerm, fieldNumber: 4)
     }
+    if self.barrier != 0 {
+      try visitor.visitSingularUInt64Field(value: self.barrier, fieldNumber: 5)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1118,6 +1125,7 @@ nonisolated extension ProtoWatchRequest: SwiftProtobuf.Message, SwiftProtobuf._M
     if lhs.livenessVersion != rhs.livenessVersion {return false}
     if lhs.waitMs != rhs.waitMs {return false}
     if lhs.leaderTerm != rhs.leaderTerm {return false}
+    if lhs.barrier != rhs.barrier {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

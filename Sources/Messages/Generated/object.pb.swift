@@ -328,6 +328,9 @@ package nonisolated struct ProtoPart: Sendable {
   /// of its first byte in the object; set when the upload is completed
   package var offset: UInt64 = 0
 
+  /// CRC-64/NVME of a part whose upload names no algorithm; empty in parts that release 1 wrote.
+  package var defaultCrc: Data = Data()
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -789,7 +792,7 @@ nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoPart: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Part"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}number\0\u{1}size\0\u{1}etag\0\u{3}modified_ms\0\u{1}checksum\0\u{1}body\0\u{1}offset\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}number\0\u{1}size\0\u{1}etag\0\u{3}modified_ms\0\u{1}checksum\0\u{1}body\0\u{1}offset\0\u{3}default_crc\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -804,6 +807,7 @@ nonisolated extension ProtoPart: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
       case 5: try { try decoder.decodeSingularMessageField(value: &self._checksum) }()
       case 6: try { try decoder.decodeSingularMessageField(value: &self._body) }()
       case 7: try { try decoder.decodeSingularUInt64Field(value: &self.offset) }()
+      case 8: try { try decoder.decodeSingularBytesField(value: &self.defaultCrc) }()
       default: break
       }
     }
@@ -835,6 +839,9 @@ nonisolated extension ProtoPart: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
     if self.offset != 0 {
       try visitor.visitSingularUInt64Field(value: self.offset, fieldNumber: 7)
     }
+    if !self.defaultCrc.isEmpty {
+      try visitor.visitSingularBytesField(value: self.defaultCrc, fieldNumber: 8)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -846,6 +853,7 @@ nonisolated extension ProtoPart: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
     if lhs._checksum != rhs._checksum {return false}
     if lhs._body != rhs._body {return false}
     if lhs.offset != rhs.offset {return false}
+    if lhs.defaultCrc != rhs.defaultCrc {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

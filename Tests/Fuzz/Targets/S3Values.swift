@@ -101,7 +101,7 @@ private func checkProtection(_ lines: [String]) {
     guard let payload = try? PayloadMode(headers["x-amz-content-sha256"] ?? ""),
         let protection = try? BodyProtection(headers, payload: payload)
     else { return }
-    check(protection.bytes >= 0, "fewer than no bytes")
+    check(protection.bytes ?? 0 >= 0, "fewer than no bytes")
     _ = try? protection.checksum(in: headers)
     _ = try? protection.checksum(in: S3Headers())
 }

@@ -1,0 +1,129 @@
+/// Maps a request to its operation.
+///
+/// At most one parameter names a sub-resource, and it must fit the method and the target. A read
+/// ignores other parameters. A write is refused unless its operation takes every parameter, because
+/// an unknown one may be a sub-resource, and the plain operation would overwrite or delete.
+extension S3Operation {
+    package static func of(
+        _ head: S3RequestHead, target: S3Target, query: S3Query
+    ) -> S3Operation {
+        let method = head.method
+        guard target.bucket != nil else {
+            return method == "GET" ? .listBuckets : .methodNotAllowed
+        }
+        var subresource: String?
+        for parameter in query.parameters where subresources.contains(parameter.name) {
+            if let subresource {
+                return .notImplemented("\(method) ?\(subresource)&\(parameter.name)")
+            }
+            subresource = parameter.name
+        }
+        let operation =
+            target.key == nil
+            ? bucketOperation(method, subresource, query)
+            : objectOperation(head, subresource, query)
+        guard method != "GET", method != "HEAD", operation.isSupported,
+            let stray = operation.strayParameter(in: query, beside: subresource)
+        else { return operation }
+        return .notImplemented("\(method) ?\(stray)")
+    }
+
+    package var isSupported: Bool {
+        switch self {
+        case .notImplemented, .methodNotAllowed: false
+        default: true
+        }
+    }
+
+    /// Every sub-resource of S3's buckets and objects, supported or not.
+    private static let subresources = Set(
+        BucketSetting.allCases.map(\.rawValue) + [
+            "abac", "analytics", "annotation", "append", "attributes", "delete",
+            "intelligent-tiering", "inventory", "legal-hold", "metadataAnnotationTable",
+            "metadataConfiguration", "metadataInventoryTable", "metadataJournalTable",
+            "metadataTable", "metrics", "renameObject", "restore", "retention", "select", "session",
+            "torrent", "uploadId", "uploads", "versions",
+        ])
+
+    private static func bucketOperation(
+        _ method: String, _ subresource: String?, _ query: S3Query
+    ) -> S3Operation {
+        switch (method, subresource) {
+        case ("GET", nil):
+            guard let type = query["list-type"] else { return .listObjects }
+            return type == "2" ? .listObjectsV2 : .notImplemented("list-type=\(type)")
+        case ("HEAD", nil): return .headBucket
+        case ("PUT", nil): return .createBucket
+        case ("DELETE", nil): return .deleteBucket
+        case ("GET", "uploads"): return .listMultipartUploads
+        case ("GET", "versions"): return .listObjectVersions
+        case ("POST", "delete"): return .deleteObjects
+        default: break
+        }
+        if let setting = subresource.flatMap(BucketSetting.init(rawValue:)) {
+            if method == "GET" { return .getBucketSetting(setting) }
+            if method == "DELETE", setting.isDeletable { return .deleteBucketSetting(setting) }
+        }
+        return unsupported(method, subresource)
+    }
+
+    private static func objectOperation(
+        _ head: S3RequestHead, _ subresource: String?, _ query: S3Query
+    ) -> S3Operation {
+        switch (head.method, subresource) {
+        case ("GET", nil): .getObject
+        case ("HEAD", nil): .headObject
+        case ("PUT", nil): head.headers.has("x-amz-copy-source") ? .copyObject : .putObject
+        case ("DELETE", nil): .deleteObject
+        case ("GET", "acl"): .getObjectACL
+        case ("GET", "tagging"): .getObjectTagging
+        case ("GET", "attributes"): .getObjectAttributes
+        case ("GET", "annotation") where !query.has("annotationName"): .listObjectAnnotations
+        case ("POST", "uploads"): .createMultipartUpload
+        case ("GET", "uploadId"): .listParts
+        case ("POST", "uploadId"): .completeMultipartUpload
+        case ("DELETE", "uploadId"): .abortMultipartUpload
+        case ("PUT", "uploadId"):
+            head.headers.has("x-amz-copy-source") ? .uploadPartCopy : .uploadPart
+        default: unsupported(head.method, subresource)
+        }
+    }
+
+    private static func unsupported(_ method: String, _ subresource: String?) -> S3Operation {
+        if let subresource { return .notImplemented("\(method) ?\(subresource)") }
+        switch method {
+        case "POST": return .notImplemented("POST Object")
+        case "OPTIONS": return .notImplemented("OPTIONS")
+        default: return .methodNotAllowed
+        }
+    }
+
+    /// The first parameter that this write does not take, or takes only once.
+    private func strayParameter(in query: S3Query, beside subresource: String?) -> String? {
+        var own: String? =
+            switch self {
+            case .deleteObject: "versionId"
+            case .uploadPart, .uploadPartCopy: "partNumber"
+            default: nil
+            }
+        for parameter in query.parameters where parameter.name != subresource {
+            if parameter.name == own {
+                own = nil
+            } else if !Self.selectsNothing(parameter.name.lowercased()) {
+                return parameter.name
+            }
+        }
+        return nil
+    }
+
+    /// Signatures, headers that presigners move into the query, and the `x-` names that S3 leaves
+    /// to applications.
+    private static func selectsNothing(_ name: String) -> Bool {
+        name.hasPrefix("x-") || name.hasPrefix("response-") || presigned.contains(name)
+    }
+
+    private static let presigned: Set<String> = [
+        "awsaccesskeyid", "signature", "expires", "cache-control", "content-disposition",
+        "content-encoding", "content-language", "content-length", "content-md5", "content-type",
+    ]
+}
