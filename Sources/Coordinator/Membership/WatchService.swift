@@ -2,21 +2,43 @@ import ClusterView
 import Core
 import Messages
 import NIOCore
+import Synchronization
 import Wire
 
 /// Answers `cluster.watch`: at once where there is something new, else when there is, or when the
 /// caller has waited long enough. Every answer is checked to come from the leader, so that who
 /// hears one knows that its view was not stale.
-struct WatchService: Sendable {
+final class WatchService: Sendable {
     let consensus: any Consensus
     let mirror: SystemMirror
     let nodes: NodeKeeper
     let changed: ChangeSignal
+    private let clocks: any Clocks
+    private let gateways = Mutex(GatewayRevisions())
+    /// Raised by each gateway's watch.
+    private let progressed = ChangeSignal()
+
+    init(
+        consensus: any Consensus, mirror: SystemMirror, nodes: NodeKeeper, changed: ChangeSignal,
+        clocks: any Clocks
+    ) {
+        self.consensus = consensus
+        self.mirror = mirror
+        self.nodes = nodes
+        self.changed = changed
+        self.clocks = clocks
+    }
 
     func answer(_ call: ServerCall) async throws -> ProtoWatchReply {
         let request: ProtoWatchRequest = try call.decode()
         let generation = changed.generation
         guard consensus.isLeader(.system) else { return await notLeader() }
+        if request.barrier > 0 { return await barrier(request.barrier, call) }
+        if call.peer.role == .gateway {
+            let now = clocks.monotonic
+            gateways.withLock { $0.record(call.peer.node, revision: request.revision, at: now) }
+            progressed.raise()
+        }
         var picture = await nodes.picture
         if !isNew(request, picture.version, picture.term) {
             let wait = min(Int64(request.waitMs), Int64(CoordinatorLimits.watchMillisecondsMax))
@@ -30,7 +52,7 @@ struct WatchService: Sendable {
         guard case .done(let bytes) = outcome else { return await notLeader() }
         let answer = try ProtoSystemAnswer(serializedBytes: bytes)
         guard answer.failure == .none else {
-            throw WireFailure(.internalError, "\(answer.failure): \(answer.detail)")
+            throw WireFailure(.internalError, answer.failure.summary(answer.detail))
         }
         return .with { reply in
             reply.status = .done
@@ -43,6 +65,28 @@ struct WatchService: Sendable {
             reply.livenessVersion = picture.version
             reply.leaderTerm = picture.term
         }
+    }
+
+    /// Waits until each gateway has applied `revision` or has a stale view, which takes no longer
+    /// than a view stays fresh.
+    private func barrier(_ revision: UInt64, _ call: ServerCall) async -> ProtoWatchReply {
+        let end = clocks.monotonic.milliseconds + ClusterViewLimits.staleAfterMilliseconds
+        while clocks.monotonic.milliseconds < end {
+            let generation = progressed.generation
+            guard !call.isOver, let liveness = await nodes.currentEntries else {
+                return await notLeader()
+            }
+            let expected = mirror.state.nodes(of: .gateway).filter { node in
+                let state = liveness[node.id]?.state
+                return node.isMember && state != .down && state != .stopped
+            }.map(\.id)
+            let now = clocks.monotonic
+            if gateways.withLock({ $0.haveApplied(revision, expected: expected, at: now) }) {
+                break
+            }
+            await progressed.wait(past: generation, atMost: .milliseconds(100), on: call.eventLoop)
+        }
+        return .with { $0.status = .done }
     }
 
     private func isNew(_ request: ProtoWatchRequest, _ version: UInt64, _ term: UInt64) -> Bool {
