@@ -90,6 +90,9 @@ package final class Coordinator: Service {
     private let base: Foundation
     private let formation: Formation
     private let follower: ClusterFollower
+    private let probes: CoordinatorProbes
+    /// When nothing but a pending promotion first kept this node from being ready.
+    private let promotionAwaitedSince = Mutex<MonotonicTime?>(nil)
     private let running = Mutex<(any RunningConsensus)?>(nil)
     private let heartbeats = Mutex<Heartbeats?>(nil)
     private let backlog = RepairBacklog()
@@ -114,6 +117,7 @@ package final class Coordinator: Service {
                 let found = await seeds()
                 return found.contains(own) ? found : found + [own]
             })
+        probes = CoordinatorProbes(me: configuration.me.node, pool: base.pool, follower: follower)
         base.server.setRoutes(FormationService.routes(to: formation))
     }
 
@@ -126,15 +130,29 @@ package final class Coordinator: Service {
             return "not part of a cluster yet: \(await formation.waitsFor)"
         }
         guard follower.isFresh else {
-            return "the cluster's leader is not heard: "
-                + (follower.problem ?? "coordinators are being asked")
+            return "no contact with the cluster leader: "
+                + (follower.problem ?? "contacting the coordinators")
         }
-        let readiness = GroupReadiness(me: configuration.me.node, cluster: follower.state)
+        let readiness = GroupReadiness(
+            me: configuration.me.node, coordinators: probes.coordinators(of: follower.state),
+            expectedCount: configuration.policy.expectedCount)
+        var pending: RangeID?
         for range in consensus.ranges {
             let group = await consensus.state(of: range)
             if let problem = readiness.problem(of: range, group) { return problem }
+            if let group, readiness.awaitsPromotion(in: group) { pending = pending ?? range }
         }
-        return nil
+        guard let pending, keepsWaitingForPromotion() else { return nil }
+        return "this coordinator is waiting to become a voter of \(pending)"
+    }
+
+    private func keepsWaitingForPromotion() -> Bool {
+        let now = base.clocks.monotonic
+        let since = promotionAwaitedSince.withLock { since in
+            since = since ?? now
+            return since ?? now
+        }
+        return now.milliseconds < since.milliseconds + GroupReadiness.promotionWaitMilliseconds
     }
 
     /// Its machine is about to go: tells the cluster, for good, and hands its leaderships over.
@@ -149,9 +167,9 @@ package final class Coordinator: Service {
     /// What others would wait for, or lose, if this node went now; `nil` where it may go.
     package func keepsIt() async -> String? {
         guard let consensus = running.withLock({ $0 }) else {
-            return await formation.formed == nil ? nil : "its disk is being read"
+            return await formation.formed == nil ? nil : "it is still loading its data"
         }
-        guard follower.isFresh else { return "the cluster's leader is not heard" }
+        guard follower.isFresh else { return "no contact with the cluster leader" }
         return await Departure(me: configuration.me.node, liveness: follower.state.liveness)
             .obstacle(consensus)
     }
@@ -222,8 +240,8 @@ package final class Coordinator: Service {
         }
         let duties = Duties(
             configuration: configuration, base: base, consensus: consensus, mirror: mirror,
-            keeper: keeper, proposal: proposal, changed: changed, leadership: leadership,
-            obstacles: obstacles, backlog: backlog)
+            keeper: keeper, probes: probes, proposal: proposal, changed: changed,
+            leadership: leadership, obstacles: obstacles, backlog: backlog)
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { try await consensus.run() }
             group.addTask { await self.follower.run() }
@@ -264,7 +282,8 @@ package final class Coordinator: Service {
         var routes = FormationService.routes(to: formation)
         consensus.addRoutes(to: &routes)
         let watch = WatchService(
-            consensus: consensus, mirror: mirror, nodes: keeper, changed: changed)
+            consensus: consensus, mirror: mirror, nodes: keeper, changed: changed,
+            clocks: base.clocks)
         let status = StatusService(
             me: configuration.me.node, proposal: proposal, consensus: consensus, mirror: mirror,
             nodes: keeper, obstacles: obstacles, clocks: base.clocks)

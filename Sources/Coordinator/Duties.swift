@@ -14,6 +14,7 @@ struct Duties: Sendable {
     let consensus: any Consensus
     let mirror: SystemMirror
     let keeper: NodeKeeper
+    let probes: CoordinatorProbes
     let proposal: FormationProposal
     let changed: ChangeSignal
     let leadership: LeadershipRelay
@@ -27,8 +28,9 @@ struct Duties: Sendable {
             consensus: consensus, mirror: mirror, nodes: keeper, obstacles: obstacles,
             pool: base.pool, clocks: base.clocks, logger: base.logger)
         let voters = VoterKeeper(
-            consensus: consensus, mirror: mirror, logger: base.logger, me: configuration.me.node,
-            pool: base.pool, clocks: base.clocks)
+            consensus: consensus, mirror: mirror, probes: probes,
+            expectedCount: configuration.policy.expectedCount, clocks: base.clocks,
+            logger: base.logger)
         let mirrorKeeper = MirrorKeeper(
             mirror: mirror, nodes: keeper, changed: changed, leadership: leadership,
             clocks: base.clocks, logger: base.logger)
@@ -106,7 +108,7 @@ struct Duties: Sendable {
         }
         if result?.failure == ProtoCatalogueFailure.none {
             base.logger.notice(
-                "the cluster was initialized", metadata: ["cluster": "\(proposal.cluster)"])
+                "cluster initialized", metadata: ["cluster": "\(proposal.cluster)"])
         }
     }
 }

@@ -1,6 +1,4 @@
-import ClusterView
 import Core
-import Messages
 import Testing
 
 @testable import Coordinator
@@ -14,34 +12,41 @@ import Testing
         voters: [UInt64], learners: [UInt64] = [], leader: UInt64? = 1, up: [UInt64],
         lost: [UInt64] = [], isBehind: Bool = false
     ) -> String? {
-        var cluster = ClusterState()
-        let isTaken = cluster.apply(
-            ProtoChanges.with {
-                $0.revision = 1
-                $0.nodes = (1...Self.me).map { number in
-                    .with {
-                        $0.id = node(number).data
-                        $0.role = .coordinator
-                        $0.membership = lost.contains(number) ? .lost : .member
-                    }
-                }
-            })
-        #expect(isTaken)
-        cluster.apply(
-            up.map { number in
-                ProtoNodeLiveness.with {
-                    $0.node = node(number).data
-                    $0.state = .up
-                    $0.isHeard = true
-                }
-            })
-        let group = ConsensusState(
+        readiness(up: up, lost: lost).problem(
+            of: RangeID(rawValue: 1),
+            group(voters: voters, learners: learners, leader: leader, isBehind: isBehind))
+    }
+
+    /// Coordinators have joined in the order of their numbers.
+    private func readiness(me: UInt64 = me, up: [UInt64], lost: [UInt64] = []) -> GroupReadiness {
+        var coordinators: [NodeID: VoterPlan.Coordinator] = [:]
+        for number in Set(1...Self.me).union(up) {
+            let health: VoterPlan.Health =
+                up.contains(number) ? .healthy : lost.contains(number) ? .lost : .silent
+            coordinators[node(number)] = .init(health, zone: "", joinedMilliseconds: Int64(number))
+        }
+        return GroupReadiness(me: node(me), coordinators: coordinators, expectedCount: 3)
+    }
+
+    private func group(
+        voters: [UInt64], learners: [UInt64], leader: UInt64? = 1, isBehind: Bool = false
+    ) -> ConsensusState {
+        ConsensusState(
             leader: leader.map(node), isLeader: false, term: 1, commitIndex: 9, appliedIndex: 9,
             logFirstIndex: 1, voters: voters.map(node),
             learners: Dictionary(uniqueKeysWithValues: learners.map { (node($0), false) }),
             behind: isBehind ? [node(Self.me)] : [])
-        return GroupReadiness(me: node(Self.me), cluster: cluster)
-            .problem(of: RangeID(rawValue: 1), group)
+    }
+
+    @Test func `a learner awaits promotion only if the leader is going to promote it`() {
+        func awaits(_ me: UInt64, voters: [UInt64], learners: [UInt64]) -> Bool {
+            readiness(me: me, up: voters + learners)
+                .awaitsPromotion(in: group(voters: voters, learners: learners))
+        }
+        #expect(!awaits(4, voters: [1, 2, 3], learners: [4]))
+        #expect(awaits(4, voters: [1, 2, 3], learners: [4, 5]))
+        #expect(awaits(6, voters: [1, 2, 3, 4, 5], learners: [6]))
+        #expect(!awaits(1, voters: [2, 3, 4, 5, 6], learners: [1]))
     }
 
     @Test func `a replacement is ready once it votes`() {

@@ -10,15 +10,21 @@ import Testing
         voters: [UInt64], learners: [UInt64: Bool] = [:], healthy: [UInt64],
         silent: [UInt64] = [], lost: [UInt64] = [], left: [UInt64] = []
     ) -> VoterPlan.Step {
-        var coordinators: [NodeID: VoterPlan.Health] = [:]
-        for number in healthy { coordinators[node(number)] = .healthy }
-        for number in silent { coordinators[node(number)] = .silent }
-        for number in lost { coordinators[node(number)] = .lost }
-        for number in left { coordinators[node(number)] = .left }
+        var coordinators: [NodeID: VoterPlan.Coordinator] = [:]
+        let lists: [(VoterPlan.Health, [UInt64])] = [
+            (.healthy, healthy), (.silent, silent), (.lost, lost), (.left, left),
+        ]
+        for (health, numbers) in lists {
+            // Lower numbers count as newer, so no healthy voter is exchanged here.
+            for number in numbers {
+                coordinators[node(number)] = .init(
+                    health, zone: "", joinedMilliseconds: -Int64(number))
+            }
+        }
         return VoterPlan(
             voters: voters.map(node),
             learners: Dictionary(uniqueKeysWithValues: learners.map { (node($0), $1) }),
-            coordinators: coordinators
+            coordinators: coordinators, expectedCount: 3
         ).next
     }
 
@@ -37,7 +43,10 @@ import Testing
             plan(voters: [1, 2, 3], learners: [4: false], healthy: [1, 2, 3, 4, 5])
                 == .addLearner(node(5)))
         #expect(
-            plan(voters: [1, 2, 3], learners: [4: true], healthy: [1, 2, 3, 4, 5])
+            plan(voters: [1, 2, 3], learners: [4: true, 5: false], healthy: [1, 2, 3, 4, 5])
+                == .none)
+        #expect(
+            plan(voters: [1, 2, 3], learners: [4: true, 5: true], healthy: [1, 2, 3, 4, 5])
                 == .promote(node(4)))
         #expect(plan(voters: [1, 2, 3, 4], healthy: [1, 2, 3, 4, 5]) == .addLearner(node(5)))
     }

@@ -1,44 +1,41 @@
-import ClusterView
 import Core
 
 /// Whether a coordinator does its part in a group. Pure. Whoever replaces coordinators one after
 /// the other waits for it: a group that still needs the vote of the one before may not outlive the
 /// next.
 struct GroupReadiness {
+    /// How long a caught-up learner waits for a promotion that no failure calls for. A leader that
+    /// runs an older release never makes it.
+    static let promotionWaitMilliseconds: UInt64 = 20_000
+
     let me: NodeID
-    /// As the system range's leader tells it.
-    let cluster: ClusterState
+    let coordinators: [NodeID: VoterPlan.Coordinator]
+    /// BOOTSTRAP_EXPECT.
+    let expectedCount: Int
 
     /// - Parameter group: As this coordinator knows it; `nil` where it knows nothing.
     /// - Returns: Why not, for operators; `nil` where it has all and votes, or stands by while all
     ///   voters are up.
     func problem(of range: RangeID, _ group: ConsensusState?) -> String? {
-        guard let group, group.leader != nil else {
-            return "\(range) has no leader that is known here"
-        }
+        guard let group, group.leader != nil else { return "\(range) has no known leader" }
         // The entry that made it a member comes with all that was there by then.
         let isMember = group.voters.contains(me) || group.learners[me] != nil
         guard isMember, !group.behind.contains(me) else {
-            return "its copy of \(range) is being filled"
+            return "this coordinator's replica of \(range) is catching up"
         }
-        if group.voters.contains(me) { return nil }
-        let plan = VoterPlan(
-            voters: group.voters, learners: group.learners, coordinators: coordinators)
-        if plan.isComplete { return nil }
-        return "\(range) misses a voter, whose place this coordinator may have to take"
+        if group.voters.contains(me) || plan(group).isComplete { return nil }
+        return "\(range) is missing a voter, which this standby coordinator may have to replace"
     }
 
-    private var coordinators: [NodeID: VoterPlan.Health] {
-        var health: [NodeID: VoterPlan.Health] = [:]
-        for node in cluster.nodes(of: .coordinator) {
-            switch node.membership {
-            case .left: health[node.id] = .left
-            case .lost: health[node.id] = .lost
-            default:
-                let isUp = cluster.liveness[node.id]?.state == .up
-                health[node.id] = isUp ? .healthy : .silent
-            }
-        }
-        return health
+    /// Whether this coordinator is a learner that the leader is expected to promote.
+    func awaitsPromotion(in group: ConsensusState) -> Bool {
+        !group.voters.contains(me) && plan(group).preferredVoters.contains(me)
+    }
+
+    /// Only the leader knows which learners have caught up: assume that all have.
+    private func plan(_ group: ConsensusState) -> VoterPlan {
+        VoterPlan(
+            voters: group.voters, learners: group.learners.mapValues { _ in true },
+            coordinators: coordinators, expectedCount: expectedCount)
     }
 }

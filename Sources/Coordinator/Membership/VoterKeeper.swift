@@ -1,69 +1,72 @@
 import ClusterView
 import Core
 import Logging
-import Messages
 import NIOCore
-import Wire
 
 /// Brings the membership of the groups that this node leads where ``VoterPlan`` wants it.
 struct VoterKeeper: Sendable {
     let consensus: any Consensus
     let mirror: SystemMirror
-    let logger: Logger
-    let me: NodeID
-    let pool: WirePool
+    let probes: CoordinatorProbes
+    /// BOOTSTRAP_EXPECT.
+    let expectedCount: Int
     let clocks: any Clocks
+    let logger: Logger
 
-    static let askDeadline = TimeAmount.seconds(1)
     static let pause = Duration.seconds(1)
     static let changeDeadline = TimeAmount.seconds(5)
+    /// Steps for one group in one round: a replacement follows a removal without a pause.
+    static let stepsMax = 4
 
     /// Goes on until cancelled.
     func run() async throws {
         while !Task.isCancelled {
             try await clocks.sleep(for: Self.pause)
-            let led = consensus.ranges.filter { consensus.isLeader($0) }
-            guard !led.isEmpty else { continue }
-            let health = await lookAround()
-            for range in led { await step(range, health) }
-        }
-    }
-
-    private func lookAround() async -> [NodeID: VoterPlan.Health] {
-        var health: [NodeID: VoterPlan.Health] = [:]
-        for node in mirror.state.nodes(of: .coordinator) {
-            switch node.membership {
-            case .left: health[node.id] = .left
-            case .lost: health[node.id] = .lost
-            default: health[node.id] = await answers(node.id) ? .healthy : .silent
+            await probes.probe(mirror.state)
+            for range in consensus.ranges where consensus.isLeader(range) {
+                for _ in 0..<Self.stepsMax {
+                    guard await step(range) else { break }
+                }
             }
         }
-        return health
     }
 
-    private func answers(_ node: NodeID) async -> Bool {
-        if node == me { return true }
-        let answer = try? await pool.call(
-            .formationProbe, to: node, ProtoProbeRequest(), deadline: pool.now + Self.askDeadline,
-            as: ProtoProbeReply.self)
-        return answer != nil
-    }
-
-    private func step(_ range: RangeID, _ health: [NodeID: VoterPlan.Health]) async {
-        guard let group = await consensus.state(of: range), group.isLeader else { return }
+    /// - Returns: Whether the membership has changed.
+    private func step(_ range: RangeID) async -> Bool {
+        guard let group = await consensus.state(of: range), group.isLeader else { return false }
+        let state = mirror.state
+        var coordinators = probes.coordinators(of: state)
         // Before the founders are in the catalogue nobody is taken for removed.
-        guard group.voters.allSatisfy({ health[$0] != nil }) else { return }
+        guard group.voters.allSatisfy({ coordinators[$0] != nil }) else { return false }
         // Who answers and lacks entries is as good as nobody for a majority.
-        var health = health
-        for voter in group.behind where health[voter] == .healthy { health[voter] = .silent }
+        for voter in group.behind where coordinators[voter]?.health == .healthy {
+            coordinators[voter]?.health = .silent
+        }
         let step = VoterPlan(
-            voters: group.voters, learners: group.learners, coordinators: health
+            voters: group.voters, learners: group.learners, coordinators: coordinators,
+            expectedCount: expectedCount
         ).next
-        guard step != .none else { return }
+        guard let (change, node) = Self.describe(step, in: group) else { return false }
         let isDone = await consensus.change(
             range, step, deadline: consensus.now + Self.changeDeadline)
         logger.notice(
-            "the membership of a group \(isDone ? "was" : "could not be") changed",
-            metadata: ["range": "\(range)", "step": "\(step)"])
+            isDone ? "Raft membership changed" : "Raft membership change failed; retrying",
+            metadata: [
+                "range": "\(range)", "step": "\(change)",
+                "node": "\(state.nodes[node]?.label ?? "unknown") \(node)",
+            ])
+        return isDone
+    }
+
+    private static func describe(
+        _ step: VoterPlan.Step, in group: ConsensusState
+    ) -> (change: String, node: NodeID)? {
+        switch step {
+        case .none: nil
+        case .addLearner(let node): ("add learner", node)
+        case .promote(let node): ("promote to voter", node)
+        case .remove(let node):
+            (group.voters.contains(node) ? "remove voter" : "remove learner", node)
+        }
     }
 }

@@ -2,27 +2,43 @@ import Core
 import Raft
 
 /// Decides the next step that brings one Raft group's membership where it should be. Pure; asked by
-/// the group's leader again and again, one step at a time (single-server changes, thesis 4.1).
+/// the group's leader again and again, one step at a time (single-server changes, thesis 4.1). It
+/// keeps no state between steps, so any later leader can continue.
 ///
-/// Rules:
-/// - Voters: the largest odd number of coordinators that are members, at most ``votersMax``. Their
-///   number shrinks only when an operator removes some.
+/// Rules (decision 33):
+/// - Voters: the largest odd number of healthy, caught-up coordinators, at most ``votersMax``.
 /// - A newcomer is a learner until it has caught up; others are so meanwhile, for it may never be
 ///   able to. Who is not needed as a voter stays one: it has
 ///   a copy by the time it is (decision 18).
-/// - A lost voter goes once its replacement has caught up, and the replacement votes after that:
-///   at no moment does the group depend on a replacement that may be lost as well (decision 13).
+/// - A voter that is down or lost is removed once a learner has caught up, and the learner votes
+///   after that: the group never depends on a replacement that may fail as well (decision 13).
+/// - Without a replacement the group shrinks, but not below three voters or ``expectedCount``.
+/// - Voters are spread over zones. A group of five prefers the newest coordinators.
 /// - Only while a majority of the voters is healthy. Otherwise nothing happens: an operator
 ///   decides.
 package struct VoterPlan: Equatable, Sendable {
     package enum Health: Equatable, Sendable {
         case healthy
-        /// Silent, but not for long enough to be given up.
+        /// Missed a probe, or lags behind the log: not counted on, and not replaced yet.
         case silent
-        /// Silent longer than REPAIR_DELAY: replaced where there is a replacement.
+        /// Shut down, or missed several probes in a row: a learner may take its vote.
+        case down
+        /// No heartbeat within REPAIR_DELAY.
         case lost
         /// Removed by an operator: goes, replaced or not.
         case left
+    }
+
+    package struct Coordinator: Equatable, Sendable {
+        package var health: Health
+        package var zone: String
+        package var joinedMilliseconds: Int64
+
+        package init(_ health: Health, zone: String, joinedMilliseconds: Int64) {
+            self.health = health
+            self.zone = zone
+            self.joinedMilliseconds = joinedMilliseconds
+        }
     }
 
     package enum Step: Equatable, Sendable {
@@ -33,44 +49,92 @@ package struct VoterPlan: Equatable, Sendable {
     }
 
     package static let votersMax = 5
+    /// The smallest group that tolerates a failure.
+    private static let faultTolerantCount = 3
 
     package var voters: [NodeID]
     /// Learners and whether each has caught up with the log.
     package var learners: [NodeID: Bool]
     /// All coordinators of the catalogue.
-    package var coordinators: [NodeID: Health]
+    package var coordinators: [NodeID: Coordinator]
+    /// BOOTSTRAP_EXPECT: only an operator takes the group below this number of voters.
+    package var expectedCount: Int
 
     package init(
-        voters: [NodeID], learners: [NodeID: Bool], coordinators: [NodeID: Health]
+        voters: [NodeID], learners: [NodeID: Bool], coordinators: [NodeID: Coordinator],
+        expectedCount: Int
     ) {
         self.voters = voters.sorted()
         self.learners = learners
         self.coordinators = coordinators
+        self.expectedCount = expectedCount
     }
 
     package var next: Step {
-        let left = voters.filter { health($0) == .left }
-        let lost = voters.filter { health($0) == .lost }
-        let kept = voters.count - lost.count - left.count
-        let healthy = voters.filter { health($0) == .healthy }
-        guard healthy.count * 2 > voters.count else { return .none }
-
-        if let gone = learners.keys.sorted().first(where: { isGone($0) }) {
-            return .remove(gone)
-        }
-        if let gone = left.first { return .remove(gone) }
-        if let gone = lost.first, kept >= wantedCount { return .remove(gone) }
-        if kept < wantedCount {
-            let candidates = learners.keys.sorted().filter { health($0) == .healthy }
-            if let ready = candidates.first(where: { learners[$0] == true }) {
-                return lost.first.map { .remove($0) } ?? .promote(ready)
-            }
-        }
-        return newcomer.map { .addLearner($0) } ?? .none
+        guard healthyVoters.count * 2 > voters.count else { return .none }
+        if let gone = learners.keys.sorted().first(where: isGone) { return .remove(gone) }
+        if let gone = voters.first(where: { health($0) == .left }) { return .remove(gone) }
+        let change = healthyVoters.count == voters.count ? adjustment : repair
+        return change ?? newcomer.map { .addLearner($0) } ?? .none
     }
 
-    /// Whether all voters are there that the group should have: nobody may have to take a place.
-    package var isComplete: Bool { voters.count { health($0) == .healthy } >= wantedCount }
+    /// Whether every voter is healthy and no replacement is half done.
+    package var isComplete: Bool { healthyVoters.count == voters.count && !hasVacancy }
+
+    /// The coordinators that should vote, best first: spread over zones, then the newest. An
+    /// instance refresh that doubles a group of three stops all old coordinators together, so the
+    /// new ones must be the majority of the five. A smaller group keeps its current voters.
+    package var preferredVoters: [NodeID] {
+        let count = wantedCount
+        var candidates = healthyVoters + readyLearners
+        var chosen: [NodeID] = []
+        func rank(_ node: NodeID) -> (Int, Int, Int64, NodeID) {
+            let coordinator = coordinators[node]
+            let sameZone = chosen.count { coordinators[$0]?.zone == coordinator?.zone }
+            let isIncumbent = count < Self.votersMax && voters.contains(node)
+            return (-sameZone, isIncumbent ? 1 : 0, coordinator?.joinedMilliseconds ?? 0, node)
+        }
+        while chosen.count < count, let best = candidates.max(by: { rank($0) < rank($1) }) {
+            chosen.append(best)
+            candidates.removeAll { $0 == best }
+        }
+        return chosen
+    }
+
+    /// The next change of voters while some voter is not healthy.
+    private var repair: Step? {
+        // One more voter leaves the quorum of an even group as it is.
+        if hasVacancy, let promotion { return promotion }
+        let lost = voters.filter { health($0) == .lost }
+        let failed = lost + voters.filter { health($0) == .down }
+        guard let first = failed.first else { return nil }
+        if !readyLearners.isEmpty { return .remove(first) }
+        guard voters.count > floorCount || Mutation.isOn(.votersShrink) else { return nil }
+        // While the group tolerates another failure, a voter that is down may just be restarting.
+        let toleratesFailure = (voters.count - failed.count - 1) * 2 > voters.count
+        return lost.isEmpty && toleratesFailure ? nil : .remove(first)
+    }
+
+    /// The next change of voters while all of them are healthy.
+    private var adjustment: Step? {
+        let preferred = preferredVoters
+        let removal = voters.first { !preferred.contains($0) }.map(Step.remove)
+        if voters.count < wantedCount { return promotion }
+        if voters.count > wantedCount {
+            // A learner that lags for a moment does not undo growth.
+            let present = coordinators.values.count { [.healthy, .silent].contains($0.health) }
+            let justified = max(Self.odd(min(present, Self.votersMax)), minimumCount)
+            return voters.count > justified ? removal : nil
+        }
+        // An exchange passes through four voters, never through two, which tolerate no failure.
+        return voters.count < Self.votersMax ? promotion : removal
+    }
+
+    private var promotion: Step? {
+        preferredVoters.first { !voters.contains($0) }.map(Step.promote)
+    }
+
+    private var hasVacancy: Bool { voters.count.isMultiple(of: 2) && voters.count < wantedCount }
 
     private var newcomer: NodeID? {
         guard voters.count + learners.count < RaftLimits.membersMax else { return nil }
@@ -79,16 +143,27 @@ package struct VoterPlan: Equatable, Sendable {
         }
     }
 
-    private func health(_ node: NodeID) -> Health { coordinators[node] ?? .left }
+    private var healthyVoters: [NodeID] { voters.filter { health($0) == .healthy } }
+
+    private var readyLearners: [NodeID] {
+        learners.filter { $0.value && health($0.key) == .healthy }.keys.sorted()
+    }
+
+    private var wantedCount: Int {
+        max(Self.odd(min(healthyVoters.count + readyLearners.count, Self.votersMax)), floorCount)
+    }
+
+    private var minimumCount: Int { max(Self.faultTolerantCount, expectedCount) }
+
+    /// ``minimumCount``, as far as the group has members for it.
+    private var floorCount: Int { Self.odd(min(voters.count + readyLearners.count, minimumCount)) }
+
+    private func health(_ node: NodeID) -> Health { coordinators[node]?.health ?? .left }
 
     private func isGone(_ node: NodeID) -> Bool { [.lost, .left].contains(health(node)) }
 
-    private var wantedCount: Int {
-        let alive = coordinators.keys.count { !isGone($0) }
-        let staying = voters.count {
-            health($0) != .left && !(isGone($0) && Mutation.isOn(.votersShrink))
-        }
-        let most = max(alive, staying)
-        return max(1, min(most % 2 == 0 ? most - 1 : most, Self.votersMax))
+    /// The largest odd number up to `count`, at least 1.
+    private static func odd(_ count: Int) -> Int {
+        max(1, count.isMultiple(of: 2) ? count - 1 : count)
     }
 }

@@ -1,0 +1,93 @@
+import ClusterView
+import Core
+import Messages
+import NIOCore
+import Synchronization
+import Wire
+
+/// Probes the other coordinators. Every coordinator does, leader or not: a new leader then knows at
+/// once that its predecessor is down, and a standby knows when a voter is missing. Heartbeats would
+/// take ten seconds to show either, counted again after each election.
+final class CoordinatorProbes: Sendable {
+    static let deadline = TimeAmount.seconds(1)
+
+    private let me: NodeID
+    private let pool: WirePool
+    private let follower: ClusterFollower
+    private let history = Mutex(ProbeHistory())
+
+    init(me: NodeID, pool: WirePool, follower: ClusterFollower) {
+        self.me = me
+        self.pool = pool
+        self.follower = follower
+    }
+
+    /// One round: all coordinators that are not lost or removed, concurrently.
+    func probe(_ state: ClusterState) async {
+        let nodes = state.nodes(of: .coordinator)
+            .filter { $0.id != me && $0.membership != .lost && $0.membership != .left }
+        var responses = [me: true]
+        await withTaskGroup(of: (NodeID, Bool).self) { group in
+            for node in nodes { group.addTask { (node.id, await self.responds(node.id)) } }
+            for await (node, hasResponded) in group { responses[node] = hasResponded }
+        }
+        history.withLock { [responses] in $0.record(responses) }
+    }
+
+    /// By the last round, and by shutdown notices: a node may go on responding after it sent one.
+    func coordinators(of state: ClusterState) -> [NodeID: VoterPlan.Coordinator] {
+        let liveness = follower.isFresh ? follower.state.liveness : [:]
+        let stopped = liveness.filter { $0.value.state == .stopped && $0.key != me }
+        return history.withLock { $0 }.coordinators(of: state, stopped: Set(stopped.keys))
+    }
+
+    private func responds(_ node: NodeID) async -> Bool {
+        do {
+            _ = try await pool.call(
+                .formationProbe, to: node, ProtoProbeRequest(), deadline: pool.now + Self.deadline,
+                as: ProtoProbeReply.self)
+            return true
+        } catch {
+            // A node that sheds load is running.
+            if case .remote(let failure) = error { return failure.code == .overloaded }
+            return false
+        }
+    }
+}
+
+/// Turns probe results into health. Pure. It counts rounds rather than time, so a pause of this
+/// process marks no other node down.
+struct ProbeHistory: Sendable {
+    /// Rounds are one to two seconds apart.
+    static let missesUntilDown = 4
+
+    /// Consecutive probes without a response, for each node of the last round.
+    private var misses: [NodeID: Int] = [:]
+
+    mutating func record(_ responses: [NodeID: Bool]) {
+        let before = misses
+        misses = [:]
+        for (node, hasResponded) in responses {
+            misses[node] = hasResponded ? 0 : min(Self.missesUntilDown, (before[node] ?? 0) + 1)
+        }
+    }
+
+    func coordinators(
+        of state: ClusterState, stopped: Set<NodeID>
+    ) -> [NodeID: VoterPlan.Coordinator] {
+        var coordinators: [NodeID: VoterPlan.Coordinator] = [:]
+        for node in state.nodes(of: .coordinator) {
+            coordinators[node.id] = VoterPlan.Coordinator(
+                health(of: node, isStopped: stopped.contains(node.id)), zone: node.zone,
+                joinedMilliseconds: node.joinedMilliseconds)
+        }
+        return coordinators
+    }
+
+    private func health(of node: ClusterState.Node, isStopped: Bool) -> VoterPlan.Health {
+        if node.membership == .left { return .left }
+        if node.membership == .lost { return .lost }
+        if isStopped || misses[node.id] == Self.missesUntilDown { return .down }
+        return misses[node.id] == 0 ? .healthy : .silent
+    }
+}
