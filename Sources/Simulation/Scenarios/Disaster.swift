@@ -8,7 +8,7 @@ package struct Disaster: Sendable, CustomStringConvertible {
         case fullLog, failingLog, killStorage, killCoordinator, isolate, cutLink, cutPair
         case slowCoordinator, mute, lose, stuckDisk, zone, refreshNext, relieve, retire, ahead
         case isolateCoordinator, estrange, loseSegment, stuckLog, muteStorage, stopCoordinator
-        case loseDrained, freeze, ambush, outage, depose, rotOther
+        case loseDrained, freeze, ambush, outage, depose, rotOther, surge
     }
 
     package enum Kind: Sendable {
@@ -57,6 +57,8 @@ package struct Disaster: Sendable, CustomStringConvertible {
         /// The next coordinator in turn is told to go, if all are ready, and replaced once it says
         /// that it may; otherwise it stays.
         case refreshNext(lasts: UInt64, down: UInt64)
+        /// An instance refresh that starts new coordinators before it stops the old ones.
+        case surge(SurgeRefresh)
         /// A coordinator is away for so long that it is given up; when it is back, another goes.
         case relieve(String, by: String, away: UInt64)
         /// The machine is gone for good, and nobody replaces it. It may have been stopped before.
@@ -117,6 +119,7 @@ package struct Disaster: Sendable, CustomStringConvertible {
         case .replaceNext(let down): "the next storage node is replaced after \(down) ms"
         case .refreshNext(let lasts, _):
             "the next coordinator is to be replaced within \(lasts) ms"
+        case .surge(let surge): "\(surge)"
         case .relieve(let node, let other, let away):
             "\(other) is away for \(away) ms, and takes the place of \(node)"
         case .lose(let node, let isStopped):

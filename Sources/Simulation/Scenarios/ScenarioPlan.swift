@@ -108,6 +108,7 @@ struct ScenarioPlan {
         case .ambush:
             return .ambush(Ambush(scenario.ambushes, lasts: while_(&random), using: &random))
         case .outage: return outage(using: &random)
+        case .surge: return .surge(SurgeRefresh(using: &random))
         case .relieve: return relief(using: &random)
         case .replaceNext: return .replaceNext(down: while_(&random))
         case .refreshNext:

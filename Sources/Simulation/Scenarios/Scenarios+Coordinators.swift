@@ -52,6 +52,19 @@ extension Scenario {
             "refresh", "every coordinator is replaced, one after the other, as a group does it"),
         refresh("upgrade", "as refresh, and the new ones run the next release", upgrades: true),
         Scenario(
+            "surge", "an instance refresh starts new coordinators first, then stops the old ones",
+            [(.surge, 1)]
+        ) {
+            $0.lateOneIn = nil
+            $0.pauses = 5_000...20_000
+            $0.seconds = 150
+            $0.clients.count = 2
+            $0.clients.pauseMax = 2_000
+            $0.settings.spareCoordinatorCount = 6
+            // The default: no old coordinator is marked lost during a refresh.
+            $0.settings.repairDelayMilliseconds = 600_000
+        },
+        Scenario(
             "couple", "two coordinators are to be replaced, and neither can be spared",
             [(.refreshNext, 4), (.killCoordinator, 1)]
         ) {

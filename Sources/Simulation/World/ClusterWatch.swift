@@ -21,7 +21,7 @@ final class ClusterWatch: @unchecked Sendable {
     /// Nodes whose copies may be damaged, or gone since: rot is noticed by whoever reads, and a
     /// copy that is damaged where a node starts is dropped without anybody's knowing.
     var rotten: Set<String> = []
-    /// Nodes that are gone for good.
+    /// Nodes that are gone for good, and spare coordinators that have not been started.
     var lost: Set<String> = []
     /// Whether a clock was hours ahead.
     var wasAhead = false

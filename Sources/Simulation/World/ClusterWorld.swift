@@ -14,6 +14,8 @@ package final class ClusterWorld: @unchecked Sendable {
         package var coordinatorCount = 3
         /// Coordinators that form the cluster, which the others join.
         package var founderCount = 3
+        /// Further coordinators, which only an instance refresh starts.
+        package var spareCoordinatorCount = 0
         package var storageCount = 5
         package var gatewayCount = 2
         package var rangeCount = 4
@@ -98,7 +100,8 @@ package final class ClusterWorld: @unchecked Sendable {
         home = directory + "/world-\(seed)-\(ProcessInfo.processInfo.processIdentifier)"
         let network = SimulatedNetwork(time)
         (self.time, self.network) = (time, network)
-        add(.coordinator, settings.coordinatorCount)
+        add(.coordinator, settings.coordinatorCount + settings.spareCoordinatorCount)
+        watch.lost = Set(nodes.dropFirst(settings.coordinatorCount).map(\.name))
         add(.storage, settings.storageCount)
         add(.gateway, settings.gatewayCount)
         network.callListeners = CallListeners(
@@ -126,7 +129,7 @@ package final class ClusterWorld: @unchecked Sendable {
     }
 
     package func startAll() throws {
-        try time.perform { for node in nodes { try node.start() } }
+        try time.perform { for node in wanted { try node.start() } }
     }
 
     /// In half of the worlds the nodes of a role, or all, begin one after the other, in any order,

@@ -16,6 +16,7 @@ final class WorldTrouble: @unchecked Sendable {
     /// Nodes whose machines are about to go.
     private var departing: Set<String> = []
     private var isRetiring = false
+    var isSurging = false
     /// Nodes whose disks answer nothing.
     var stuck: Set<String> = []
     var failure: String?
@@ -179,6 +180,7 @@ final class WorldTrouble: @unchecked Sendable {
         case .relieve(let name, let other, let away): relieve(disaster, name, by: other, away)
         case .replaceNext(let down): replaceNext(disaster, down: down)
         case .refreshNext(let lasts, let down): refreshNext(disaster, lasts: lasts, down: down)
+        case .surge(let surge): refresh(disaster, surge)
         case .outage(let names, let full): outage(disaster, of: names, full: full)
         case .ambush(let ambush): lay(ambush, disaster)
         default: networkTrouble(disaster)
@@ -387,7 +389,7 @@ final class WorldTrouble: @unchecked Sendable {
     }
 
     /// Tells the process to end, and waits until it has, as service managers do: not for ever.
-    private func stop(
+    func stop(
         _ node: SimulatedNode, then body: @escaping @Sendable (SimulatedProcess?) -> Void
     ) {
         let process = node.process

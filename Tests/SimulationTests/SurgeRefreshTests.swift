@@ -1,0 +1,27 @@
+import Testing
+
+@testable import Simulation
+
+/// The run fails unless each batch becomes ready and the new coordinators end up as the only voters.
+@Suite(.serialized) struct SurgeRefreshTests {
+    @Test(arguments: [
+        SurgeRefresh(batchSize: 1, shutdown: .graceful, pauseMilliseconds: 2_000),
+        SurgeRefresh(batchSize: 1, shutdown: .powerOff, pauseMilliseconds: 0),
+        SurgeRefresh(batchSize: 2, shutdown: .kill, pauseMilliseconds: 0),
+        SurgeRefresh(batchSize: 3, shutdown: .kill, pauseMilliseconds: 0),
+    ])
+    func `an instance refresh ends with three running voters`(surge: SurgeRefresh) throws {
+        var scenario = try #require(Scenario.named("surge"))
+        scenario.clients.hasSole = false
+        scenario.settings.storageCount = 3
+        scenario.settings.gatewayCount = 1
+        scenario.settings.rangeCount = 2
+        let world = ClusterWorld(seed: 1, scenario)
+        defer { world.end() }
+        let plan = [Disaster(number: 0, at: 1_000, kind: .surge(surge))]
+        let report = try world.live(plan, troubleFor: 70_000)
+        #expect(report.disasterCount == 1, "\(report)")
+        let running = world.nodes.filter { $0.role == .coordinator && $0.isUp }.map(\.name)
+        #expect(running == ["coordinator-4", "coordinator-5", "coordinator-6"])
+    }
+}
