@@ -20,7 +20,7 @@ package struct Method: RawRepresentable, Hashable, Sendable, CustomStringConvert
     package static let formationPropose = Method(rawValue: 31)
     package static let formationDecide = Method(rawValue: 32)
     package static let formationWithdraw = Method(rawValue: 33)
-    package static let join = Method(rawValue: 34)
+    // 34 is reserved: it was assigned and never used.
     // Chunks.
     package static let chunkWrite = Method(rawValue: 50)
     package static let chunkRead = Method(rawValue: 51)
@@ -39,6 +39,9 @@ package enum Lane: UInt8, Sendable, Hashable {
 }
 
 /// The lane of a method and who may call it. Checked at the server, before the handler runs.
+///
+/// A role is listed only if it makes the call, in this release or in the one before. The
+/// coordinator further limits `propose` and `query` by the kind of command (`CatalogueAccess`).
 package struct MethodRule: Sendable {
     package let name: String
     package let lane: Lane
@@ -59,12 +62,12 @@ package struct MethodRule: Sendable {
         return [
             .raft: rule("raft", .control, [.coordinator]),
             .raftSnapshot: rule("raft.snapshot", .bulk, [.coordinator]),
-            .propose: rule("catalogue.propose", .control, everyone),
-            .query: rule("catalogue.query", .control, everyone),
+            .propose: rule("catalogue.propose", .control, [.gateway, .coordinator]),
+            .query: rule("catalogue.query", .control, [.gateway, .coordinator]),
             .sweep: rule("catalogue.sweep", .control, [.storage]),
             .watch: rule("cluster.watch", .control, everyone),
             .heartbeat: rule("cluster.heartbeat", .control, everyone),
-            .status: rule("cluster.status", .control, everyone),
+            .status: rule("cluster.status", .control, [.gateway]),
             .formationProbe: rule(
                 "formation.probe", .control, everyone, beforeFormation: true),
             .formationPropose: rule(
@@ -73,11 +76,10 @@ package struct MethodRule: Sendable {
                 "formation.decide", .control, [.coordinator], beforeFormation: true),
             .formationWithdraw: rule(
                 "formation.withdraw", .control, [.coordinator], beforeFormation: true),
-            .join: rule("cluster.join", .control, everyone, beforeFormation: true),
-            .chunkWrite: rule("chunk.write", .bulk, [.gateway, .coordinator]),
-            .chunkRead: rule("chunk.read", .bulk, everyone),
+            .chunkWrite: rule("chunk.write", .bulk, [.gateway]),
+            .chunkRead: rule("chunk.read", .bulk, [.gateway, .storage]),
             .chunkDelete: rule("chunk.delete", .bulk, [.gateway, .coordinator]),
-            .chunkList: rule("chunk.list", .bulk, [.coordinator, .storage]),
+            .chunkList: rule("chunk.list", .bulk, [.storage]),
             .chunkPull: rule("chunk.pull", .bulk, everyone),
             .partitionPull: rule("partition.pull", .bulk, [.coordinator]),
         ]

@@ -1,3 +1,5 @@
+import Core
+import NIOCore
 import Testing
 
 @testable import Wire
@@ -8,7 +10,43 @@ import Testing
         #expect(MethodRule.of(.raft)?.lane == .control)
     }
 
-    @Test(arguments: [0, 3, 56, .max] as [UInt16])
+    /// Every call that a role makes, in this release and the one before.
+    private static let calls: [NodeRole: Set<Wire.Method>] = [
+        .storage: [
+            .formationProbe, .watch, .heartbeat, .sweep, .chunkRead, .chunkList, .chunkPull,
+        ],
+        .gateway: [
+            .formationProbe, .watch, .heartbeat, .status, .propose, .query, .chunkWrite, .chunkRead,
+            .chunkDelete, .chunkPull,
+        ],
+        .coordinator: [
+            .formationProbe, .formationPropose, .formationDecide, .formationWithdraw, .watch,
+            .heartbeat, .raft, .raftSnapshot, .propose, .query, .chunkDelete, .chunkPull,
+            .partitionPull,
+        ],
+    ]
+
+    @Test(arguments: NodeRole.allCases)
+    func `a role may call the methods it needs and no others`(role: NodeRole) async throws {
+        let methods = (0...255).map(Wire.Method.init).filter { MethodRule.of($0) != nil }
+        var routes = WireRoutes()
+        for method in methods { routes.on(method) { $0.reply(ByteBuffer()) } }
+        try await withPair(routes: routes, clientRole: role) { server, client in
+            var served: Set<Wire.Method> = []
+            for method in methods {
+                let error = await failure { () async throws(WireError) in
+                    try await client.pool.call(
+                        method, to: server.id, ByteBuffer(), deadline: .seconds(20))
+                }
+                let refusal = WireFailure(.forbidden, "a \(role.rawValue) may not call \(method)")
+                #expect(error == nil || error == .remote(refusal))
+                if error == nil { served.insert(method) }
+            }
+            #expect(served == Self.calls[role])
+        }
+    }
+
+    @Test(arguments: [0, 3, 34, 56, .max] as [UInt16])
     func `a number that no method has is unknown`(number: UInt16) {
         #expect(MethodRule.of(Wire.Method(rawValue: number)) == nil)
     }

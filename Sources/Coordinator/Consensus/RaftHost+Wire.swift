@@ -51,7 +51,12 @@ extension RaftHost: RunningConsensus {
 
     private func propose(_ call: ServerCall) {
         let request: ProtoProposeRequest
-        do { request = try call.decode() } catch { return call.fail(error) }
+        do {
+            request = try call.decode()
+            try CatalogueAccess.check(request, from: call.peer.role)
+        } catch {
+            return call.fail(error)
+        }
         let range = RangeID(rawValue: request.range)
         let done: ConsensusCompletion = { outcome in
             call.reply(
@@ -73,7 +78,12 @@ extension RaftHost: RunningConsensus {
 
     private func query(_ call: ServerCall) {
         let request: ProtoQueryRequest
-        do { request = try call.decode() } catch { return call.fail(error) }
+        do {
+            request = try call.decode()
+            try CatalogueAccess.check(request, from: call.peer.role)
+        } catch {
+            return call.fail(error)
+        }
         let range = RangeID(rawValue: request.range)
         query(range, [UInt8](request.query), deadline: call.deadline) { outcome in
             call.reply(

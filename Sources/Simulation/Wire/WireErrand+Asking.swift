@@ -40,7 +40,7 @@ extension WireErrand {
     private func stream(
         _ peer: NodeID, _ pool: WirePool, _ deadline: NIODeadline, _ clocks: SimulatedClocks
     ) async -> WireError? {
-        let stream = pool.open(.chunkWrite, to: peer, message(), deadline: deadline)
+        let stream = pool.open(.raftSnapshot, to: peer, message(), deadline: deadline)
         do throws(WireError) {
             // Who is answered early can't send all, and has the answer.
             try? await send(by: stream, clocks)
@@ -93,8 +93,8 @@ extension WireErrand {
         }
         let stream =
             plan.upBytes > 0
-            ? pool.open(.chunkWrite, to: peer, message(), deadline: deadline, onEvent: receive)
-            : pool.read(.chunkRead, to: peer, message(), deadline: deadline, onEvent: receive)
+            ? pool.open(.raftSnapshot, to: peer, message(), deadline: deadline, onEvent: receive)
+            : pool.read(.partitionPull, to: peer, message(), deadline: deadline, onEvent: receive)
         reader.stream = stream
         if plan.upBytes > 0 { push(stream, from: 0) }
         if let leavesAfter = plan.leavesAfter {

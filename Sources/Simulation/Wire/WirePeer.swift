@@ -79,7 +79,7 @@ final class WirePeer: @unchecked Sendable {
 
     private func routes(_ clocks: SimulatedClocks) -> WireRoutes {
         var routes = WireRoutes()
-        for method in [Method.query, .chunkWrite, .chunkRead] {
+        for method in [Method.query, .raftSnapshot, .partitionPull] {
             routes.on(method) { [ledger] call in
                 guard let errand = ledger.errand(of: call.message) else {
                     return ledger.failed(

@@ -1,0 +1,82 @@
+import Core
+import Foundation
+import Messages
+import SwiftProtobuf
+import Wire
+
+/// Which catalogue commands and queries a role may send over the node protocol. Pure. Checked
+/// before a command enters the log, so it has no effect on what applying a command does.
+///
+/// A coordinator proposes its own work to the groups that it leads without the node protocol, so no
+/// peer may send those commands. Storage nodes use only heartbeats, the watch and the sweep.
+enum CatalogueAccess {
+    static func check(_ request: ProtoProposeRequest, from role: NodeRole) throws(WireFailure) {
+        let senders =
+            request.range == RangeID.system.rawValue
+            ? senders(of: try decode(ProtoSystemCommand.self, request.command).kind)
+            : senders(of: try decode(ProtoRangeCommand.self, request.command).kind)
+        guard senders.contains(role) else {
+            throw WireFailure(.forbidden, "a \(role.rawValue) node may not propose this command")
+        }
+    }
+
+    static func check(_ request: ProtoQueryRequest, from role: NodeRole) throws(WireFailure) {
+        let senders =
+            request.range == RangeID.system.rawValue
+            ? senders(of: try decode(ProtoSystemQuery.self, request.query).kind)
+            : senders(of: try decode(ProtoRangeQuery.self, request.query).kind)
+        guard senders.contains(role) else {
+            throw WireFailure(.forbidden, "a \(role.rawValue) node may not send this query")
+        }
+    }
+
+    private static func senders(of kind: ProtoSystemCommand.OneOf_Kind?) -> [NodeRole] {
+        switch kind {
+        case .createBucket, .putAccessKey, .setAccessKeyEnabled, .deleteAccessKey, .putJoinToken,
+            .revokeJoinToken:
+            [.gateway]
+        // The leader of a range finishes a bucket deletion that a gateway began.
+        case .deleteBucket: [.gateway, .coordinator]
+        // Drain, undrain and remove, for the admin API. Only the leader marks a node lost.
+        case .setMembership(let change):
+            [.draining, .member, .left].contains(change.membership) ? [.gateway] : []
+        case .initialize, .putNode, .changePartitions, .raiseRules, nil: []
+        }
+    }
+
+    private static func senders(of kind: ProtoRangeCommand.OneOf_Kind?) -> [NodeRole] {
+        switch kind {
+        case .putObject, .deleteObjects, .replaceHead, .createUpload, .putPart, .completeUpload,
+            .abortUpload, .fenceBucket, .confirmFence:
+            [.gateway]
+        case .garbageDone, .garbagePartsDone, .repairDone, .raiseSweepFence, .raiseRules, nil: []
+        }
+    }
+
+    private static func senders(of kind: ProtoSystemQuery.OneOf_Kind?) -> [NodeRole] {
+        switch kind {
+        case .getBucket, .listBuckets, .listJoinTokens: [.gateway]
+        // The leader of a range reads the newest cluster map.
+        case .getChanges: [.coordinator]
+        case .getJoinToken, nil: []
+        }
+    }
+
+    private static func senders(of kind: ProtoRangeQuery.OneOf_Kind?) -> [NodeRole] {
+        switch kind {
+        case .getObject, .listObjects, .getUpload, .listParts, .readParts, .listUploads: [.gateway]
+        case .listGarbage, .listRepairs, .listFences, .usage, .findUnnamed, .listStaleUploads, nil:
+            []
+        }
+    }
+
+    private static func decode<Value: SwiftProtobuf.Message>(
+        _ type: Value.Type, _ bytes: Data
+    ) throws(WireFailure) -> Value {
+        do {
+            return try Value(serializedBytes: bytes)
+        } catch {
+            throw WireFailure(.badRequest, "the catalogue request cannot be decoded")
+        }
+    }
+}
