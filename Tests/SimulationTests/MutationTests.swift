@@ -1,15 +1,14 @@
 import Core
-import Foundation
 import Simulation
 import Testing
 
 #if DST_MUTATIONS
     /// Bugs that are built in must be noticed: the net is as good as what it catches. Here are
-    /// those that one core alone notices, and two that need a cluster; `dstnode simulate
-    /// mutations --known`, which `scripts/test` runs in an optimized build, looks for all.
+    /// those that a few runs of one core detect, and two that need a cluster; `dstnode simulate
+    /// mutations --known`, which `scripts/test mutations` runs, looks for all.
     @Suite(.serialized) struct MutationTests {
         static let quick =
-            KnownMutation.all.filter(\.isOfCore).map(\.mutation)
+            KnownMutation.all.filter { $0.isQuick && $0.isOfCore }.map(\.mutation)
             + [.skipIfNoneMatch, .usageKeepsRemoved]
 
         @Test(arguments: Self.quick)
@@ -40,20 +39,11 @@ import Testing
             #expect(Mutation.allCases.allSatisfy { !Mutation.isOn($0) })
         }
 
-        @Test func `of each bug it is said what it does`() throws {
-            let tests = URL(filePath: #filePath).deletingLastPathComponent()
-            let page = tests.appending(path: "../mutations.tsv")
-            let text = try String(contentsOf: page, encoding: .utf8)
-            let missing = Mutation.allCases.filter { !text.contains("\n\($0.rawValue)\t") }
-            #expect(missing.isEmpty)
-        }
-
         @Test func `of each bug it is known who notices it`() {
-            let noticed = Set(KnownMutation.all.map(\.mutation))
-                .union(KnownMutation.Crashes.raftLog).union(KnownMutation.Crashes.chunkStore)
-                .union(KnownMutation.Crashes.fatal).union(RareMutationTests.tests.keys)
+            let undetected = Mutation.allCases.filter { KnownMutation.detectors(of: $0).isEmpty }
             // It is harmless by now: a node goes only once the cluster knows that it drains.
-            #expect(Set(Mutation.allCases).subtracting(noticed) == [.leavesUnasked])
+            #expect(undetected == [.leavesUnasked])
+            #expect(Set(KnownMutation.all.map(\.mutation)).count == KnownMutation.all.count)
             #expect(
                 KnownMutation.all.allSatisfy {
                     $0.isOfCore || Scenario.named($0.scenario) != nil

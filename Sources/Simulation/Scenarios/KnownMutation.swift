@@ -1,250 +1,160 @@
 import Core
 
 #if DST_MUTATIONS
-    /// A built-in bug and a world that notices it: what is looked for again whenever all is tested.
+    /// A mutation and the scenario that detects it. No seed is recorded: any change of timing makes
+    /// a seed a different run, so the search starts at seed 0 and stops at the first detection.
     package struct KnownMutation: Sendable {
         package var mutation: Mutation
         package var scenario: String
-        package var seed: UInt64
-        /// Worlds from there on that are played first, and worlds from the first on where those
-        /// notice nothing any more: any change of the program makes other worlds of the seeds.
-        private static let worldsThere = 2
-        private static let worldsMax = 60
-        private static let worldsOfCoresMax = 100
-
-        private init(_ mutation: Mutation, _ scenario: String, seed: UInt64 = 0) {
-            self.mutation = mutation
-            self.scenario = scenario
-            self.seed = seed
-        }
+        /// Whether any few runs detect it. CI checks only these.
+        package var isQuick: Bool
 
         /// Whether worlds of one core alone notice it: those are short.
         package var isOfCore: Bool { MutationHunt.core(scenario) != nil }
+
+        /// Far more than detection takes, so that a miss is not bad luck. A core counts in hundreds
+        /// of runs, and the rarest of its mutations takes about 30,000.
+        private var runsMax: Int { isQuick ? 60 : isOfCore ? 2_000 : 200 }
 
         /// Plays the worlds.
         ///
         /// - Returns: `nil`: nobody noticed.
         /// - Throws: Why a world could not be played.
         package func hunt(play: MutationHunt.Play) throws -> MutationHunt.Found? {
-            let hunt = MutationHunt(mutation, scenarios: [scenario])
-            return try hunt.run(from: seed, worlds: Self.worldsThere, play: play)
-                ?? hunt.run(
-                    from: 0, worlds: isOfCore ? Self.worldsOfCoresMax : Self.worldsMax, play: play)
+            try MutationHunt(mutation, scenarios: [scenario])
+                .run(from: 0, worlds: runsMax, play: play)
         }
 
-        package static let all = [
-            KnownMutation(.voteTwice, "raft", seed: 6),
-            KnownMutation(.voteForShorterLog, "raft", seed: 2),
-            KnownMutation(.commitByOne, "raft"),
-            KnownMutation(.keepConflictingSuffix, "raft", seed: 5),
-            KnownMutation(.acceptAnyPrevious, "raft", seed: 17),
-            KnownMutation(.heartbeatCommitsUnmatched, "raft", seed: 1),
-            KnownMutation(.readBeforeOwnEntry, "raft", seed: 9),
-            KnownMutation(.leaseWithoutAnswers, "raft", seed: 6),
-            KnownMutation(.readWithoutRound, "raft", seed: 52),
-            KnownMutation(.skipFirstAfterStart, "raft", seed: 1),
-            KnownMutation(.forgetVote, "raft", seed: 91),
-            KnownMutation(.countLearners, "raft", seed: 3107),
-            KnownMutation(.preVotesCount, "raft"),
-            KnownMutation(.commitOlderTerm, "raft", seed: 7690),
-            KnownMutation(.leaseForgottenAtStart, "raft", seed: 734),
-            KnownMutation(.leaseSurvivesTransfer, "raft", seed: 2334),
-            KnownMutation(.transferNeverGivenUp, "raft", seed: 128),
-            KnownMutation(.failedSnapshotStays, "raft", seed: 58),
-            KnownMutation(.lostProbeStays, "raft", seed: 9),
-            KnownMutation(.halfIsMajority, "raft", seed: 6),
-            KnownMutation(.fullWindowStays, "logs", seed: 24),
-            KnownMutation(.termStartKept, "raft", seed: 59),
-            KnownMutation(.skipIfNoneMatch, "calm"),
-            KnownMutation(.listSkipsAtBorder, "calm"),
-            KnownMutation(.overwriteLeaksChunks, "calm"),
-            KnownMutation(.overwriteQueuesNewChunks, "calm"),
-            KnownMutation(.usageKeepsRemoved, "calm"),
-            KnownMutation(.reuseCommandID, "calm"),
-            KnownMutation(.writeDuringMove, "drain", seed: 1),
-            KnownMutation(.commitUnpulledMove, "drain", seed: 6),
-            KnownMutation(.drainIgnoresMoves, "drain", seed: 4),
-            KnownMutation(.formWithoutAll, "formation", seed: 14),
-            KnownMutation(.acceptSecondProposal, "formation", seed: 467),
-            KnownMutation(.refusalCountsAsCopy, "full"),
-            KnownMutation(.missingCopyForgotten, "full"),
-            KnownMutation(.tombstoneUnsynced, "garbage"),
-            KnownMutation(.recoveryForgetsDeletes, "garbage", seed: 2),
-            KnownMutation(.garbageForgetsAbsent, "garbage"),
-            KnownMutation(.neverGiveUp, "gone"),
-            KnownMutation(.ackByIndex, "deposed"),
-            KnownMutation(.answerFromFollower, "leaders"),
-            KnownMutation(.applyTwice, "deposed"),
-            KnownMutation(.strayDropsHeld, "lost-disk"),
-            KnownMutation(.plannerCountsGone, "lost-disk"),
-            KnownMutation(.swapAnswers, "mixed"),
-            KnownMutation(.skipIfMatch, "calm", seed: 5),
-            KnownMutation(.sweepAsksOneRange, "mixed", seed: 4),
-            KnownMutation(.ackBeforeLogSync, "power"),
-            KnownMutation(.loseLastLogRecord, "power"),
-            KnownMutation(.ackBeforeChunkSync, "power"),
-            KnownMutation(.scanStopsAtHole, "power", seed: 2),
-            KnownMutation(.unknownIsDone, "power"),
-            KnownMutation(.repairForgetsFailure, "reading"),
-            KnownMutation(.readUnverified, "rot", seed: 1),
-            KnownMutation(.repairTrustsHeader, "rot"),
-            KnownMutation(.serveUnchecked, "rot"),
-            KnownMutation(.snapshotOmitsBodies, "snapshots"),
-            KnownMutation(.checkpointWithoutCopy, "snapshots", seed: 2),
-            KnownMutation(.skipEpochCheck, "stale", seed: 3),
-            KnownMutation(.repairForgetsMoved, "stale", seed: 4),
-            KnownMutation(.unknownIsDiscarded, "unanswered", seed: 1),
-            KnownMutation(.retryWithNewID, "unanswered"),
-            KnownMutation(.unknownIsUnavailable, "unanswered"),
-            KnownMutation(.headForgetsMembers, "beginning"),
-            KnownMutation(.installForgetsLedger, "snapshots"),
-            KnownMutation(.putIgnoresFence, "buckets", seed: 4),
-            KnownMutation(.fenceIgnoresUploads, "buckets", seed: 1),
-            KnownMutation(.partsNotNamed, "objects"),
-            KnownMutation(.sparsePartsDropped, "calm"),
-            KnownMutation(.partsPageIsLast, "calm", seed: 1),
-            KnownMutation(.commonPrefixRepeats, "calm", seed: 3),
-            KnownMutation(.disabledKeyUnseen, "calm"),
-            KnownMutation(.lostNodeStaysLost, "lost-disk", seed: 2),
-            KnownMutation(.withdrawalNotRecorded, "formation", seed: 10),
-            KnownMutation(.smallFileUnsynced, "promises", seed: 1),
-            KnownMutation(.replaceBuriesNew, "rot"),
-            KnownMutation(.listMissesRecent, "drain", seed: 4),
-            KnownMutation(.sweepForgetsRest, "mixed", seed: 5),
-            KnownMutation(.copyForgetsOwner, "lost-disk"),
-            KnownMutation(.resendKeepsName, "full"),
-            KnownMutation(.readPassesBorder, "calm"),
-            KnownMutation(.rangeLosesLastByte, "calm"),
-            KnownMutation(.completeForgetsCondition, "calm", seed: 3),
-            KnownMutation(.listEndsAtPrefixes, "calm", seed: 3),
-            KnownMutation(.completeCountsUnused, "calm"),
-            KnownMutation(.piecesSwap, "wire"),
-            KnownMutation(.blocksByOffset, "objects"),
-            KnownMutation(.partKeepsChunk, "objects", seed: 1),
-            KnownMutation(.quorumOfHalf, "full"),
-            KnownMutation(.moveWaitsForGone, "lost-disk", seed: 3),
-            KnownMutation(.copyWakesNobody, "drain", seed: 2),
-            KnownMutation(.lackingSourceSettles, "copies", seed: 9),
-            KnownMutation(.fenceIgnoresWrites, "writers", seed: 1),
-            KnownMutation(.replacedStaysWritten, "raft", seed: 32),
-            KnownMutation(.promiseOvertakesWrite, "raft", seed: 152),
-            KnownMutation(.entriesTakeSendersTerm, "lost-coordinator"),
-            KnownMutation(.restartReadsOnePage, "power", seed: 1),
-            KnownMutation(.newAddressUnseen, "mixed", seed: 2),
-            KnownMutation(.graceInSeconds, "reading", seed: 11),
-            KnownMutation(.copiesShareZone, "zones"),
-            KnownMutation(.repeatedRefusalIsDone, "unanswered", seed: 7),
-            KnownMutation(.sweptChunksNamed, "late"),
-            KnownMutation(.uploadPageSkipsKey, "calm", seed: 1),
-            KnownMutation(.listKeepsOldTime, "errands"),
-            KnownMutation(.lostKeepsLabel, "lost-disk"),
-            KnownMutation(.abortedKeepsRoom, "full"),
-            KnownMutation(.straysGivenUp, "drain", seed: 8),
-            KnownMutation(.selfCopyRewrites, "duels"),
-            KnownMutation(.rulesRaisedEarly, "upgrade"),
-            KnownMutation(.rulesNotKept, "upgrade"),
-            KnownMutation(.doubleCountedVote, "raft", seed: 35),
-            KnownMutation(.leaseFromAnswer, "raft", seed: 958),
-            KnownMutation(.fetchNeverEnds, "raft", seed: 37),
-            KnownMutation(.joinsAProposal, "promises", seed: 6),
-            KnownMutation(.lookAheadLost, "objects"),
-            KnownMutation(.idleGroupLeftOut, "power", seed: 1),
-            KnownMutation(.brokenWriteNeverEnds, "writers", seed: 6),
-            KnownMutation(.stragglerNotMissing, "stuck"),
-            KnownMutation(.votersShrink, "relief"),
-            KnownMutation(.knownAddressWins, "power", seed: 2),
-            KnownMutation(.drainingNotASource, "retire"),
-            KnownMutation(.halfDrainedRemoved, "retire", seed: 4),
-            KnownMutation(.acceptanceUnsaved, "formation", seed: 30237),
-            KnownMutation(.promiseExpires, "formation", seed: 175),
-            KnownMutation(.dateOverrulesTag, "calm"),
-            KnownMutation(.bucketMadeAgainUnseen, "buckets", seed: 19),
-            KnownMutation(.partCopyTakesAll, "calm", seed: 3),
-            KnownMutation(.refusedKeepsMemory, "full", seed: 1),
-            KnownMutation(.deletesRememberedBucket, "buckets", seed: 3),
-            KnownMutation(.corruptAsksFirstHolder, "rot", seed: 4),
-            KnownMutation(.failedSyncPassed, "logs", seed: 2),
-            KnownMutation(.returnEndsDrain, "retire", seed: 27),
-            KnownMutation(.newcomersNotAsked, "refresh", seed: 4),
-            KnownMutation(.stoppedNeverLost, "gone", seed: 13),
-            KnownMutation(.brokenHandshakeStays, "wire"),
-            KnownMutation(.scrubTrustsHeader, "neglect", seed: 2),
-            KnownMutation(.emptyNotCompared, "neglect", seed: 4),
-            KnownMutation(.goneFounderCounted, "formation", seed: 1),
-            KnownMutation(.staleBodyRow, "calm"),
-            KnownMutation(.inlineBodyStays, "calm"),
-            KnownMutation(.refusedStaysRegistering, "lost-disk", seed: 1),
-            KnownMutation(.repairPassesOnce, "reading"),
-            KnownMutation(.lastTryDecides, "unanswered"),
-            KnownMutation(.addressOfFirstSight, "power"),
-            KnownMutation(.droppedMessageKeepsRoom, "wire"),
-            KnownMutation(.refusedBodyStaysWatched, "calm", seed: 3),
-            KnownMutation(.selfCopyUnconditional, "calm", seed: 3),
-            KnownMutation(.calledOffCallIsSent, "wire", seed: 2),
-            KnownMutation(.brokenCallForgetsWriter, "wire", seed: 1),
-            KnownMutation(.windowLeaks, "wire", seed: 1),
-            KnownMutation(.silentPeerKept, "wire", seed: 4),
-            KnownMutation(.deleteIgnoresCondition, "calm", seed: 1),
-            KnownMutation(.listSkipsPrefixItself, "calm", seed: 1),
-            KnownMutation(.abortedPartsStay, "calm"),
-            KnownMutation(.putsUncounted, "calm"),
-            KnownMutation(.bucketFromWatch, "buckets", seed: 1),
-            KnownMutation(.pullAsksOneSource, "cramped", seed: 7),
-            KnownMutation(.failedImageKeepsRoom, "full", seed: 1),
-            KnownMutation(.partsPageSkipsOne, "calm", seed: 1),
-            KnownMutation(.youngestWriteCounts, "standstill", seed: 2),
-            KnownMutation(.logNotConfirmed, "logs", seed: 2),
-            KnownMutation(.lastByteIsNextPart, "calm", seed: 5),
-            KnownMutation(.firstBatchIsLast, "garbage", seed: 21),
-            KnownMutation(.completeTrustsGateway, "errands"),
-            KnownMutation(.failedIndexForgets, "full", seed: 4),
-            KnownMutation(.sweepPassesSilentRange, "pairs", seed: 2),
-            KnownMutation(.strayWhileArriving, "moves", seed: 2),
-            KnownMutation(.listEndsAtDeleted, "moves", seed: 18),
-            KnownMutation(.oldLivenessKept, "succession", seed: 1),
-            KnownMutation(.refusedListIsEmpty, "lone", seed: 7),
-            KnownMutation(.scrubReadsOnePage, "neglect", seed: 3),
-            KnownMutation(.drainingNotExpected, "gone", seed: 3),
-            KnownMutation(.oldSegmentsStay, "calm", seed: 3),
-            KnownMutation(.assignedTooEarly, "still", seed: 1),
-            KnownMutation(.forgottenDeletions, "estranged", seed: 10),
-            KnownMutation(.loneClockFence, "ahead", seed: 2),
-            KnownMutation(.fullStateIsAdded, "estranged", seed: 10),
-            KnownMutation(.stuckDiskWaitedFor, "stuck", seed: 2),
-            KnownMutation(.olderTermUnanswered, "raft", seed: 734),
-            KnownMutation(.unwrittenCounts, "raft", seed: 10),
-            KnownMutation(.movesKeepEpoch, "moves"),
-            KnownMutation(.switchReadsAgain, "ambush-streams"),
-            KnownMutation(.brokenLinkIsBadCopy, "ambush-lone"),
-            KnownMutation(.drainGivesUpCopy, "leaving", seed: 9),
-            KnownMutation(.serveBeforeApplied, "leaders", seed: 1),
-            KnownMutation(.halfMayStay, "couple"),
-            KnownMutation(.lostHolderCancelsMove, "outage", seed: 1),
-            KnownMutation(.fullHolderEndsMove, "outage"),
-            KnownMutation(.garbageWaitsForLost, "outage", seed: 1),
-            KnownMutation(.ledTermStays, "outage"),
-            KnownMutation(.roomNeverSeen, "outage"),
-            KnownMutation(.lostProposalRefused, "ambush-groups", seed: 3),
-            KnownMutation(.brokenSnapshotStaysBusy, "ambush-snapshots", seed: 1),
-            KnownMutation(.gatewayKeepsMap, "moves"),
-            KnownMutation(.fullForGood, "cramped"),
-            KnownMutation(.latePartReplaces, "calm"),
-            KnownMutation(.repeatedCompleteFails, "calm", seed: 1),
-            KnownMutation(.refusedPullIsDone, "cramped"),
-            KnownMutation(.onlyNewsConfirms, "still"),
-            KnownMutation(.lostCopiesGivenUp, "lone"),
-            KnownMutation(.writingIsKnown, "ambush-rot", seed: 1),
-            KnownMutation(.readByLastRound, "raft"),
-            KnownMutation(.headForgetsVote, "power"),
-            KnownMutation(.readBeforeApplied, "leaders"),
-            KnownMutation(.metadataForAnyVersion, "duels"),
-            KnownMutation(.refusalDropsParts, "errands"),
-            KnownMutation(.uploadIgnoresFence, "errands"),
-            KnownMutation(.cancelledKeepsSlot, "ambush-lone", seed: 2),
-            KnownMutation(.firstBadSourceEnds, "last-copy", seed: 1),
-            KnownMutation(.copyCommitsAnyway, "duels"),
-            KnownMutation(.listByOldMap, "stale"),
-            KnownMutation(.moveWaitsForFull, "overflow", seed: 1),
+        package static let all = list(quick, isQuick: true) + list(slow, isQuick: false)
+
+        private static func list(
+            _ table: KeyValuePairs<String, [Mutation]>, isQuick: Bool
+        ) -> [KnownMutation] {
+            table.flatMap { scenario, mutations in
+                mutations.map { KnownMutation(mutation: $0, scenario: scenario, isQuick: isQuick) }
+            }
+        }
+
+        /// Detected by about one run of a short cluster scenario, or twenty of a core.
+        private static let quick: KeyValuePairs<String, [Mutation]> = [
+            "calm": [
+                .skipIfNoneMatch, .listSkipsAtBorder, .overwriteLeaksChunks,
+                .overwriteQueuesNewChunks, .usageKeepsRemoved, .reuseCommandID, .sparsePartsDropped,
+                .disabledKeyUnseen, .readPassesBorder, .rangeLosesLastByte, .completeCountsUnused,
+                .dateOverrulesTag, .staleBodyRow, .inlineBodyStays, .abortedPartsStay,
+                .putsUncounted, .latePartReplaces,
+            ],
+            "duels": [.selfCopyRewrites, .metadataForAnyVersion, .copyCommitsAnyway],
+            "errands": [
+                .listKeepsOldTime, .completeTrustsGateway, .refusalDropsParts, .uploadIgnoresFence,
+            ],
+            "formation": [.formWithoutAll, .withdrawalNotRecorded, .goneFounderCounted],
+            "full": [
+                .refusalCountsAsCopy, .missingCopyForgotten, .resendKeepsName, .quorumOfHalf,
+                .abortedKeepsRoom,
+            ],
+            "power": [
+                .ackBeforeLogSync, .loseLastLogRecord, .ackBeforeChunkSync, .unknownIsDone,
+                .addressOfFirstSight, .headForgetsVote,
+            ],
+            "raft": [
+                .voteTwice, .voteForShorterLog, .commitByOne, .keepConflictingSuffix,
+                .acceptAnyPrevious, .heartbeatCommitsUnmatched, .readBeforeOwnEntry,
+                .leaseWithoutAnswers, .skipFirstAfterStart, .preVotesCount, .lostProbeStays,
+                .halfIsMajority, .unwrittenCounts, .readByLastRound,
+            ],
+            "rot": [.repairTrustsHeader, .serveUnchecked, .replaceBuriesNew],
+            "wire": [
+                .piecesSwap, .brokenHandshakeStays, .droppedMessageKeepsRoom, .calledOffCallIsSent,
+                .brokenCallForgetsWriter, .windowLeaks, .silentPeerKept,
+            ],
+        ]
+
+        /// Detection takes many runs, or long ones.
+        private static let slow: KeyValuePairs<String, [Mutation]> = [
+            "ahead": [.loneClockFence],
+            "ambush-groups": [.lostProposalRefused],
+            "ambush-lone": [.brokenLinkIsBadCopy, .cancelledKeepsSlot],
+            "ambush-rot": [.writingIsKnown],
+            "ambush-snapshots": [.brokenSnapshotStaysBusy],
+            "ambush-streams": [.switchReadsAgain],
+            "beginning": [.headForgetsMembers],
+            "buckets": [
+                .putIgnoresFence, .fenceIgnoresUploads, .bucketMadeAgainUnseen,
+                .deletesRememberedBucket, .bucketFromWatch,
+            ],
+            "calm": [
+                .skipIfMatch, .partsPageIsLast, .commonPrefixRepeats, .completeForgetsCondition,
+                .listEndsAtPrefixes, .uploadPageSkipsKey, .partCopyTakesAll,
+                .refusedBodyStaysWatched, .selfCopyUnconditional, .deleteIgnoresCondition,
+                .listSkipsPrefixItself, .partsPageSkipsOne, .lastByteIsNextPart, .oldSegmentsStay,
+                .repeatedCompleteFails,
+            ],
+            "copies": [.lackingSourceSettles],
+            "couple": [.halfMayStay],
+            "cramped": [.pullAsksOneSource, .fullForGood, .refusedPullIsDone],
+            "deposed": [.ackByIndex, .applyTwice],
+            "drain": [
+                .writeDuringMove, .commitUnpulledMove, .drainIgnoresMoves, .listMissesRecent,
+                .copyWakesNobody, .straysGivenUp,
+            ],
+            "estranged": [.forgottenDeletions, .fullStateIsAdded],
+            "formation": [.acceptSecondProposal, .acceptanceUnsaved, .promiseExpires],
+            "full": [.refusedKeepsMemory, .failedImageKeepsRoom, .failedIndexForgets],
+            "garbage": [
+                .tombstoneUnsynced, .recoveryForgetsDeletes, .garbageForgetsAbsent,
+                .firstBatchIsLast,
+            ],
+            "gone": [.neverGiveUp, .stoppedNeverLost, .drainingNotExpected],
+            "last-copy": [.firstBadSourceEnds],
+            "late": [.sweptChunksNamed],
+            "leaders": [.answerFromFollower, .serveBeforeApplied, .readBeforeApplied],
+            "leaving": [.drainGivesUpCopy],
+            "logs": [.fullWindowStays, .failedSyncPassed, .logNotConfirmed],
+            "lone": [.refusedListIsEmpty, .lostCopiesGivenUp],
+            "lost-coordinator": [.entriesTakeSendersTerm],
+            "lost-disk": [
+                .strayDropsHeld, .plannerCountsGone, .lostNodeStaysLost, .copyForgetsOwner,
+                .moveWaitsForGone, .lostKeepsLabel, .refusedStaysRegistering,
+            ],
+            "mixed": [.swapAnswers, .sweepAsksOneRange, .sweepForgetsRest, .newAddressUnseen],
+            "moves": [.strayWhileArriving, .listEndsAtDeleted, .movesKeepEpoch, .gatewayKeepsMap],
+            "neglect": [.scrubTrustsHeader, .emptyNotCompared, .scrubReadsOnePage],
+            "objects": [.partsNotNamed, .blocksByOffset, .partKeepsChunk, .lookAheadLost],
+            "outage": [
+                .lostHolderCancelsMove, .fullHolderEndsMove, .garbageWaitsForLost, .ledTermStays,
+                .roomNeverSeen,
+            ],
+            "overflow": [.moveWaitsForFull],
+            "pairs": [.sweepPassesSilentRange],
+            "power": [
+                .scanStopsAtHole, .restartReadsOnePage, .idleGroupLeftOut, .knownAddressWins,
+            ],
+            "promises": [.smallFileUnsynced, .joinsAProposal],
+            "raft": [
+                .readWithoutRound, .forgetVote, .countLearners, .commitOlderTerm,
+                .leaseForgottenAtStart, .leaseSurvivesTransfer, .transferNeverGivenUp,
+                .failedSnapshotStays, .termStartKept, .replacedStaysWritten, .promiseOvertakesWrite,
+                .doubleCountedVote, .leaseFromAnswer, .fetchNeverEnds, .olderTermUnanswered,
+            ],
+            "reading": [.repairForgetsFailure, .graceInSeconds, .repairPassesOnce],
+            "refresh": [.newcomersNotAsked],
+            "relief": [.votersShrink],
+            "retire": [.drainingNotASource, .halfDrainedRemoved, .returnEndsDrain],
+            "rot": [.readUnverified, .corruptAsksFirstHolder],
+            "snapshots": [.snapshotOmitsBodies, .checkpointWithoutCopy, .installForgetsLedger],
+            "stale": [.skipEpochCheck, .repairForgetsMoved, .listByOldMap],
+            "standstill": [.youngestWriteCounts],
+            "still": [.assignedTooEarly, .onlyNewsConfirms],
+            "stuck": [.stragglerNotMissing, .stuckDiskWaitedFor],
+            "succession": [.oldLivenessKept],
+            "unanswered": [
+                .unknownIsDiscarded, .retryWithNewID, .unknownIsUnavailable, .repeatedRefusalIsDone,
+                .lastTryDecides,
+            ],
+            "upgrade": [.rulesRaisedEarly, .rulesNotKept],
+            "writers": [.fenceIgnoresWrites, .brokenWriteNeverEnds],
+            "zones": [.copiesShareZone],
         ]
 
         /// Those that the crash tests of a store notice: the power goes at any time, and the disk

@@ -14,7 +14,7 @@ import Core
             package var text: String
 
             package var description: String {
-                "\(worlds) worlds, \(scenario) \(seed): "
+                "detected in \(worlds) runs, scenario \(scenario), seed \(seed): "
                     + "\(text.split(separator: "\n").first?.prefix(160) ?? "")"
             }
         }
@@ -26,7 +26,7 @@ import Core
             init(_ trial: WorldTrial, with mutation: Mutation?, _ text: String) {
                 description =
                     "seed \(trial.seed), scenario \(trial.scenario.name), "
-                    + "with \(mutation?.rawValue ?? "no bug"): \(text)"
+                    + "with \(mutation?.rawValue ?? "no mutation"): \(text)"
             }
         }
 

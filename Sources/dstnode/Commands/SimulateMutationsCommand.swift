@@ -8,42 +8,48 @@
     struct SimulateMutationsCommand: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "mutations",
-            abstract: "Build each known bug in and count the worlds until it is noticed.")
+            abstract: "Enable each mutation (a deliberate bug) and count the runs that detect it.")
 
-        @Flag(help: "Look for each bug that is known to be noticed where it was noticed before.")
+        @Flag(help: "List the mutations and what detects each, and run nothing.")
+        var list = false
+        @Flag(help: "Check each mutation that a scenario is known to detect, in that scenario.")
         var known = false
-        @Option(help: "Begin no other bug after so many real seconds.")
+        @Flag(help: "As --known, but only the mutations that any few runs detect.")
+        var quick = false
+        @Option(help: "Start no further mutation after this many seconds.")
         var atMost: Int64?
-        @Option(help: "Begin with the bug of this number, and go on with the first after the last.")
+        @Option(help: "Start at the mutation with this index, and wrap around.")
         var first = 0
-        @Option(help: "Only these bugs.")
+        @Option(help: "Only these mutations.")
         var mutation: [String] = []
-        @Option(help: "Worlds for each bug at most.")
+        @Option(help: "Maximum number of runs for each mutation.")
         var worlds = 30
         @Option(help: "The first seed.")
         var seed: UInt64 = 0
-        @Option(help: "Scenarios in turn, instead of those that suit the bug.")
+        @Option(help: "Scenarios to run in turn, instead of the mutation's own.")
         var scenario: [String] = []
 
         func validate() throws {
             guard first >= 0, worlds > 0, (1...86_400).contains(atMost ?? 1) else {
-                throw ValidationError("--first is 0 or more, --worlds 1 or more, --at-most a day")
+                throw ValidationError(
+                    "--first must be at least 0, --worlds at least 1, --at-most 1 to 86400")
             }
             for name in mutation where Mutation(rawValue: name) == nil {
-                throw ValidationError("no bug is called '\(name)'")
+                throw ValidationError("unknown mutation '\(name)'")
             }
             for name in scenario
             where Scenario.named(name) == nil && MutationHunt.core(name) == nil {
-                throw ValidationError("no scenario is called '\(name)'")
+                throw ValidationError("unknown scenario '\(name)'")
             }
             if scenario.count > 1,
                 let core = scenario.first(where: { MutationHunt.core($0) != nil })
             {
-                throw ValidationError("'\(core)' has no turns with others")
+                throw ValidationError("'\(core)' cannot be combined with other scenarios")
             }
         }
 
         func run() throws {
+            if list { return printList() }
             try DeterministicProcess.ensure()
             let all = wanted
             let bugs = all[(first % all.count)...] + all[..<(first % all.count)]
@@ -51,20 +57,28 @@
             var missed: [String] = []
             for (number, bug) in bugs.enumerated() {
                 if let atMost, .now - begun >= .seconds(atMost) {
-                    Terminal.say("looked for \(number) of \(bugs.count) bugs in the time given")
+                    Terminal.say("time limit reached: checked \(number) of \(bugs.count) mutations")
                     break
                 }
                 if try !isNoticed(bug) { missed.append(bug.rawValue) }
             }
             guard missed.isEmpty else {
-                Terminal.complain("error: not noticed: \(missed.joined(separator: ", "))")
+                Terminal.complain("error: not detected: \(missed.joined(separator: ", "))")
                 throw ExitCode(1)
             }
         }
 
         private var wanted: [Mutation] {
             guard mutation.isEmpty else { return mutation.compactMap(Mutation.init) }
-            return known ? KnownMutation.all.map(\.mutation) : Mutation.allCases
+            guard known || quick else { return Mutation.allCases }
+            return KnownMutation.all.filter { $0.isQuick || !quick }.map(\.mutation)
+        }
+
+        private func printList() {
+            for bug in wanted {
+                let detectors = KnownMutation.detectors(of: bug).joined(separator: ", ")
+                Terminal.say("\(bug.rawValue): \(detectors.isEmpty ? "not detected" : detectors)")
+            }
         }
 
         /// Prints its line.
@@ -81,14 +95,14 @@
             passes += Mutation.passCount
             Terminal.endProgress()
             Terminal.say(
-                "\(bug.rawValue): \(found?.description ?? "not noticed, passed \(passes) times")")
+                "\(bug.rawValue): \(found?.description ?? "not detected, reached \(passes) times")")
             return found != nil
         }
 
         private func hunt(
             _ bug: Mutation, play: MutationHunt.Play
         ) throws -> MutationHunt.Found? {
-            if known, let place = KnownMutation.all.first(where: { $0.mutation == bug }) {
+            if known || quick, let place = KnownMutation.all.first(where: { $0.mutation == bug }) {
                 return try place.hunt(play: play)
             }
             return try MutationHunt(bug, scenarios: scenario.isEmpty ? nil : scenario)
