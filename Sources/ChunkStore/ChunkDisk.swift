@@ -47,6 +47,16 @@ package enum DiskError: Error, Equatable {
     case failed(String)
 }
 
+extension DiskError: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .full: "no free space"
+        case .notFound(let path): "\(path) is missing"
+        case .failed(let reason): reason
+        }
+    }
+}
+
 extension ChunkFile {
     /// Writes what reads there once more, for a later ``sync()``. What a former process failed to
     /// sync reads as if it were on the disk, and no sync writes it any more: it counts as written.

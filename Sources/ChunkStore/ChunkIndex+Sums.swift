@@ -121,7 +121,7 @@ extension ChunkIndex {
                 db, sql: "SELECT number, chunks FROM partition_sums")
             while let row = try partitions.next() {
                 guard let partition = PartitionID(rawValue: try Self.integer(row, 0)) else {
-                    throw Self.damage("there is no such partition")
+                    throw Self.damage("chunk index is corrupt: invalid partition number")
                 }
                 sums.partitions[partition] = try Self.integer(row, 1)
             }

@@ -109,7 +109,7 @@ final class ChunkIndex: Sendable {
         let possible = 0...ChunkStoreLimits.segmentBytesMax
         guard possible ~= location.offset, possible ~= location.headerBytes,
             possible ~= location.payloadBytes
-        else { throw damage("a chunk has an impossible place") }
+        else { throw damage("chunk index is corrupt: invalid chunk location") }
         return .stored(location)
     }
 
@@ -119,7 +119,7 @@ final class ChunkIndex: Sendable {
     ) throws -> Value {
         let stored: DatabaseValue = row[column]
         guard let value = Int64.fromDatabaseValue(stored).flatMap(Value.init(exactly:)) else {
-            throw damage("a number is none that was written")
+            throw damage("chunk index is corrupt: a column is not an integer in the expected range")
         }
         return value
     }

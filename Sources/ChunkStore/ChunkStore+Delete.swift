@@ -44,7 +44,7 @@ extension ChunkStore {
     ) {
         do throws(ChunkStoreError) {
             if let first = chunks.first, chunks.count > ChunkStoreLimits.deleteCountMax {
-                throw .invalid(first, "too many at once")
+                throw .invalid(first, "too many chunks in one request")
             }
             try state.withLock { state throws(ChunkStoreError) in try checkWritable(state) }
             guard deletes.offer(PendingDelete(chunks: chunks, kind: kind, done: done)) else {

@@ -57,7 +57,7 @@ extension ChunkStore {
                 }
                 // A full disk passes; until then the changes stay in memory, up to a bound.
                 if let error = error as? DiskError {
-                    if error != .full { poison("stale copies could not be noted: \(error)") }
+                    if error != .full { poison("stale copies could not be recorded: \(error)") }
                 } else if !Recovery.isFull(error) {
                     _ = indexFailed(error)
                 }
@@ -105,7 +105,7 @@ extension ChunkStore {
         do {
             try tombstoneLog.withLock { log throws(DiskError) in try log.prepare() }
         } catch {
-            if error != .full { poison("a tombstone file could not be made: \(error)") }
+            if error != .full { poison("a tombstone file could not be created: \(error)") }
         }
     }
 

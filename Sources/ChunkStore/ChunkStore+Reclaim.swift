@@ -44,7 +44,7 @@ extension ChunkStore {
             try tombstoneLog.withLock { log throws(DiskError) in try recordStale(&log) }
         } catch {
             // A full disk passes; they wait.
-            if error != .full { return poison("stale copies could not be noted: \(error)") }
+            if error != .full { return poison("stale copies could not be recorded: \(error)") }
         }
         holes.withLock { punch(&$0) }
     }
@@ -110,7 +110,7 @@ extension ChunkStore {
                 if error == .full {
                     holes.isStuck = true
                 } else {
-                    poison("extents of \(SegmentHeader.fileName(number)) stay: \(error)")
+                    poison("cannot free extents of \(SegmentHeader.fileName(number)): \(error)")
                 }
             }
             holes.unsynced.insert(number)
@@ -130,7 +130,7 @@ extension ChunkStore {
                 do {
                     try files.file(number).sync()
                 } catch {
-                    return poison("a sync of holes failed: \(error)")
+                    return poison("a sync after freeing extents failed: \(error)")
                 }
             }
             holes.unsynced = []

@@ -254,7 +254,7 @@ extension ChunkStore {
             try file.sync()
             files.put(number, file)
         } catch {
-            if error != .full { poison("a segment could not be made: \(error)") }
+            if error != .full { poison("a segment could not be created: \(error)") }
             throw diskFailed(error)
         }
         state.withLock { state in
@@ -292,7 +292,7 @@ extension ChunkStore {
     func diskFailed(_ error: DiskError) -> ChunkStoreError {
         switch error {
         case .full: .full
-        case .notFound(let path): .diskFailed("\(path) is gone")
+        case .notFound(let path): .diskFailed("\(path) is missing")
         case .failed(let reason): .diskFailed(reason)
         }
     }

@@ -152,13 +152,13 @@ package final class ChunkStore: Sendable {
             if state.counters.lostChunks > 0 {
                 problems.append(
                     "\(state.counters.lostChunks) chunks lost their segment file, or were found "
-                        + "corrupt as the index was made anew: they are copied from other nodes "
-                        + "within half an hour; if that goes on, give the node an empty disk")
+                        + "corrupt during an index rebuild: they are copied from other nodes "
+                        + "within half an hour; if this recurs, give the node an empty disk")
             }
             if state.counters.unreadablePages > 0 {
                 problems.append(
-                    "\(state.counters.unreadablePages) pages of the disk could not be read at the "
-                        + "start: other nodes have what was there; replace the disk soon")
+                    "\(state.counters.unreadablePages) pages of the disk could not be read at "
+                        + "startup: other nodes hold copies of that data; replace the disk soon")
             }
             if !state.corrupt.isEmpty {
                 let names = state.corrupt.map(\.hex).joined(separator: ", ")
@@ -212,7 +212,8 @@ package final class ChunkStore: Sendable {
             // Its segment may have gone between the two looks, and the chunk with it: then the next
             // ones find something else.
             if entry == former {
-                throw indexFailed(ChunkIndex.damage("\(chunk) is in no segment"))
+                throw indexFailed(
+                    ChunkIndex.damage("chunk index is corrupt: \(chunk) is in no segment"))
             }
             former = entry
         }

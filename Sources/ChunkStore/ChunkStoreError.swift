@@ -21,3 +21,19 @@ package enum ChunkStoreError: Error, Equatable {
     /// The directory can't be used: another version, another store, no right to write.
     case unusable(String)
 }
+
+extension ChunkStoreError: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .notFound(let chunk): "chunk \(chunk) is not on this node"
+        case .deleted(let chunk): "chunk \(chunk) was deleted"
+        case .corrupt(let chunk): "chunk \(chunk) is corrupt on this node"
+        case .full: "no free space"
+        case .invalid(let chunk, let reason): "invalid request for chunk \(chunk): \(reason)"
+        case .overloaded: "too many requests are queued"
+        case .closed: "the chunk store is closed"
+        case .diskFailed(let reason): "the disk failed: \(reason)"
+        case .unusable(let reason): reason
+        }
+    }
+}

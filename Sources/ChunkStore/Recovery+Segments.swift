@@ -21,7 +21,8 @@ extension Recovery {
             let isPossible =
                 0...segment.header.bytes ~= used.end && 0...used.end ~= used.bytes
             guard isPossible || used.chunkCount == 0 else {
-                throw ChunkIndex.damage("chunks are where segment \(number) has no room")
+                throw ChunkIndex.damage(
+                    "chunk index is corrupt: chunks lie outside segment \(number)")
             }
             found[number]!.raise(used.end)
         }
@@ -56,7 +57,7 @@ extension Recovery {
             return FoundSegment(header: header, mark: from, next: from)
         } catch HeaderProblem.unknownVersion(let version) {
             throw ChunkStoreError.unusable(
-                "\(name) has the format \(version); this program knows "
+                "\(name) has format version \(version); this binary supports "
                     + "\(SegmentHeader.version)")
         } catch is HeaderProblem {
             let size = try file.size()
@@ -65,7 +66,7 @@ extension Recovery {
             )
             guard let identity = try mark?.identity ?? scan.firstIdentity() else {
                 guard unreadable.failureCount == failuresBefore else {
-                    throw ChunkStoreError.unusable("nothing of \(name) can be read")
+                    throw ChunkStoreError.unusable("\(name) is completely unreadable")
                 }
                 // Its header was never synced, so nothing in it was ever acknowledged.
                 counters.lostChunks += UInt64(try index.forget(segment: number))
@@ -103,7 +104,7 @@ extension Recovery {
                 })
         } catch RecoveryProblem.unknownVersion(let file, let version) {
             throw ChunkStoreError.unusable(
-                "\(file) has the format \(version); this program knows "
+                "\(file) has format version \(version); this binary supports "
                     + "1 to \(TombstoneLog.version)")
         }
         self.log = log

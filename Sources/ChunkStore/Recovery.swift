@@ -111,7 +111,7 @@ struct Recovery {
                 return store
             } catch HeaderProblem.unknownVersion(let version) {
                 throw ChunkStoreError.unusable(
-                    "the chunk store has the format \(version); this program knows "
+                    "the chunk store has format version \(version); this binary supports "
                         + "\(SegmentHeader.version)")
             } catch is HeaderProblem {
                 // Cut off while it was made, or damaged: then there is something to lose.

@@ -53,6 +53,6 @@ final class UnreadablePages {
 
     private func giveUp(_ error: DiskError) -> DiskError {
         guard case .failed(let cause) = error else { return error }
-        return .failed("the disk has refused to give \(count) pages, the last with \(cause)")
+        return .failed("the disk failed to read \(count) pages, the last with \(cause)")
     }
 }

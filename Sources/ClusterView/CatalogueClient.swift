@@ -47,7 +47,7 @@ package final class CatalogueClient: Sendable {
                 $0.command = try command.serializedData()
             }
         } catch {
-            throw .malformed("the command could not be written: \(error)")
+            throw .malformed("cannot encode the command: \(error)")
         }
         let (reply, mayHaveRun): (ProtoProposeReply, Bool) = try await ask(
             .propose, bytes, range, deadline: deadline, isIdempotent: false)
@@ -65,7 +65,7 @@ package final class CatalogueClient: Sendable {
                 $0.query = try query.serializedData()
             }
         } catch {
-            throw .malformed("the question could not be written: \(error)")
+            throw .malformed("cannot encode the query: \(error)")
         }
         let (reply, _): (ProtoQueryReply, Bool) = try await ask(
             .query, request, range, deadline: deadline, isIdempotent: true)
@@ -88,7 +88,7 @@ package final class CatalogueClient: Sendable {
         do {
             return try Value(serializedBytes: bytes)
         } catch {
-            throw .malformed("the coordinator's answer could not be read: \(error)")
+            throw .malformed("cannot decode the coordinator's response: \(error)")
         }
     }
 
@@ -118,10 +118,10 @@ package final class CatalogueClient: Sendable {
                 case .notLeader:
                     hints.drop(node, of: range)
                     search.redirected(from: node, to: NodeID(bytes: reply.leader))
-                    reason = "no leader of \(range) has answered"
+                    reason = "no leader of \(range) has responded"
                 case .uncertain:
                     mayHaveRun = true
-                    reason = "the leader of \(range) changed meanwhile"
+                    reason = "the leader of \(range) changed during the request"
                     search.failed(node)
                 case .overloaded: throw .remote(WireFailure(.overloaded, "\(range) is overloaded"))
                 case .noSuchRange, .unknown, .UNRECOGNIZED:
@@ -167,6 +167,17 @@ package enum CatalogueClientError: Error, Equatable {
     case uncertain(String)
     /// Bytes that one side can't read: different versions, or a defect.
     case malformed(String)
+}
+
+extension CatalogueClientError: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .unavailable(let reason): "the catalogue is unavailable: \(reason)"
+        case .overloaded(let reason): "the catalogue is overloaded: \(reason)"
+        case .uncertain(let reason): "the outcome of the command is unknown: \(reason)"
+        case .malformed(let reason): reason
+        }
+    }
 }
 
 /// Which coordinator to ask next. Pure.

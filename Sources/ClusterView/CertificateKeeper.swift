@@ -50,7 +50,8 @@ package struct CertificateKeeper: Sendable {
         do throws(TrustError) {
             try certificates.install(kept)
         } catch {
-            logger.warning("what is kept of this node's certificate is of no use: \(error)")
+            logger.warning(
+                "the stored node certificate is unusable", metadata: ["error": "\(error)"])
         }
     }
 
@@ -68,13 +69,15 @@ package struct CertificateKeeper: Sendable {
             if let reason = outcome.reason {
                 certificates.waits(reason)
                 if reason != lastReason {
-                    logger.warning("no certificate: \(reason)")
+                    logger.warning(
+                        "cannot obtain a node certificate", metadata: ["reason": "\(reason)"])
                     lastReason = reason
                 }
             }
             if outcome.reason == nil, certificates.isDue {
                 // Clocks differ by more than half an hour: another one now would be no better.
-                logger.warning("compare the clocks: this node's new certificate is due at once")
+                logger.warning(
+                    "the new node certificate is already due for renewal: compare the clocks")
                 try? await clocks.sleep(for: ClusterViewLimits.clockPause)
                 continue
             }
@@ -114,7 +117,8 @@ package struct CertificateKeeper: Sendable {
 
     /// - Returns: What came of it, and whom to ask instead.
     private func ask(_ address: String) async -> (Outcome, leader: String?) {
-        var last = Outcome(reason: "there is nothing to ask with: set JOIN_TOKEN")
+        var last = Outcome(
+            reason: "no join token or certificate to authenticate with: set JOIN_TOKEN")
         for proof in proofs() {
             do {
                 let key = try EnrolmentKey(kept: certificates.credential?.key)
@@ -176,11 +180,11 @@ package struct CertificateKeeper: Sendable {
         try certificates.check(credential)
         if try certificates.isBetter(than: credential) {
             throw TrustError.badCredential(
-                "it counts from a later time on, so the coordinator's clock is ahead: compare them")
+                "it is not valid yet, so the coordinator's clock is ahead: compare the clocks")
         }
         try configuration.file.write(credential)
         try certificates.install(credential)
-        logger.notice("a certificate was received", metadata: ["cluster": "\(cluster)"])
+        logger.notice("node certificate received", metadata: ["cluster": "\(cluster)"])
     }
 }
 

@@ -20,6 +20,8 @@ package final class ClusterFollower: Sendable {
         var heardAt: MonotonicTime?
         var livenessVersion: UInt64 = 0
         var leaderTerm: UInt64 = 0
+        /// The coordinator that answered the last watch.
+        var leader: NodeID?
         var observers: [Observer] = []
         var confirmations: [@Sendable (MonotonicTime) -> Void] = []
         var waiters: [UInt64: Waiter] = [:]
@@ -128,6 +130,30 @@ package final class ClusterFollower: Sendable {
         waiter?.continuation.resume(returning: answer)
     }
 
+    /// Returns once no gateway serves by a revision older than `revision`, which is committed.
+    ///
+    /// The leader knows what each gateway has applied. Without its word, waiting is enough: a view
+    /// that lacks the revision is stale by then, and its gateway refuses requests.
+    package func waitForGateways(toApply revision: UInt64) async throws {
+        let end = clocks.monotonic.milliseconds + ClusterViewLimits.staleAfterMilliseconds
+        let timeout = Int64(ClusterViewLimits.staleAfterMilliseconds)
+        if await wait(atMost: .milliseconds(timeout), until: { $0.revision >= revision }),
+            let leader = shared.withLock({ $0.leader })
+        {
+            let request = ProtoWatchRequest.with {
+                $0.revision = revision
+                $0.barrier = revision
+            }
+            let left = Int64(end) - Int64(clocks.monotonic.milliseconds)
+            let reply = try? await pool.call(
+                .watch, to: leader, request, deadline: pool.now + .milliseconds(left),
+                as: ProtoWatchReply.self)
+            if reply?.status == .done { return }
+        }
+        let now = clocks.monotonic.milliseconds
+        if now < end { try await clocks.sleep(for: .milliseconds(end - now)) }
+    }
+
     // MARK: Following
 
     /// Follows until cancelled.
@@ -166,7 +192,7 @@ package final class ClusterFollower: Sendable {
         guard !isFresh else { return }
         let now = clocks.monotonic
         guard let text = shared.withLock({ $0.troubles.roundEnded(now: now) }) else { return }
-        logger.warning("the cluster's leader is not heard", metadata: ["reason": "\(text)"])
+        logger.warning("no contact with the cluster leader", metadata: ["reason": "\(text)"])
     }
 
     /// What was said before would be the last line otherwise, and not true any more.
@@ -175,7 +201,7 @@ package final class ClusterFollower: Sendable {
             defer { shared.troubles = Troubles() }
             return shared.troubles.saidText != nil
         }
-        if wasSaid { logger.notice("the cluster's leader is heard") }
+        if wasSaid { logger.notice("contact with the cluster leader restored") }
     }
 
     private enum Outcome {
@@ -200,6 +226,7 @@ package final class ClusterFollower: Sendable {
                 as: ProtoWatchReply.self)
             switch reply.status {
             case .done:
+                shared.withLock { $0.leader = node }
                 take(reply, askedAt: askedAt)
                 return .heard
             case .notLeader:
@@ -209,7 +236,7 @@ package final class ClusterFollower: Sendable {
                     addresses.set(reply.leaderAddress, of: leader)
                 }
                 return .redirected(leader)
-            default: return .failed("the coordinator answered \(reply.status)")
+            default: return .failed("unexpected response status \(reply.status.rawValue)")
             }
         } catch {
             return .failed("\(error)")

@@ -49,7 +49,7 @@ package enum DataDirectoryError: Error, Equatable, CustomStringConvertible {
                 + "\(wanted.rawValue) node: set NODE_TYPE=\(found.rawValue), or give an empty "
                 + "DATA_PATH"
         case .otherVersion(let path, let found):
-            "the data directory \(path) has the format \(found); this program knows "
+            "the data directory \(path) has format version \(found); this binary supports "
                 + "\(NodeIdentity.formatVersion): start the version of dstnode that wrote it, or a "
                 + "newer one"
         case .otherCluster(let path, let found, let wanted):
@@ -64,12 +64,12 @@ package enum DataDirectoryError: Error, Equatable, CustomStringConvertible {
         case .notDirectory(let path):
             "\(path) is not a directory: give a directory as DATA_PATH"
         case .readOnly(let path):
-            "the data directory \(path) can't be written by user \(geteuid()), as whom this "
-                + "process runs: check its owner, its permissions, whether the disk is mounted "
+            "the data directory \(path) can't be written by user \(geteuid()), which runs this "
+                + "process: check its owner, its permissions, whether the disk is mounted "
                 + "read-only, and, for a systemd service, whether its ReadWritePaths name it"
         case .full(let path):
             "the disk of the data directory \(path) has too little free space (a node needs "
-                + "\(ByteSize.format(DataDirectory.freeBytesMin))): make room or move it to a larger disk"
+                + "\(ByteSize.format(DataDirectory.freeBytesMin))): free up space or move it to a larger disk"
         case .failed(let path, let operation, let reason):
             "the data directory \(path) can't be used (\(operation): \(reason)): check the disk"
         }
@@ -170,7 +170,7 @@ package final class DataDirectory: Sendable {
         } catch let error as DataDirectoryError {
             throw error
         } catch {
-            throw .damaged(path: path, reason: "it is not the JSON that this program writes")
+            throw .damaged(path: path, reason: "it is not a valid node identity file")
         }
     }
 

@@ -170,7 +170,9 @@ package final class DiskThread: Sendable {
 }
 
 /// Why a disk thread did not run a job.
-package enum DiskThreadError: Error, Equatable {
+package enum DiskThreadError: Error, Equatable, CustomStringConvertible {
     /// The queue is full or the thread is stopping. The caller answers `SlowDown`.
     case overloaded
+
+    package var description: String { "the disk queue is full or shutting down" }
 }

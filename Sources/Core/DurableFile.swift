@@ -94,7 +94,7 @@ package enum DurableFile {
                 // Only file systems that write elsewhere need room for that, and they drop by
                 // themselves what they could not write.
                 if errno == ENOSPC || errno == EDQUOT { return }
-                throw DurableFileError("write again", path)
+                throw DurableFileError("rewrite", path)
             }
             offset += count
         }

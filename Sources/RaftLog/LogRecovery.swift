@@ -36,7 +36,7 @@ struct LogRecovery {
         if let before = segments.last, before.end != Int(head.endBefore) {
             throw .corrupt(
                 file: before.file.name, offset: before.end,
-                what: "a record is bad; the segment should end at \(head.endBefore)")
+                what: "corrupt record; the segment should end at \(head.endBefore)")
         }
         let salt = first.header.salt
         durable = 0
@@ -56,7 +56,8 @@ struct LogRecovery {
             }
             try checkVersion(record, name: name)
             guard record.header.kind == RecordHeader.Kind.batch.rawValue else {
-                throw .corrupt(file: name, offset: end, what: "a head in the middle")
+                throw .corrupt(
+                    file: name, offset: end, what: "segment header in the middle of a segment")
             }
             try replay(record, number: number, from: 0)
             durable = Int(record.header.durable)
@@ -85,7 +86,7 @@ struct LogRecovery {
             record.bytes, from: record.payload.lowerBound, to: record.payload.upperBound)
         guard record.header.kind == RecordHeader.Kind.segmentHead.rawValue,
             let found = fields.next(UInt32.self), let endBefore = fields.next(UInt32.self)
-        else { throw .corrupt(file: name, offset: 0, what: "no head of a segment") }
+        else { throw .corrupt(file: name, offset: 0, what: "missing segment header") }
         guard found == number else {
             throw .corrupt(file: name, offset: 0, what: "the file was named \(Segment.name(found))")
         }
@@ -101,7 +102,7 @@ struct LogRecovery {
         }
         guard wasDurable else { return }
         throw .corrupt(
-            file: reader.file.name, offset: end, what: "a bad record in front of good ones")
+            file: reader.file.name, offset: end, what: "corrupt record followed by valid records")
     }
 
     /// A segment without a head: power was lost while it was made, if it is the last, nothing in it
@@ -114,7 +115,7 @@ struct LogRecovery {
         let sizeBefore = try attempt { () throws(DiskError) in try before?.file.size() }
         let isFirst = number == 1 || before != nil
         guard isLast, isFirst, sizeBefore == nil || sizeBefore != before?.end else {
-            throw .corrupt(file: name, offset: 0, what: "the head is bad")
+            throw .corrupt(file: name, offset: 0, what: "corrupt segment header")
         }
         try checkTail(&reader, at: 0, salt: nil)
         if Mutation.isOn(.halfMadeSegmentStays) { return }
@@ -140,13 +141,13 @@ struct LogRecovery {
             else {
                 throw .corrupt(
                     file: Segment.name(number), offset: recordStart + start,
-                    what: "an item that cannot be")
+                    what: "invalid item in a record")
             }
         }
         guard offset == record.payload.upperBound else {
             throw .corrupt(
                 file: Segment.name(number), offset: recordStart + offset,
-                what: "more than its items")
+                what: "trailing bytes in a record")
         }
     }
 

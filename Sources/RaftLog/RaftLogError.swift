@@ -1,4 +1,5 @@
 import Core
+import Foundation
 import Raft
 
 /// Operating errors of the log. Each says what the caller does next.
@@ -19,6 +20,21 @@ package enum RaftLogError: Error, Hashable, Sendable {
     case compacted(RangeID, first: LogIndex)
 }
 
+extension RaftLogError: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .full: "no free space for another log segment"
+        case .corrupt(let file, let offset, let what):
+            "\(file) is corrupt at offset \(offset): \(what)"
+        case .unsupportedVersion(let file, let version):
+            "\(file) has format version \(version), which this binary does not support"
+        case .failed(let error): "\(error)"
+        case .poisoned: "an earlier disk operation failed"
+        case .compacted(let range, let first): "entries of \(range) before \(first) were compacted"
+        }
+    }
+}
+
 /// A system call failed.
 package struct DiskError: Error, Hashable, Sendable {
     package enum Operation: String, Hashable, Sendable {
@@ -33,6 +49,13 @@ package struct DiskError: Error, Hashable, Sendable {
         self.operation = operation
         self.file = file
         self.code = code
+    }
+}
+
+extension DiskError: CustomStringConvertible {
+    package var description: String {
+        let verb = operation == .syncDirectory ? "sync the directory" : operation.rawValue
+        return "cannot \(verb) \(file): \(String(cString: strerror(code)))"
     }
 }
 

@@ -221,7 +221,7 @@ package struct ChunkPuller: Sendable {
             return .with {
                 $0.status = .staleEpoch
                 $0.detail =
-                    "the map here is at epoch \(gate.epoch), or old copies are being dropped"
+                    "this node's cluster map is at epoch \(gate.epoch), or old copies are being dropped"
             }
         }
         let sources = request.sources.compactMap { NodeID(bytes: $0) }
@@ -233,7 +233,7 @@ package struct ChunkPuller: Sendable {
                 for chunk in chunks { holders[chunk, default: []].append(source) }
             case .notYet(let detail):
                 reply.status = .staleEpoch
-                reply.detail = "\(source) gives no list yet: \(detail)"
+                reply.detail = "\(source) cannot list the partition yet: \(detail)"
             case .unreachable: reply.unreachable.append(source.data)
             }
         }

@@ -54,7 +54,7 @@ struct ChunkScrub: Sendable {
         for chunk in left where try await !examine(chunk, &pace) { badCount += 1 }
         guard badCount > 0 else { return }
         logger.warning(
-            "bad copies are here that could not be replaced",
+            "corrupt copies on this node could not be replaced",
             metadata: ["count": "\(badCount)", "among": "\(left[0])"])
     }
 

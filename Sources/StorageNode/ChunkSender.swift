@@ -1,4 +1,5 @@
 import ChunkStore
+import ClusterView
 import Core
 import Messages
 import NIOCore
@@ -16,7 +17,7 @@ enum ChunkSender {
             }
             if sendCached(call, request, chunk, store) { return }
             let isTaken = store.onReadThread { open(call, request, chunk, store) }
-            if !isTaken { throw WireFailure(.overloaded, "too many reads wait already") }
+            if !isTaken { throw WireFailure(.overloaded, "too many reads are queued") }
         } catch {
             call.fail(error)
         }
@@ -138,7 +139,7 @@ private final class ReadJob: Sendable {
 
     private func resume(from next: Int) {
         let isTaken = store.onReadThread { [self] in step(from: next) }
-        if !isTaken { call.fail(WireFailure(.overloaded, "too many reads wait already")) }
+        if !isTaken { call.fail(WireFailure(.overloaded, "too many reads are queued")) }
     }
 
     private func fail(_ error: ChunkStoreError, isBegun: Bool) {
@@ -146,7 +147,7 @@ private final class ReadJob: Sendable {
         if isBegun {
             // A bad copy stays bad; whatever else it is may pass.
             let code: WireFailure.Code = status.status == .corrupt ? .internalError : .unavailable
-            return call.fail(WireFailure(code, "\(status.status): \(status.detail)"))
+            return call.fail(WireFailure(code, status.status.summary(status.detail)))
         }
         call.startReply(
             ProtoReadChunkReply.with {

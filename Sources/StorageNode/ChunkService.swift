@@ -65,7 +65,8 @@ package struct ChunkService: WireService {
             guard isFenced else {
                 return .with {
                     $0.status = .staleEpoch
-                    $0.detail = "the map here is at epoch \(gate.epoch), or writes are under way"
+                    $0.detail =
+                        "this node's cluster map is at epoch \(gate.epoch), or writes are in flight"
                 }
             }
         }

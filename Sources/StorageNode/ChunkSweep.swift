@@ -35,7 +35,7 @@ struct ChunkSweep: Sendable {
                 throw error
             } catch {
                 logger.info(
-                    "the sweep of chunks that nothing names goes on later",
+                    "sweep of unreferenced chunks interrupted; retrying later",
                     metadata: ["reason": "\(error)"])
             }
         }
@@ -107,7 +107,7 @@ struct ChunkSweep: Sendable {
         try await store.delete(unnamed)
         swept.add(unnamed.count)
         logger.notice(
-            "chunks that nothing names were removed",
+            "sweep removed unreferenced chunks",
             metadata: ["count": "\(unnamed.count)", "first": "\(unnamed[0])"])
     }
 }

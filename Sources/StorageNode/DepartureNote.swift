@@ -28,8 +28,8 @@ final class DepartureNote: Sendable {
             } catch {
                 logger.warning(
                     """
-                    that this node leaves could not be noted: should its machine come back, take \
-                    it back by `dstnode node undrain`
+                    cannot record the termination notice: if this machine comes back, run \
+                    `dstnode node undrain`
                     """, metadata: ["error": "\(error)"])
             }
         }

@@ -18,8 +18,9 @@ enum DiskRoom {
     static func problem(_ usage: ChunkStoreUsage) -> String? {
         let room = usage.usedBytes + usage.freeBytes
         guard room < usage.capacityBytes / 10 * 9 else { return nil }
-        return "CAPACITY_GB is \(ByteSize.format(usage.capacityBytes)), but the disk has room for "
-            + "\(ByteSize.format(room)) of it: make room, or set less"
+        return
+            "CAPACITY_GB is \(ByteSize.format(usage.capacityBytes)), but the disk has space for only "
+            + "\(ByteSize.format(room)) of it: free up space, or lower CAPACITY_GB"
     }
 }
 
@@ -31,7 +32,7 @@ package struct TooLittleRoom: Error, Equatable, CustomStringConvertible {
 
     package var description: String {
         "the disk of \(path) has space for \(ByteSize.format(freeBytes)) of chunks, too little to "
-            + "begin with (CAPACITY_GB is \(ByteSize.format(capacityBytes))): make room, give a "
+            + "start (CAPACITY_GB is \(ByteSize.format(capacityBytes))): free up space, use a "
             + "larger disk, or set a CAPACITY_GB that the disk holds"
     }
 }

@@ -102,22 +102,24 @@ struct MissingChunks: Sendable {
             let reply = try await puller.pull(request)
             guard reply.status == .done, reply.failed.isEmpty else {
                 logger.warning(
-                    "copies are missing here, and could not be made again yet",
+                    "copies missing on this node could not be repaired yet",
                     metadata: [
                         "count": "\(chunks.count)", "first": "\(chunks[0])",
-                        "reason": "\(reply.detail.isEmpty ? "no holder gave them" : reply.detail)",
+                        "reason":
+                            "\(reply.detail.isEmpty ? "no replica node returned them" : reply.detail)",
                     ])
                 return false
             }
             found.add(chunks.count)
             logger.notice(
-                "copies were missing here, and have been made again",
+                "repaired copies that were missing on this node",
                 metadata: ["count": "\(chunks.count)", "first": "\(chunks[0])"])
             return true
         } catch is CancellationError {
             return false
         } catch {
-            logger.warning("copies are missing here", metadata: ["error": "\(error)"])
+            logger.warning(
+                "repair of copies missing on this node failed", metadata: ["error": "\(error)"])
             return false
         }
     }

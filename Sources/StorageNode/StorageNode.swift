@@ -121,7 +121,7 @@ package final class StorageNode: Service {
     package func unreadiness() async -> String? {
         if await isReady() { return nil }
         if isStopping.load(ordering: .relaxed) { return "the node is stopping" }
-        return problem ?? follower.problem.map { "the cluster's leader is not heard: \($0)" }
+        return problem ?? follower.problem.map { "no contact with the cluster leader: \($0)" }
             ?? "not part of the cluster yet"
     }
 
@@ -141,11 +141,11 @@ package final class StorageNode: Service {
     package var keepsIt: String? {
         guard let standing = heartbeats.withLock({ $0 })?.lastStanding,
             standing.isOfLeaving
-        else { return "the cluster's leader is not heard" }
+        else { return "no contact with the cluster leader" }
         if standing.partitions == 0 {
             // Until the cluster knows that it drains, it may be given some.
             let mayGetSome = standing.membership == .member || standing.membership == .lost
-            return mayGetSome ? "the cluster has yet to let it go" : nil
+            return mayGetSome ? "the cluster has not started draining it yet" : nil
         }
         return "it holds \(standing.partitions) partitions"
             + (standing.membership == .draining
@@ -296,7 +296,7 @@ package final class StorageNode: Service {
         await heartbeats.leave()
         let isDrained = await gate.drained(atMost: StorageNodeLimits.stopWait)
         if !isDrained {
-            base.logger.warning("writes were still under way when the node stopped")
+            base.logger.warning("writes were still in flight when the node stopped")
         }
     }
 
@@ -316,7 +316,7 @@ package final class StorageNode: Service {
         report.problems = store.problems + (DiskRoom.problem(usage).map { [$0] } ?? [])
         report.problems += base.problems()
         if let reason = departure.withLock({ $0 }) {
-            report.problems.append("\(reason): \(keepsIt ?? "it may go")")
+            report.problems.append("\(reason): \(keepsIt ?? "it is safe to terminate")")
         }
         return report
     }

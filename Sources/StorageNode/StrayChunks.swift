@@ -54,7 +54,7 @@ struct StrayChunks: Sendable {
     private func note(_ waitingCount: Int) {
         guard waitingCount > 0 else { return }
         logger.info(
-            "chunks of partitions that moved away are still here: a holder has yet to read its own",
+            "keeping stray chunks until the replica nodes have verified their copies",
             metadata: ["partitions": "\(waitingCount)"])
     }
 
@@ -144,7 +144,7 @@ struct StrayChunks: Sendable {
             return true
         } catch {
             logger.warning(
-                "chunks of a partition that moved away could not be dropped",
+                "cannot delete the stray chunks of a moved partition",
                 metadata: ["partition": "\(partition)", "error": "\(error)"])
             return false
         }

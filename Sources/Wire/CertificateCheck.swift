@@ -43,11 +43,11 @@ final class CertificateCheck {
     ) throws(HandshakeRefusal) -> PeerIdentity {
         guard let leaf = chain.first, let bytes = try? leaf.toDERBytes(),
             let certificate = try? Certificate(derEncoded: bytes)
-        else { throw HandshakeRefusal(text: "the peer shows no certificate that can be read") }
+        else { throw HandshakeRefusal(text: "the peer presented no readable certificate") }
         guard trusted.contains(where: { $0.issued(certificate) }) else {
             throw HandshakeRefusal(
-                text: "the peer's certificate is not of our CLUSTER_SECRET (issuer "
-                    + "\(certificate.issuer)): give all nodes the same")
+                text: "the peer's certificate was issued under a different CLUSTER_SECRET (issuer "
+                    + "\(certificate.issuer)): give all nodes the same secret")
         }
         let seconds = Double(now.milliseconds) / 1000
         guard certificate.notValidBefore.timeIntervalSince1970 <= seconds else {

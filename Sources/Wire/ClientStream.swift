@@ -62,7 +62,7 @@ package final class ClientStream: Sendable {
     ) async throws(WireError) -> Reply {
         let bytes = try await reply()
         guard let reply = bytes.decoded(as: type) else {
-            throw .malformedReply("no \(type)")
+            throw .malformedReply("the message cannot be decoded")
         }
         return reply
     }

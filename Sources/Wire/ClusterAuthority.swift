@@ -54,7 +54,7 @@ package struct ClusterAuthority: Sendable {
             let bytes = HMACSHA256.derive(from: secret, info: "dstorage cluster CA v1 \(attempt)")
             if let key = try? P256.Signing.PrivateKey(rawRepresentation: bytes) { return key }
         }
-        throw .badSecret("CLUSTER_SECRET gives no key")
+        throw .badSecret("no key can be derived from CLUSTER_SECRET")
     }
 
     /// A certificate for the holder of `publicKey`, valid from an hour before `now`.

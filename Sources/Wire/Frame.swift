@@ -69,6 +69,22 @@ enum FrameError: Error, Equatable {
     case badStream(UInt32)
 }
 
+extension FrameError: CustomStringConvertible {
+    var description: String {
+        switch self {
+        case .badPreface: "invalid connection preface"
+        case .unknownPrefaceVersion(let version): "unsupported framing version \(version)"
+        case .unknownType(let type): "unknown frame type \(type)"
+        case .reservedBits: "reserved bits are set in a frame header"
+        case .tooLong(let bytes, let max): "a frame of \(bytes) bytes exceeds the limit of \(max)"
+        case .malformed(let type): "malformed frame of type \(type.rawValue)"
+        case .unexpected(let type): "unexpected frame of type \(type.rawValue)"
+        case .windowExceeded: "flow-control window exceeded"
+        case .badStream(let stream): "invalid stream id \(stream)"
+        }
+    }
+}
+
 /// The eight bytes that both sides send first: `DSTW`, the version of the framing, two zero bytes.
 enum Preface {
     static let version: UInt16 = 1

@@ -2,8 +2,10 @@ import Core
 import Messages
 
 /// Why a handshake is refused; the text is for the operator of either side.
-struct HandshakeRefusal: Error, Equatable {
+struct HandshakeRefusal: Error, Equatable, CustomStringConvertible {
     var text: String
+
+    var description: String { text }
 }
 
 /// What both sides agree on before the first call. Pure.
@@ -39,8 +41,9 @@ enum Handshake {
         guard hello.versionMin <= versions.upperBound, hello.versionMax >= versions.lowerBound
         else {
             throw HandshakeRefusal(
-                text: "the peer speaks versions \(hello.versionMin) to \(hello.versionMax) of the "
-                    + "node protocol, we speak \(versions.lowerBound) to \(versions.upperBound)")
+                text:
+                    "the peer supports versions \(hello.versionMin) to \(hello.versionMax) of the "
+                    + "node protocol, this node \(versions.lowerBound) to \(versions.upperBound)")
         }
         guard let node = NodeID(bytes: hello.node), let role = hello.role.nodeRole,
             PeerIdentity(node: node, role: role) == certificate
@@ -52,7 +55,7 @@ enum Handshake {
             throw HandshakeRefusal(text: "wanted node \(expected), found \(certificate)")
         }
         guard hello.streamWindow > 0, hello.connectionWindow > 0, hello.messageBytesMax > 0 else {
-            throw HandshakeRefusal(text: "the peer's windows are empty")
+            throw HandshakeRefusal(text: "the peer's flow-control windows are zero")
         }
         let theirs = ClusterID(bytes: hello.cluster)
         guard hello.cluster.isEmpty || theirs != nil else {
@@ -60,7 +63,8 @@ enum Handshake {
         }
         if let cluster, let theirs, cluster != theirs {
             throw HandshakeRefusal(
-                text: "the peer is of cluster \(theirs), we are of cluster \(cluster): correct "
+                text:
+                    "the peer belongs to cluster \(theirs), this node to cluster \(cluster): correct "
                     + "SEED_NODES, or give the node that does not belong an empty data directory")
         }
         return theirs

@@ -149,9 +149,9 @@ enum HostNameError: Error, Equatable, CustomStringConvertible {
 
     var description: String {
         switch self {
-        case .unknown(let host, let reason): "no address of '\(host)' is known: \(reason)"
+        case .unknown(let host, let reason): "cannot resolve '\(host)': \(reason)"
         case .noAnswer(let host):
-            "the name servers take long to say where '\(host)' is: see /etc/resolv.conf"
+            "DNS lookup of '\(host)' timed out: check /etc/resolv.conf"
         }
     }
 }

@@ -29,7 +29,7 @@ package final class NodeCertificates: Sendable {
         var authorities: [TrustedAuthority]
         var credential: Credential?
         /// Why there is no new certificate.
-        var waits = "no coordinator was asked yet"
+        var waits = "no coordinator has been contacted yet"
     }
 
     package let identity: PeerIdentity
@@ -56,7 +56,7 @@ package final class NodeCertificates: Sendable {
     ) throws(TrustError) {
         guard !secrets.isEmpty, secrets.count <= WireLimits.secretsMax else {
             throw .badSecret(
-                "\(secrets.count) CLUSTER_SECRETs are given; one or \(WireLimits.secretsMax) may be"
+                "\(secrets.count) CLUSTER_SECRETs are given; at most \(WireLimits.secretsMax) are allowed"
             )
         }
         self.identity = identity
@@ -131,7 +131,7 @@ package final class NodeCertificates: Sendable {
             guard issuers.isEmpty, let renewAt = state.contexts?.renewAt,
                 now.milliseconds - renewAt.milliseconds >= WireLimits.renewalDelayMax
             else { return nil }
-            return "its certificate can't be renewed and ends within hours: \(state.waits)"
+            return "its certificate can't be renewed and expires within hours: \(state.waits)"
         }
     }
 
@@ -267,7 +267,7 @@ package enum TrustError: Error, Hashable, Sendable, CustomStringConvertible {
         case .badSecret(let text): text
         case .notEnrolled(let reason): "this node has none yet (\(reason))"
         case .badCredential(let text): "the certificate can't be used: \(text)"
-        case .certificateFailed(let reason): "no certificate could be made: \(reason)"
+        case .certificateFailed(let reason): "cannot create a certificate: \(reason)"
         }
     }
 }

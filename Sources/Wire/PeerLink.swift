@@ -212,7 +212,7 @@ extension PeerLink {
             return
         }
         guard let place = HostPort(address) else {
-            failed(.unreachable("'\(address)' is no host:port"))
+            failed(.unreachable("'\(address)' is not a valid host:port"))
             return
         }
         switch pool.dialer {
@@ -287,7 +287,7 @@ extension PeerLink {
     ) {
         guard case .connecting = state, channel.isActive else {
             channel.close(promise: nil)
-            failed(.unreachable("the connection closed at once"))
+            failed(.unreachable("the connection closed immediately"))
             return
         }
         let client = WireConnection.Client(
@@ -341,7 +341,7 @@ extension PeerLink {
                 backoff = pool.settings.backoffMin
                 state = .idle
             } else {
-                failed(.unreachable("the connection broke: \(reason)"))
+                failed(.unreachable("connection lost: \(reason)"))
             }
         case .idle, .connecting, .ready, .waiting, .closed:
             break

@@ -166,16 +166,16 @@ package enum PortListenerError: Error, Hashable, Sendable, CustomStringConvertib
     package var description: String {
         switch self {
         case .addressInUse(let address):
-            "\(address) is taken by another process: stop it (ss -ltnp shows which it is) or set "
+            "\(address) is in use by another process: stop it (ss -ltnp shows which it is) or set "
                 + "LISTEN_ADDRESS to a free port"
         case .notPermitted(let address):
-            "the system does not let us listen on \(address): set LISTEN_ADDRESS to a port of 1024 "
+            "no permission to listen on \(address): set LISTEN_ADDRESS to a port of 1024 "
                 + "or above"
         case .notLocal(let address):
-            "\(address) is not an address of this machine, or not yet: it may pass, or set "
+            "\(address) is not an address of this machine, or not yet: wait for the network, or set "
                 + "LISTEN_ADDRESS to 0.0.0.0:PORT or to an address that `ip address` shows"
         case .badAddress(let address):
-            "'\(address)' is no address: LISTEN_ADDRESS is host:port, such as 0.0.0.0:9000"
+            "'\(address)' is not a valid address: LISTEN_ADDRESS is host:port, such as 0.0.0.0:9000"
         case .failed(let address, let reason):
             "cannot listen on \(address): \(reason)"
         }

@@ -21,7 +21,7 @@ extension WireConnection {
         guard state == .shakingHands else { return }
         guard certificate.identity != nil else {
             // A resumed session would come without a certificate.
-            refuse("the peer's certificate was not seen")
+            refuse("the peer presented no certificate")
             return
         }
         if case .client(let client) = side {
@@ -42,7 +42,7 @@ extension WireConnection {
     func receiveHello(_ payload: ByteBuffer) throws(FrameError) {
         guard let hello = payload.decoded(as: ProtoHello.self) else { throw .malformed(.hello) }
         guard let identity = certificate.identity else {
-            refuse("the peer's certificate was not seen")
+            refuse("the peer presented no certificate")
             return
         }
         do throws(HandshakeRefusal) {
@@ -50,7 +50,7 @@ extension WireConnection {
             case .client(let client):
                 guard ownHello != nil else { throw HandshakeRefusal(text: "hello before TLS") }
                 if !hello.refusal.isEmpty {
-                    throw HandshakeRefusal(text: "the peer refuses us: \(hello.refusal)")
+                    throw HandshakeRefusal(text: "the peer refused this node: \(hello.refusal)")
                 }
                 peerCluster = try Handshake.check(
                     hello, certificate: identity, cluster: client.cluster,
@@ -115,7 +115,7 @@ extension WireConnection {
         let silence = now - lastHeard
         if isClient {
             if silence >= settings.deadAfter, !Mutation.isOn(.silentPeerKept) {
-                close(.connectionLost("the peer is silent"))
+                close(.connectionLost("the peer is unresponsive"))
             } else if streams.isEmpty, now - lastUsed >= settings.idleAfter {
                 close(.connectionLost("idle"))
             } else if silence >= settings.pingInterval {
@@ -124,7 +124,7 @@ extension WireConnection {
                 }
             }
         } else if silence >= settings.deadAfter + settings.pingInterval * 2 {
-            close(.connectionLost("the peer is silent"))
+            close(.connectionLost("the peer is unresponsive"))
         }
     }
 

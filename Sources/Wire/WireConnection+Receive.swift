@@ -129,7 +129,7 @@ extension WireConnection {
     /// end. The server waits for that only so long.
     func closeIfDrained() {
         guard state == .draining, streams.isEmpty else { return }
-        let reason = WireError.connectionLost("the connection was closed in good order")
+        let reason = WireError.connectionLost("the connection was closed cleanly")
         if isClient {
             close(reason)
         } else if handshakeTimer == nil {

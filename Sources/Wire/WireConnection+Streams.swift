@@ -154,7 +154,7 @@ extension WireConnection {
     func reply(_ stream: WireStream, _ message: ByteBuffer, isEnd: Bool) {
         guard streams[stream.id] === stream, !stream.isHeadSent else { return }
         guard message.readableBytes <= peerMessageBytesMax else {
-            abort(stream, .remote(WireFailure(.internalError, "the answer is too long")))
+            abort(stream, .remote(WireFailure(.internalError, "the response is too long")))
             return
         }
         stream.isHeadSent = true
@@ -199,7 +199,7 @@ extension WireFailure {
         self =
             switch error {
             case .remote(let failure): failure
-            case .overloaded: WireFailure(.overloaded, "the answer is not taken")
+            case .overloaded: WireFailure(.overloaded, "the caller is not reading the response")
             case .deadlinePassed: WireFailure(.deadlinePassed)
             case .cancelled: WireFailure(.cancelled)
             case .unreachable(let text), .connectionLost(let text), .refused(let text),

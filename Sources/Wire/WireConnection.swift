@@ -131,11 +131,11 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
                 try handle(event)
             }
         } catch {
-            warn("node protocol broken by the peer: connection closed", "\(error)")
+            warn("node protocol violation by the peer: connection closed", "\(error)")
             close(
                 state == .shakingHands
                     ? .refused("the peer does not speak this protocol: \(error)")
-                    : .connectionLost("the peer broke the protocol: \(error)"))
+                    : .connectionLost("protocol violation by the peer: \(error)"))
         }
     }
 

@@ -68,18 +68,33 @@ package enum WireError: Error, Hashable, Sendable {
 extension WireError: CustomStringConvertible {
     package var description: String {
         switch self {
-        case .unreachable(let reason): "can't be reached (\(reason))"
-        case .connectionLost(let reason): "the connection broke (\(reason))"
-        case .deadlinePassed: "no answer in time"
+        case .unreachable(let reason): "unreachable (\(reason))"
+        case .connectionLost(let reason): "connection lost (\(reason))"
+        case .deadlinePassed: "request timed out"
         case .refused(let reason): "the handshake failed: \(reason)"
-        case .remote(let failure): "answered \(failure)"
+        case .remote(let failure): "the peer returned an error (\(failure))"
         case .cancelled: "the call was cancelled"
-        case .overloaded: "too many calls are under way"
-        case .malformedReply(let reason): "the answer can't be read (\(reason))"
+        case .overloaded: "too many calls in flight"
+        case .malformedReply(let reason): "malformed response (\(reason))"
         }
     }
 }
 
 extension WireFailure: CustomStringConvertible {
     package var description: String { text.isEmpty ? "\(code)" : "\(code): \(text)" }
+}
+
+extension WireFailure.Code: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .internalError: "internal error"
+        case .unknownMethod: "unknown method"
+        case .forbidden: "forbidden"
+        case .badRequest: "bad request"
+        case .overloaded: "overloaded"
+        case .unavailable: "unavailable"
+        case .deadlinePassed: "deadline exceeded"
+        case .cancelled: "cancelled"
+        }
+    }
 }

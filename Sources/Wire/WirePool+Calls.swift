@@ -37,7 +37,7 @@ extension WirePool {
     ) async throws(WireError) -> (peer: PeerIdentity, reply: Reply) {
         let answer = try await call(
             method, .address(address), ByteBuffer(message: message), deadline: deadline)
-        guard let peer = answer.peer else { throw .malformedReply("from nobody") }
+        guard let peer = answer.peer else { throw .malformedReply("the sender is unknown") }
         return (peer, try Self.decode(answer.reply))
     }
 
@@ -45,7 +45,7 @@ extension WirePool {
         _ bytes: ByteBuffer
     ) throws(WireError) -> Reply {
         guard let reply = bytes.decoded(as: Reply.self) else {
-            throw .malformedReply("no \(Reply.self)")
+            throw .malformedReply("the message cannot be decoded")
         }
         return reply
     }

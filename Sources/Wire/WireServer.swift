@@ -165,7 +165,7 @@ package final class WireServer: Sendable {
         }
         try check(method, peer, isExpelled: isExpelled, connection)
         guard let route else {
-            throw WireFailure(.unavailable, "\(method) is not served here now")
+            throw WireFailure(.unavailable, "\(method) is not available on this node now")
         }
         counters.callsReceived.add(1, ordering: .relaxed)
         return route.handler
@@ -213,7 +213,7 @@ package final class WireServer: Sendable {
             throw WireFailure(.unavailable, "the node is in no cluster yet")
         }
         guard ours == theirs else {
-            throw WireFailure(.forbidden, "the node is of cluster \(ours), not \(theirs)")
+            throw WireFailure(.forbidden, "the node belongs to cluster \(ours), not \(theirs)")
         }
     }
 }

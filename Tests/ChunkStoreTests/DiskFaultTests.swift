@@ -138,7 +138,7 @@ import Testing
         for name in test.disk.segmentNames {
             for page in 1..<256 { test.disk.makeUnreadable(name, page: page) }
         }
-        let text = "the disk has refused to give 65 pages, the last with EIO"
+        let text = "the disk failed to read 65 pages, the last with EIO"
         #expect(throws: DiskError.failed(text)) { try test.reopen() }
     }
 

@@ -62,7 +62,7 @@ class Departure(DiscoveryCase):
         s3.create_bucket(Bucket="kept")
         self.announce()
         wait_until("not ready", lambda: http_get(node.address, "/ready")[0] == 503, 60)
-        self.assertIn("about to go", http_get(node.address, "/ready")[1])
+        self.assertIn("is terminating", http_get(node.address, "/ready")[1])
         self.assertEqual(http_get(node.address, "/health")[0], 200)
         s3.put_object(Bucket="kept", Key="k", Body=b"late")
         wait_until("the cloud is told", lambda: self.completed(), 60)
@@ -87,15 +87,15 @@ class NotYetSafe(DiscoveryCase):
         node = self.cluster.node("s3")
         wait_until(
             "the log says that it is not safe",
-            lambda: "not yet safe: this machine is about to go although" in node.log.read_text(),
+            lambda: "not yet safe: the instance is terminating" in node.log.read_text(),
             60,
         )
         reports = {node["label"]: node for node in self.cluster.status()["nodes"]}
         problems = " ".join(reports["s3"]["problems"])
-        self.assertIn(f"its machine is about to go ({notice})", problems)
-        self.assertNotIn("it may go", problems)
+        self.assertIn(f"its instance is terminating ({notice})", problems)
+        self.assertNotIn("safe to terminate", problems)
         self.assertGreater(reports["s3"]["partitions"], 0)
-        self.assertNotIn("this machine may go", node.log.read_text())
+        self.assertNotIn("safe to terminate", node.log.read_text())
 
     def told(self):
         return [

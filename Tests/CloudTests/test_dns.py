@@ -110,7 +110,7 @@ class Discover(unittest.TestCase):
         self.assertEqual(answer.returncode, 0, answer.stderr)
         self.assertEqual([peer["address"] for peer in json.loads(answer.stdout)], ["10.0.0.1:9000"])
         self.assertIn(
-            f"nobody joins through nobody.{DOMAIN}:9000: no such name, or it has no address",
+            f"skipped nobody.{DOMAIN}:9000: no such name, or it has no address",
             answer.stderr,
         )
 
@@ -121,15 +121,15 @@ class Discover(unittest.TestCase):
             answer = self.discover(name)
             # The server has answered: that nobody is there is what was to be found out.
             self.assertEqual((answer.returncode, json.loads(answer.stdout)), (0, []))
-            self.assertIn(f"nobody joins through {name}: no such name", answer.stderr)
-            self.assertIn("dns: finds nobody", answer.stderr)
+            self.assertIn(f"skipped {name}: no such name", answer.stderr)
+            self.assertIn("dns: no peers found", answer.stderr)
 
     def test_a_server_that_refuses(self):
         """a server that does not serve the name's domain"""
         self.serve()
         answer = self.discover("elsewhere.example:9000")
         self.assertEqual((answer.returncode, json.loads(answer.stdout)), (1, []))
-        self.assertIn("the DNS server answers REFUSED for elsewhere.example", answer.stderr)
+        self.assertIn("the DNS server returned REFUSED for elsewhere.example", answer.stderr)
 
     def test_a_silent_server(self):
         """a server that says nothing is given up, and the setting that names it is named"""
@@ -139,7 +139,7 @@ class Discover(unittest.TestCase):
             began = time.monotonic()
             answer = self.discover(f"{NAME}:9000", server=server)
             self.assertLess(time.monotonic() - began, 20)
-        self.assert_unanswered(answer, server, "no answer in time")
+        self.assert_unanswered(answer, server, "timed out")
 
     def test_nobody_at_the_servers_address(self):
         """an address where no server is"""
@@ -149,7 +149,7 @@ class Discover(unittest.TestCase):
 
     def assert_unanswered(self, answer, server, reason):
         self.assertEqual((answer.returncode, json.loads(answer.stdout)), (1, []))
-        self.assertIn("no DNS server answers for", answer.stderr)
+        self.assertIn("no DNS server responds for", answer.stderr)
         self.assertIn(server, answer.stderr)
         self.assertIn(reason, answer.stderr)
         self.assertIn("check /etc/resolv.conf or DISCOVERY_DNS_SERVER", answer.stderr)
@@ -227,7 +227,7 @@ class Formation(DiscoveryCase):
         self.finder.addresses = self.coordinators()
         self.start()
         for node in self.cluster.nodes:
-            wait_until("it says so", lambda: "no DNS server answers" in node.log.read_text(), 30)
+            wait_until("it says so", lambda: "no DNS server responds" in node.log.read_text(), 30)
         self.finder.start()
         self.ready("the server's start", time.monotonic())
         self.failed = False
@@ -241,7 +241,7 @@ class Formation(DiscoveryCase):
         self.start()
         for name in ("c2", "c3"):
             log = self.cluster.node(name).log
-            wait_until(f"{name} has met c1", lambda: "each other, 2 here" in log.read_text())
+            wait_until(f"{name} has met c1", lambda: "each other, 2 found" in log.read_text())
         self.assertFalse(any(node.is_ready() for node in self.cluster.nodes))
         self.finder.addresses += others
         self.finder.reload()

@@ -135,7 +135,7 @@ class Departure(MachineCase):
         began = time.monotonic()
         wait_until(
             f"{name} notices",
-            lambda: self.says(name, "this machine is about to go; preparing"),
+            lambda: self.says(name, "termination notice received"),
             NOTICE_SECONDS_MAX,
         )
 
@@ -144,18 +144,18 @@ class Departure(MachineCase):
             return (
                 report["membership"] == "draining"
                 and report["partitions"] == 0
-                and f"its machine is about to go ({notice}): it may go" in report["problems"]
+                and f"its instance is terminating ({notice}): it is safe to terminate" in report["problems"]
             )
 
         wait_until(f"{name} says in the status that it may go", may_go, 150)
-        wait_until(f"{name} may go", lambda: self.says(name, "this machine may go"), 30)
+        wait_until(f"{name} may go", lambda: self.says(name, "safe to terminate"), 30)
         print(f"      {name} may go {time.monotonic() - began:.1f} s after the notice")
 
     def assert_nobody_else(self, *leaving):
         """Only these prepare to go."""
         for node in self.cluster.nodes:
             self.assertEqual(
-                self.says(node.name, "this machine is about to go"), node.name in leaving, node.name
+                self.says(node.name, "termination notice received"), node.name in leaving, node.name
             )
         for report in self.cluster.status()["nodes"]:
             is_draining = report["label"] in leaving and report["role"] == "storage"
@@ -234,7 +234,7 @@ class Departure(MachineCase):
         self.cluster.tell(events=events, incarnation=2)
         self.drains("s4", "scheduled event Terminate")
         for name in ("g1", "g2"):
-            wait_until(f"{name} may go", lambda: self.says(name, "this machine may go"), 60)
+            wait_until(f"{name} may go", lambda: self.says(name, "safe to terminate"), 60)
             self.assertEqual(http_get(self.cluster.node(name).address, "/ready")[0], 503)
         self.assert_nobody_else("s4", "g1", "g2")
         told = self.requests("/metadata/scheduledevents", "POST")

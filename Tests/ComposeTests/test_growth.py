@@ -100,7 +100,7 @@ class Growth(ComposeCase):
 
             said = self.wait_until("dstnode status says that the disk is full", is_said, 90, 0)
             print(f"      {said}")
-            self.assertTrue(any("room" in text or "full" in text for text in said), said)
+            self.assertTrue(any("space" in text or "full" in text for text in said), said)
             for _ in range(8):
                 write()
             load.wait_for()

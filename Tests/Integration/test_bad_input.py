@@ -435,7 +435,7 @@ class Refusals(unittest.TestCase):
             (node / "node.json").write_text('{"format": 99}')
             code, text = self.start(node)
             self.assertEqual(code, 78)
-            self.assertIn("has the format 99", text)
+            self.assertIn("has format version 99", text)
             other = Path(scratch) / "other"
             other.mkdir()
             (other / "precious.txt").write_text("mine")

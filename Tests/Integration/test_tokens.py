@@ -123,7 +123,7 @@ class Tokens(JoiningCase):
         """a token of another cluster is refused by the node before it says anything"""
         parts = self.token("storage").split(".")
         parts[2] = "ab" * 32
-        self.refused(self.joining("storage", "s9", ".".join(parts)), "of another cluster")
+        self.refused(self.joining("storage", "s9", ".".join(parts)), "belongs to another cluster")
 
     def test_a_token_with_another_secret_is_refused(self):
         """a token with a wrong secret is refused by the cluster, which says so in its log"""
@@ -131,7 +131,7 @@ class Tokens(JoiningCase):
         parts[4] = "cd" * 32
         self.refused(self.joining("storage", "s9", ".".join(parts)), "no join token")
         logs = "".join(node.log.read_text() for node in self.cluster.of("coordinator"))
-        self.assertIn("a node that wants to join is refused", logs)
+        self.assertIn("join request refused", logs)
 
     def test_a_token_is_good_for_its_role(self):
         """a storage node's token makes no gateway, whatever its text says"""

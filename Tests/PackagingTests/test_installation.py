@@ -112,7 +112,7 @@ class Installation(unittest.TestCase):
             "CLUSTER_SECRET: is not set", "openssl rand -hex 32", "/etc/dstnode/cluster-secret"
         )
         self.machine.run("echo hunter2 > /etc/dstnode/cluster-secret")
-        self.assert_refused("CLUSTER_SECRET: has 7 characters that are not 64 hex digits")
+        self.assert_refused("CLUSTER_SECRET: has 7 characters, not 64 hex digits")
         self.configure(CAPACITY_GB="lots")
         self.assert_refused("environment CAPACITY_GB: 'lots' is not a size")
         self.configure(NODE_TYPE="storrage")
@@ -126,7 +126,7 @@ class Installation(unittest.TestCase):
             "'@kept = IO::Socket::INET->new(LocalPort => 9000, Listen => 1) or die; sleep'"
         )
         wait_until("the port is taken", lambda: ":9000" in self.machine.run("ss -ltn"), 20)
-        self.assert_refused("0.0.0.0:9000 is taken by another process", "set LISTEN_ADDRESS")
+        self.assert_refused("0.0.0.0:9000 is in use by another process", "set LISTEN_ADDRESS")
 
     def test_late_network(self):
         """a network, or an address of it, that is there late: started again until it is there"""
@@ -142,7 +142,7 @@ class Installation(unittest.TestCase):
 
         self.configure()
         self.machine.run("ip link set host0 down; systemctl start --no-block dstnode")
-        wait_said("no way leads to SEED_NODES")
+        wait_said("no route to SEED_NODES")
         self.machine.run("ip link set host0 up; ip route add default via 10.0.0.1")
         wait_active()
         self.assertIn("10.0.0.21:9000", self.machine.run("journalctl --unit=dstnode"))
@@ -167,7 +167,7 @@ class Installation(unittest.TestCase):
         self.machine.run(f"rm {data}/node.json")
         owner = "uid=$(id -u dstnode),gid=$(id -g dstnode),mode=0700"
         self.machine.run(f"mount -t tmpfs -o size=8m,{owner} tmpfs {data}")
-        self.assert_refused("has too little free space", "make room")
+        self.assert_refused("has too little free space", "free up space")
         self.machine.run(f"umount {data}; mount -t tmpfs -o ro,{owner} tmpfs {data}")
         self.assert_refused("can't be written", "mounted read-only")
         self.machine.run(f"umount {data}; install -d -o dstnode -m 0700 /srv/data")

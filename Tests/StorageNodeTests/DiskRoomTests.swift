@@ -34,7 +34,8 @@ private func usage(chunks: Int = 0, used: Int = 0, free: Int, capacity: Int) -> 
         let text = DiskRoom.problem(
             usage(chunks: 9, used: 1 << 30, free: 3 << 30, capacity: 10 << 30))
         #expect(
-            text == "CAPACITY_GB is 10 GiB, but the disk has room for 4 GiB of it: make room, or "
-                + "set less")
+            text
+                == "CAPACITY_GB is 10 GiB, but the disk has space for only 4 GiB of it: free up space, or "
+                + "lower CAPACITY_GB")
     }
 }

@@ -205,7 +205,7 @@ import Testing
         #expect(certificates.isDue && certificates.problem == nil)
         clocks.advance(by: WireLimits.renewalDelayMax)
         let problem = try #require(certificates.problem)
-        #expect(problem.hasSuffix("ends within hours: c1:9000: nobody is there"))
+        #expect(problem.hasSuffix("expires within hours: c1:9000: nobody is there"))
         #expect(issuer.problem == nil)
     }
 

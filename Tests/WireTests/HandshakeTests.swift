@@ -28,7 +28,7 @@ import Testing
             Issue.record("\(String(describing: error))")
             return
         }
-        #expect(text.contains("is of cluster"))
+        #expect(text.contains("belongs to cluster"))
         #expect(server.server.connectionCount == 0)
         await client.stop()
         await server.stop()

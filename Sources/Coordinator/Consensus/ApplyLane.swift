@@ -178,7 +178,9 @@ final class ApplyLane: Sendable {
         guard found.appliedIndex == index, StoreNote(bytes: found.note) == expected else {
             throw .damaged(
                 path: snapshot.path,
-                detail: "a snapshot at \(found.appliedIndex) came as \(snapshot.mark.position)")
+                detail:
+                    "a snapshot at entry \(found.appliedIndex) was announced as \(snapshot.mark.position)"
+            )
         }
         note.withLock { $0 = expected }
         inbox.post(.applied(range, .installed(snapshot.mark)))

@@ -28,20 +28,20 @@ package enum RaftHostError: Error, Equatable, Sendable, CustomStringConvertible 
     package var description: String {
         switch self {
         case .logLost(let range):
-            "the Raft log knows nothing of \(range), in which this node has taken part: it was lost"
+            "the Raft log has no record of \(range), of which this node was a member: the log was lost"
         case .damaged(let range, let what): "\(range) is damaged: \(what)"
         case .log(.full):
-            "the Raft log can't be opened: its disk has no room for another segment, which takes "
-                + "\(RaftLogLimits.segmentBytes >> 20) MiB: make room, and start the node again"
+            "the Raft log can't be opened: its disk has no free space for another segment of "
+                + "\(RaftLogLimits.segmentBytes >> 20) MiB: free up space and restart the node"
         case .log(let error): "the Raft log can't be opened: \(error)"
         case .catalogue(let range, .unknownRules(_, let found, let known)):
-            "the catalogue of \(range) goes by version \(found) of its rules, and this program "
-                + "knows none above \(known): upgrade dstnode on this node"
+            "the catalogue of \(range) uses feature version \(found), and this binary "
+                + "supports only up to \(known): upgrade dstnode on this node"
         case .catalogue(let range, let error): "the catalogue of \(range) can't be opened: \(error)"
         case .directory(let what): what
         case .forgotten(let range, let what):
-            "the Raft log of \(range) \(what): an older copy of the disk was put back, or it lost "
-                + "what was synced"
+            "the Raft log of \(range) \(what): an older copy of the disk was restored, or the disk lost "
+                + "synced writes"
         case .stopped(let reason): reason
         }
     }
@@ -101,7 +101,7 @@ struct GroupRecovery {
     ) throws(RaftHostError) -> StoreNote? {
         if store.appliedIndex == 0 { return nil }
         guard let note = StoreNote(bytes: store.note) else {
-            throw .damaged(range, "the catalogue does not say what it stands for")
+            throw .damaged(range, "the catalogue does not record its log position")
         }
         return note
     }

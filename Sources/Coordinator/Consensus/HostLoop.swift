@@ -109,7 +109,7 @@ final class HostLoop {
         do {
             ticks = try eventLoop.scheduleCallback(at: deadline, handler: ticker)
         } catch {
-            stop(.stopped("their event loop has ended: \(error)"))
+            stop(.stopped("the event loop has shut down: \(error)"))
         }
     }
 
@@ -154,7 +154,7 @@ final class HostLoop {
             group.checkpointIfDue(isPinning: pin == group.range, now: now)
             if isBalancing, let node = group.balanceIfDue(now: now) {
                 logger.info(
-                    "handing a group over for balance",
+                    "transferring leadership to balance load",
                     metadata: ["group": "\(group.range)", "to": "\(node)"])
             }
         }
@@ -226,8 +226,8 @@ final class HostLoop {
             guard let group = group(range), group.leaveToOthers(now: now) else { return }
             logger.error(
                 """
-                the catalogue here is damaged: another coordinator is to lead the group. Replace \
-                this one's disk when all others are ready
+                the local catalogue replica is damaged: transferring leadership. Replace this \
+                coordinator's disk once all others are ready
                 """, metadata: ["group": "\(range)", "error": "\(what)"])
         case .control(_, let body): body(self)
         case .failed(let error): stop(error)
@@ -272,7 +272,7 @@ final class HostLoop {
     }
 
     private func stop(_ error: RaftHostError) {
-        logger.critical("the Raft groups stop", metadata: ["reason": "\(error)"])
+        logger.critical("stopping all Raft groups", metadata: ["reason": "\(error)"])
         end()
         fail(error)
     }

@@ -22,7 +22,7 @@ package struct HostRoom: Sendable {
         var problem: String {
             "the disk has \(ByteSize.format(freeBytes)) left, of which the catalogue needs "
                 + "\(ByteSize.format(reservedBytes)): enlarge it, or delete objects. While most "
-                + "coordinators say so, clients can write only where deleted ones have left room"
+                + "coordinators are low on space, writes succeed only in space freed by deletions"
         }
     }
 
@@ -61,8 +61,8 @@ struct NoRoomForSnapshot: Error, Equatable, CustomStringConvertible {
     let logBytes: Int
 
     var description: String {
-        "it takes \(ByteSize.format(bytes)) for a while, and the disk has "
+        "the snapshot temporarily needs \(ByteSize.format(bytes)), and the disk has "
             + "\(ByteSize.format(freeBytes)) left, of which the log needs "
-            + "\(ByteSize.format(logBytes)): make room, or give this coordinator a larger disk"
+            + "\(ByteSize.format(logBytes)): free up space, or give this coordinator a larger disk"
     }
 }

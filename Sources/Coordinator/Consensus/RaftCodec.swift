@@ -15,8 +15,10 @@ struct RangeMessage: Hashable, Sendable {
 /// they are those of the connection.
 enum RaftCodec {
     /// Why bytes of a peer were not understood: dropped and counted.
-    struct Malformed: Error {
+    struct Malformed: Error, CustomStringConvertible {
         let what: String
+
+        var description: String { "malformed Raft message: \(what)" }
     }
 
     static func encode(_ messages: [RangeMessage]) -> ByteBuffer {

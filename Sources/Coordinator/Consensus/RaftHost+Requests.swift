@@ -59,14 +59,16 @@ extension RaftHost: Consensus {
     }
 
     package func localAnswer(_ range: RangeID, _ query: [UInt8]) async throws -> [UInt8] {
-        guard let handle = handles[range] else { throw RaftHostError.stopped("no \(range) here") }
+        guard let handle = handles[range] else {
+            throw RaftHostError.stopped("this node has no replica of \(range)")
+        }
         let outcome = await withCheckedContinuation { continuation in
             readers.answer(query, from: handle, deadline: .distantFuture) {
                 continuation.resume(returning: $0)
             }
         }
         guard case .done(let answer) = outcome else {
-            throw RaftHostError.stopped("\(range) gave no answer")
+            throw RaftHostError.stopped("\(range) did not respond")
         }
         return answer
     }

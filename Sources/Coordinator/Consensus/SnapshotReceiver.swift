@@ -14,6 +14,17 @@ package enum SnapshotRefusal: Error, Hashable, Sendable {
     case damaged
 }
 
+extension SnapshotRefusal: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .busy: "another snapshot of the range is in progress"
+        case .noSuchRange: "the snapshot is for an unknown range"
+        case .malformed(let what): "malformed snapshot: \(what)"
+        case .damaged: "the snapshot is truncated or corrupt"
+        }
+    }
+}
+
 /// Stores snapshots that arrive, then tells the loop.
 final class SnapshotReceiver: Sendable {
     private let directory: String
@@ -38,11 +49,11 @@ final class SnapshotReceiver: Sendable {
     ) async throws {
         guard
             let snapshot = try? ProtoRaftSnapshot(serializedBytes: Array(header.readableBytesView))
-        else { throw SnapshotRefusal.malformed("no snapshot") }
+        else { throw SnapshotRefusal.malformed("invalid header") }
         let range = RangeID(rawValue: snapshot.range)
         guard ranges.contains(range) else { throw SnapshotRefusal.noSuchRange }
         guard snapshot.size <= UInt64(RaftHostLimits.snapshotBytesMax) else {
-            throw SnapshotRefusal.malformed("a snapshot of \(snapshot.size) bytes")
+            throw SnapshotRefusal.malformed("invalid size of \(snapshot.size) bytes")
         }
         let mark = try RaftCodec.decode(snapshot.mark)
         let term = try RaftCodec.term(snapshot.term)

@@ -60,7 +60,7 @@ struct SnapshotSender: Sendable {
                 ])
         } catch {
             logger.warning(
-                "snapshot not sent",
+                "snapshot transfer failed",
                 metadata: ["group": "\(job.range)", "to": "\(job.node)", "error": "\(error)"])
             if let error = error as? CatalogueError {
                 if case .damaged = error { isDamaged = true }
@@ -92,7 +92,7 @@ struct SnapshotSender: Sendable {
             try room.check(forSnapshotOf: handle.store.byteCount)
             let written = try handle.store.writeSnapshot(to: directory + "/" + name)
             guard let note = StoreNote(bytes: written.note) else {
-                throw RaftCodec.Malformed(what: "a snapshot of nothing")
+                throw RaftCodec.Malformed(what: "an empty snapshot")
             }
             let file = try SnapshotFile.open(name, in: directory)
             let mark = note.mark(at: written.appliedIndex)

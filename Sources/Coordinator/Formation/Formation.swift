@@ -58,7 +58,7 @@ package actor Formation {
 
     /// What this node waits for, for operators.
     package var waitsFor: String {
-        lastWait.isEmpty ? "coordinators are being looked for" : lastWait
+        lastWait.isEmpty ? "discovering coordinators" : lastWait
     }
 
     /// Goes on until the node belongs to a cluster.
@@ -111,7 +111,7 @@ package actor Formation {
         reply.isAccepted = isAccepted
         if let held = core.record.proposal { reply.proposal = held.message }
         logger.info(
-            "formation: a proposal was \(isAccepted ? "accepted" : "refused")",
+            isAccepted ? "formation: proposal accepted" : "formation: proposal refused",
             metadata: ["proposer": "\(proposal.proposer)", "cluster": "\(proposal.cluster)"])
         return reply
     }
@@ -279,11 +279,11 @@ package actor Formation {
             return "waiting for a cluster to join: this node may not form one (FORM_CLUSTER)"
         }
         if let (label, count) = core.sharedLabel {
-            return "waiting for coordinators with names of their own: NODE_ID '\(label)' is that "
-                + "of \(count) of the \(core.peers.count + 1) here; give each its own"
+            return "waiting for coordinators with unique names: NODE_ID '\(label)' is used "
+                + "by \(count) of the \(core.peers.count + 1) found; give each its own"
         }
-        return "waiting for \(core.policy.expectedCount) coordinators that see each other, "
-            + "\(core.founderCount) here; check discovery, the firewall and CLUSTER_SECRET if this stays"
+        return "waiting for \(core.policy.expectedCount) coordinators that can reach each other, "
+            + "\(core.founderCount) found; if this persists, check discovery, the firewall and CLUSTER_SECRET"
     }
 
     /// Says once per change what formation waits for.
@@ -293,11 +293,11 @@ package actor Formation {
         case .blank:
             let refused = refusals.sorted { $0.key < $1.key }.map { "; \($0.key): \($0.value)" }
             text = blankWait + refused.joined()
-        case .proposing: text = "waiting for every founder to accept"
+        case .proposing: text = "waiting for all founding coordinators to accept"
         case .accepted(let proposal):
             text =
-                "has promised itself to the proposal of \(proposal.proposer) and waits for its "
-                + "decision; if that node's disk is lost for ever, empty this node's data directory"
+                "accepted the proposal of \(proposal.proposer) and is waiting for its "
+                + "decision; if that node's disk is permanently lost, empty this node's data directory"
         case .formed: return
         }
         guard text != lastWait else { return }

@@ -25,7 +25,7 @@ struct FormationStore: Sendable {
                 File.self, from: Data(contentsOf: URL(filePath: path)))
             guard file.format == Self.format else {
                 throw FormationError.unreadable(
-                    "\(path) has format \(file.format), and this program reads \(Self.format): "
+                    "\(path) has format version \(file.format); this binary supports \(Self.format): "
                         + "start the version that wrote it, or a newer one")
             }
             return file.record
@@ -33,8 +33,9 @@ struct FormationStore: Sendable {
             throw error
         } catch {
             throw .unreadable(
-                "\(path) is damaged (\(error)). It holds what this coordinator has promised to the "
-                    + "others: restore it, or replace the node by one with an empty data directory")
+                "\(path) is damaged (\(error)). It records the formation proposal that this coordinator "
+                    + "accepted: restore it, or replace the node by one with an empty data directory"
+            )
         }
     }
 
@@ -49,7 +50,13 @@ struct FormationStore: Sendable {
 }
 
 /// Why formation can't go on. The node stops with the message.
-package enum FormationError: Error, Equatable {
+package enum FormationError: Error, Equatable, CustomStringConvertible {
     case unreadable(String)
     case notSaved(String)
+
+    package var description: String {
+        switch self {
+        case .unreadable(let text), .notSaved(let text): text
+        }
+    }
 }

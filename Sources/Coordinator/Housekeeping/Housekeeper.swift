@@ -62,7 +62,7 @@ struct Housekeeper: Sendable {
             return try await round(range)
         } catch {
             logger.info(
-                "housekeeping goes on later",
+                "background task failed; retrying later",
                 metadata: ["work": "\(name)", "range": "\(range)", "reason": "\(error)"])
             return 0
         }

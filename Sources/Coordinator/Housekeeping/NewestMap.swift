@@ -33,7 +33,8 @@ struct NewestMap: Sendable {
         }
         var newest = state
         guard newest.apply(answer.changes) else {
-            throw SystemMirrorError.unanswered("the system range holds what cannot be read")
+            throw SystemMirrorError.unanswered(
+                "the system range contains a record that cannot be decoded")
         }
         return newest
     }

@@ -198,7 +198,7 @@ struct RepairWorker: Sendable {
             throw Unable(node: node, reason: "\(error)")
         }
         if reply.status == .full || reply.status == .diskFailed {
-            throw Unable(node: node, reason: "\(reply.status): \(reply.detail)")
+            throw Unable(node: node, reason: reply.status.summary(reply.detail))
         }
         return reply.status == .done && reply.failed.isEmpty || reply.status == .deleted
     }

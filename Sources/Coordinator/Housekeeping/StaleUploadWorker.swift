@@ -41,7 +41,7 @@ struct StaleUploadWorker: Sendable {
         defer {
             if count > 0 {
                 logger.notice(
-                    "uploads to which nothing was added for STALE_UPLOADS_EXPIRY were aborted",
+                    "aborted multipart uploads idle for longer than STALE_UPLOADS_EXPIRY",
                     metadata: ["count": "\(count)", "range": "\(range)"])
             }
         }

@@ -47,7 +47,7 @@ struct SweepService: Sendable {
     private static func unnamed(_ bytes: [UInt8]) throws -> ProtoUnnamedChunks {
         let answer = try ProtoRangeAnswer(serializedBytes: bytes)
         guard answer.failure == .none else {
-            throw WireFailure(.badRequest, "\(answer.failure): \(answer.detail)")
+            throw WireFailure(.badRequest, answer.failure.summary(answer.detail))
         }
         return answer.unnamed
     }

@@ -24,21 +24,21 @@ struct CertificateIssuer: Sendable {
             let claim = try EnrolmentClaim(request)
             guard let reply = try await answer(claim, request) else { return await elsewhere() }
             logger.notice(
-                "a certificate was issued",
+                "node certificate issued",
                 metadata: [
                     "node": "\(request.label) \(claim.identity)", "for": "\(request.proof.name)",
                 ])
             return reply
         } catch let refusal as EnrolmentRefusal {
             logger.warning(
-                "a node that wants to join is refused",
+                "join request refused",
                 metadata: ["node": "\(request.label)", "reason": "\(refusal.text)"])
             return .with {
                 $0.refusal = refusal.text
                 $0.isFinal = true
             }
         } catch {
-            logger.error("no certificate could be issued: \(error)")
+            logger.error("cannot issue a node certificate", metadata: ["error": "\(error)"])
             return .with { $0.refusal = "the coordinator failed: \(error)" }
         }
     }
@@ -61,7 +61,8 @@ struct CertificateIssuer: Sendable {
         }
         var state = known
         guard state.apply(answer.changes) else {
-            throw SystemMirrorError.unanswered("the system range holds what cannot be read")
+            throw SystemMirrorError.unanswered(
+                "the system range contains a record that cannot be decoded")
         }
         if state.nodes[claim.identity.node]?.membership == .left {
             throw EnrolmentRefusal(
@@ -93,7 +94,7 @@ struct CertificateIssuer: Sendable {
         if token.isRevoked { throw EnrolmentRefusal("the join token \(id) was revoked") }
         if token.expiresMs <= clocks.wall.milliseconds {
             throw EnrolmentRefusal(
-                "the join token \(id) has expired: `dstnode token create` makes another")
+                "the join token \(id) has expired: create another with `dstnode token create`")
         }
         if token.role.nodeRole != claim.identity.role {
             throw EnrolmentRefusal(
@@ -107,7 +108,7 @@ struct CertificateIssuer: Sendable {
         let address = leader.flatMap { mirror.state.nodes[$0]?.address }
         return .with {
             $0.leader = address ?? ""
-            $0.refusal = "the coordinator asked does not lead the system range"
+            $0.refusal = "this coordinator does not lead the system range"
         }
     }
 }
@@ -116,7 +117,7 @@ extension Optional<ProtoCertificateRequest.OneOf_Proof> {
     fileprivate var name: String {
         switch self {
         case .token(let proof): "join token \(Hex.encode(proof.id))"
-        case .certificate: "the one before"
+        case .certificate: "renewal"
         case nil: "nothing"
         }
     }

@@ -16,11 +16,11 @@ struct Departure {
         let led = consensus.ranges.count { consensus.isLeader($0) }
         if led > 0 { return "it leads \(led) ranges" }
         guard liveness[me]?.refusesWrites == true else {
-            return "the cluster has yet to hear that it leaves"
+            return "the cluster has not yet received its shutdown notice"
         }
         for range in consensus.ranges {
             guard let group = await consensus.state(of: range), group.leader != nil else {
-                return "\(range) has no leader that says who votes in it"
+                return "\(range) has no known leader"
             }
             if let obstacle = obstacle(in: range, group.voters) { return obstacle }
         }
@@ -34,8 +34,8 @@ struct Departure {
             Mutation.isOn(.halfMayStay)
             ? others >= voters.count / 2 : others > voters.count / 2
         if isEnough { return nil }
-        return "without it \(others) of \(voters.count) coordinators that vote in \(range) stay, "
-            + "which is no majority"
+        return "without it only \(others) of the \(voters.count) voters of \(range) remain, "
+            + "which is not a quorum"
     }
 
     /// Who has yet to catch up has no copy of what was written last, and the copy here may be the

@@ -37,7 +37,8 @@ struct MirrorKeeper: Sendable {
             return true
         } catch {
             if !isRepeated {
-                logger.error("the system range could not be read, and is read again: \(error)")
+                logger.error(
+                    "cannot read the system range; retrying", metadata: ["error": "\(error)"])
             }
             return false
         }

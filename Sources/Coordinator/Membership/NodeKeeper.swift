@@ -69,7 +69,7 @@ actor NodeKeeper {
     {
         guard let node = ClusterState.Node(request.node), node.id == peer.node,
             node.role == peer.role
-        else { throw WireFailure(.badRequest, "a node speaks for itself only") }
+        else { throw WireFailure(.badRequest, "a node may send heartbeats only for itself") }
         guard consensus.isLeader(.system) else {
             let leader = await consensus.state(of: .system)?.leader
             return .with {
@@ -123,7 +123,8 @@ actor NodeKeeper {
         registering.insert(node)
         defer { registering.remove(node) }
         logger.notice(
-            "a node drains: its machine is about to go", metadata: ["node": "\(known.label)"])
+            "draining node: its machine is about to be terminated",
+            metadata: ["node": "\(known.label)"])
         _ = await propose { $0.setMembership = .of(node, .draining) }
     }
 
@@ -136,7 +137,8 @@ actor NodeKeeper {
         registering.insert(node)
         defer { registering.remove(node) }
         logger.notice(
-            "a node that was about to go is back", metadata: ["node": "\(known.label)"])
+            "drain cancelled: the node is back after a termination notice",
+            metadata: ["node": "\(known.label)"])
         _ = await propose { $0.setMembership = .of(node, .member) }
     }
 
@@ -148,8 +150,8 @@ actor NodeKeeper {
     ) async -> String? {
         let rules = consensus.rules(of: .system)
         if node.role == .coordinator, node.rules < rules {
-            return "the catalogue goes by version \(rules) of its rules, and this program knows "
-                + "none above \(node.rules): upgrade dstnode on this node"
+            return "the catalogue uses feature version \(rules), and this binary supports "
+                + "only up to \(node.rules): upgrade dstnode on this node"
         }
         let known = mirror.state.nodes[node.id]
         if known?.membership == .left {
@@ -169,7 +171,7 @@ actor NodeKeeper {
         if let known, known.membership == .lost, !Mutation.isOn(.lostNodeStaysLost) {
             // Its label may have passed to a replacement meanwhile.
             if let refusal = await claimLabel(of: node) { return refusal }
-            logger.notice("a lost node is back", metadata: ["node": "\(node.label) \(node.id)"])
+            logger.notice("lost node rejoined", metadata: ["node": "\(node.label) \(node.id)"])
             let membership: ProtoMembership = known.wasDraining ? .draining : .member
             let result = await propose { $0.setMembership = .of(node.id, membership) }
             // A lost gateway may have made room for others; then it is a new node.
@@ -203,8 +205,8 @@ actor NodeKeeper {
                 ])
             return nil
         case .some(let failure):
-            return "the catalogue refuses node \(node.label) \(node.id): \(failure) "
-                + (result?.detail ?? "")
+            return "the catalogue refuses node \(node.label) \(node.id): "
+                + failure.summary(result?.detail ?? "")
         }
     }
 
@@ -219,11 +221,11 @@ actor NodeKeeper {
             let state = liveness.entries[holder.id]?.state
             guard state == .down || state == .stopped else {
                 return "NODE_ID '\(node.label)' belongs to another live node (\(holder.id) at "
-                    + "\(holder.address)): give this one a label of its own, or wait until the "
+                    + "\(holder.address)): give this node a unique NODE_ID, or wait until the "
                     + "other is down"
             }
             logger.notice(
-                "a node's label is taken over; the silent holder is given up",
+                "node marked lost: it is down and a new node has taken its NODE_ID",
                 metadata: ["label": "\(node.label)", "old": "\(holder.id)", "new": "\(node.id)"])
             _ = await propose { $0.setMembership = .of(holder.id, .lost) }
         }
@@ -254,13 +256,13 @@ actor NodeKeeper {
                 state.partitionCount(of: node) == 0 || Mutation.isOn(.halfDrainedRemoved)
             {
                 logger.notice(
-                    "a drained node has been gone for longer than REPAIR_DELAY: it is removed",
+                    "drained node removed: no heartbeat within REPAIR_DELAY",
                     metadata: ["node": "\(known.label) \(node)"])
                 _ = await propose { $0.setMembership = .of(node, .left) }
                 continue
             }
             logger.warning(
-                "a node is given up: it was silent for longer than REPAIR_DELAY",
+                "node marked lost: no heartbeat within REPAIR_DELAY",
                 metadata: ["node": "\(known.label) \(node)", "role": "\(known.role)"])
             _ = await propose { $0.setMembership = .of(node, .lost) }
         }

@@ -35,7 +35,7 @@ struct RulesKeeper: Sendable {
         guard version > consensus.rules(of: range) else { return }
         if await raise(range, to: UInt32(version)) {
             logger.notice(
-                "newer rules of the catalogue are in force: older programs can't take part now",
+                "feature version raised: coordinators with older binaries can no longer join",
                 metadata: ["range": "\(range)", "version": "\(version)"])
         }
     }

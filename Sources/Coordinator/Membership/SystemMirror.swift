@@ -49,7 +49,7 @@ final class SystemMirror: Sendable {
         let answer = try ProtoSystemAnswer(
             serializedBytes: try await consensus.localAnswer(.system, Array(query)))
         guard answer.failure == .none else {
-            throw SystemMirrorError.unanswered("\(answer.failure): \(answer.detail)")
+            throw SystemMirrorError.unanswered(answer.failure.summary(answer.detail))
         }
         let isTaken = shared.withLock { state in
             if state.apply(answer.changes) { return true }
@@ -57,13 +57,20 @@ final class SystemMirror: Sendable {
             return false
         }
         guard isTaken else {
-            throw SystemMirrorError.unanswered("the system range holds what cannot be read")
+            throw SystemMirrorError.unanswered(
+                "the system range contains a record that cannot be decoded")
         }
         addresses.set(state.nodes.values)
     }
 }
 
 /// Why the copy is not up to date; the caller logs and tries again.
-enum SystemMirrorError: Error, Equatable {
+enum SystemMirrorError: Error, Equatable, CustomStringConvertible {
     case unanswered(String)
+
+    var description: String {
+        switch self {
+        case .unanswered(let reason): reason
+        }
+    }
 }

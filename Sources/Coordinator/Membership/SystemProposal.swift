@@ -58,7 +58,7 @@ enum SystemProposal {
             logger.debug("a proposal did not get through", metadata: ["range": "\(range)"])
         } catch {
             logger.error(
-                "a proposal could not be written or its result not be read",
+                "cannot encode a catalogue command or decode its result",
                 metadata: ["range": "\(range)", "error": "\(error)"])
         }
         return nil

@@ -7,8 +7,8 @@ final class MoveObstacles: Sendable {
     private let nodes = Mutex<Set<NodeID>>([])
 
     static let text =
-        "other nodes don't reach it to copy partitions, or it doesn't reach them: look at its "
-        + "ADVERTISE_ADDRESS, at firewalls, and at its log"
+        "it cannot reach other storage nodes to copy partitions, or they cannot reach it: check its "
+        + "ADVERTISE_ADDRESS, firewalls and its log"
 
     var unreachable: Set<NodeID> { nodes.withLock { $0 } }
 

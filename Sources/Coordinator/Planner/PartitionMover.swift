@@ -94,8 +94,8 @@ struct PartitionMover: Sendable {
         if outcome == .full, !queue.unable(now: now).contains(pull.taker) {
             logger.warning(
                 """
-                a storage node takes no more partitions: its disk is full or has failed. Others \
-                take them; if these have no room either, add nodes
+                storage node accepts no more partitions: its disk is full or has failed. They go \
+                to other nodes; if those have no free space either, add nodes
                 """, metadata: ["node": "\(pull.taker)"])
         }
         if outcome != .done {
@@ -113,7 +113,7 @@ struct PartitionMover: Sendable {
     private func report(_ unreachable: Set<NodeID>, _ state: ClusterState) {
         for node in obstacles.update(unreachable).sorted() {
             logger.warning(
-                "partitions can't be copied: \(MoveObstacles.text)",
+                "cannot move partitions to or from a node: \(MoveObstacles.text)",
                 metadata: ["node": "\(state.nodes[node]?.label ?? "") \(node)"])
         }
     }
@@ -170,8 +170,8 @@ struct PartitionMover: Sendable {
             memory.warnedAt = now
             logger.warning(
                 """
-                partitions can't be copied to where they belong: others go first, and these are \
-                tried again later
+                partition moves keep failing: they are deferred behind other moves and retried \
+                later
                 """,
                 metadata: [
                     "count": "\(partitions.count)", "example": "\(example)",
@@ -230,8 +230,8 @@ struct PartitionMover: Sendable {
                 let silent = reply.unreachable.compactMap { NodeID(bytes: $0) }
                 let text =
                     silent.isEmpty
-                    ? "\(pull.taker) answers \(reply.status): \(reply.detail)"
-                    : "\(pull.taker) does not reach \(silent.map { "\($0)" }.joined(separator: ", "))"
+                    ? "\(pull.taker) returned an error (\(reply.status.summary(reply.detail)))"
+                    : "\(pull.taker) cannot reach \(silent.map { "\($0)" }.joined(separator: ", "))"
                 return .failed(PullFailures.Reason(silent: silent, text: text))
             }
             if !reply.failed.isEmpty {
@@ -275,7 +275,7 @@ struct PartitionMover: Sendable {
             return false
         }
         logger.info(
-            "the cluster map was changed",
+            "cluster map changed",
             metadata: [
                 "epoch": "\(result.epoch)", "assigned": "\(change.assign.count)",
                 "begun": "\(change.begin.count)", "committed": "\(change.commit.count)",

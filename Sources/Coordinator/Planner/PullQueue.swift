@@ -48,7 +48,7 @@ struct PullQueue {
         // Their takers are away: everybody knows, so that is no fault of the network.
         for arrival in moves.subtracting(pulls.map(\.arrival)).subtracting(done)
         where underWay[arrival] == nil {
-            let reason = PullFailures.Reason(silent: [], text: "\(arrival.taker) is away")
+            let reason = PullFailures.Reason(silent: [], text: "\(arrival.taker) is down")
             failures.failed(arrival, reason, begunAt: now, now: now)
             failures.heard([arrival.taker])
         }

@@ -134,7 +134,7 @@ extension SimulatedProcess {
             }, pool: base.pool, follower: follower, logger: base.logger,
             report: { Heartbeats.Report() })
         unreadiness = {
-            guard follower.isFresh else { return "the cluster's leader is not heard" }
+            guard follower.isFresh else { return "no contact with the cluster leader" }
             let state = follower.state
             return state.partitions.allSatisfy { !$0.nodes.isEmpty } && state.replicationFactor > 0
                 ? nil : "there is no cluster map yet"

@@ -43,7 +43,8 @@ package struct EnrolmentClaim: Sendable {
             throw EnrolmentRefusal("the request names no node")
         }
         guard role != .coordinator else {
-            throw EnrolmentRefusal("coordinators do not join by a token: they hold CLUSTER_SECRET")
+            throw EnrolmentRefusal(
+                "coordinators cannot join with a token: they need CLUSTER_SECRET")
         }
         guard
             let signing = try? CertificateSigningRequest(
@@ -56,10 +57,12 @@ package struct EnrolmentClaim: Sendable {
 }
 
 /// Why there is no certificate; the text is for the operators of both sides.
-package struct EnrolmentRefusal: Error, Equatable {
+package struct EnrolmentRefusal: Error, Equatable, CustomStringConvertible {
     package let text: String
 
     package init(_ text: String) { self.text = text }
+
+    package var description: String { text }
 }
 
 extension NodeCertificates {
@@ -72,10 +75,13 @@ extension NodeCertificates {
             authorities.contains(where: { $0.issued(old) })
         else {
             throw EnrolmentRefusal(
-                "the certificate to be renewed is not of this cluster: give the node a join token")
+                "the certificate to be renewed was not issued by this cluster: give the node a join token"
+            )
         }
         guard CertificateName.identity(in: old) == claim.identity, old.publicKey == claim.publicKey
-        else { throw EnrolmentRefusal("the certificate to be renewed is of another node or key") }
+        else {
+            throw EnrolmentRefusal("the certificate to be renewed belongs to another node or key")
+        }
     }
 
     /// Issues what was claimed; the caller has checked that the node may have it.

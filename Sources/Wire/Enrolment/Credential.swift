@@ -62,13 +62,13 @@ struct OpenedCredential {
         }
         self.authorities = authorities
         guard authorities[0].issued(leaf) else {
-            throw .badCredential("the certificate is not of the authority that it names")
+            throw .badCredential("the certificate was not issued by the authority that it names")
         }
         guard leaf.publicKey == Certificate.PublicKey(key.publicKey) else {
             throw .badCredential("the certificate is for another key")
         }
         guard CertificateName.identity(in: leaf) == identity else {
-            throw .badCredential("the certificate is of another node")
+            throw .badCredential("the certificate belongs to another node")
         }
         expiry = WallTime(
             milliseconds: Int64(leaf.notValidAfter.timeIntervalSince1970 * 1000))

@@ -55,7 +55,7 @@ package enum EnrolmentError: Error, Equatable, CustomStringConvertible {
         switch self {
         case .unreachable(let text): text
         case .notTrusted(let text): text
-        case .malformed: "what was received is no message of the joining protocol"
+        case .malformed: "received a message that is not part of the join protocol"
         case .noReply: "the connection ended without a reply"
         }
     }

@@ -24,7 +24,7 @@ package struct EnrolmentClient: Sendable {
         _ address: String, _ request: ProtoCertificateRequest, trusted: Set<String>
     ) async throws(EnrolmentError) -> ProtoCertificateReply {
         guard let place = HostPort(address) else {
-            throw .unreachable("'\(address)' is no address")
+            throw .unreachable("'\(address)' is not a valid address")
         }
         let check = CoordinatorCheck(trusted: trusted, clocks: clocks)
         let loop = group.next()
@@ -99,13 +99,14 @@ private final class CoordinatorCheck: Sendable {
         guard chain.count == 2, let bytes = try? chain[1].toDERBytes(),
             let certificate = try? Certificate(derEncoded: bytes),
             let authority = try? TrustedAuthority(certificate: certificate)
-        else { throw HandshakeRefusal(text: "it shows no certificate of a cluster's authority") }
+        else { throw HandshakeRefusal(text: "it presented no cluster CA certificate") }
         guard trusted.contains(authority.fingerprint) else {
             let own = trusted.sorted().map { $0.prefix(16) }.joined(separator: ", ")
             throw HandshakeRefusal(
-                text: "it is of another cluster (authority \(authority.fingerprint.prefix(16))) "
+                text:
+                    "it belongs to another cluster (authority \(authority.fingerprint.prefix(16))) "
                     + "than the join token (\(own)): give this node a token of that cluster, or "
-                    + "correct how coordinators are found")
+                    + "correct the discovery settings")
         }
         let identity = try CertificateCheck.identity(
             of: chain, trusted: [authority], now: clocks.wall)

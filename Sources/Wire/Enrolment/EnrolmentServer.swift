@@ -57,7 +57,7 @@ package final class EnrolmentServer: Sendable {
     fileprivate func failed(_ peer: SocketAddress?, _ error: any Error) {
         guard logGate.pass() != nil else { return }
         logger.notice(
-            "a joining node broke off: is its token of this cluster?",
+            "a joining node disconnected: check that its join token is for this cluster",
             metadata: ["peer": "\(peer?.description ?? "unknown")", "error": "\(error)"])
     }
 }
