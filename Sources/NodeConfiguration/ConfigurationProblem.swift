@@ -1,3 +1,5 @@
+import Core
+
 /// One thing that is wrong with the settings, or odd about them.
 package struct ConfigurationProblem: Sendable, Equatable, CustomStringConvertible {
     /// Where to look: `node.yaml:12`, `environment`, `flag`; empty where a setting is missing.
@@ -11,13 +13,15 @@ package struct ConfigurationProblem: Sendable, Equatable, CustomStringConvertibl
 
     package var description: String {
         let subject = [place, name].filter { !$0.isEmpty }.joined(separator: ": ")
-        return (subject.isEmpty ? "" : "\(subject): ") + "\(text); \(advice)"
+        return ((subject.isEmpty ? "" : "\(subject): ") + "\(text); \(advice)").printable
     }
 }
 
 /// Everything that is wrong with the settings. Nothing was started.
 package struct ConfigurationProblems: Error, CustomStringConvertible {
     package let problems: [ConfigurationProblem]
+    /// A misspelled variable often explains a setting that is missing.
+    package let warnings: [ConfigurationProblem]
 
     package var description: String { problems.map { "\($0)" }.joined(separator: "\n") }
 }

@@ -16,7 +16,7 @@ package struct ConfigurationSources: Sendable {
     /// By ``Setting/key`` or ``Setting/fileKey``.
     package var flags: [String: String]
     package var environment: [String: String]
-    /// `--config`.
+    /// `--config`; `nil`: the file that `DST_CONFIG` names, if any.
     package var yamlPath: String?
     package var machine: Machine
 

@@ -27,7 +27,7 @@ enum ForeignVariables {
     /// One problem for each unknown variable, with what was probably meant.
     static func problems(in environment: [String: String]) -> [ConfigurationProblem] {
         let foreign = environment.filter {
-            $0.key.hasPrefix(prefix) && !$0.value.isEmpty && !known.contains($0.key)
+            $0.key.hasPrefix(prefix) && !known.contains($0.key)
         }
         return foreign.keys.sorted().map {
             ConfigurationProblem(
@@ -43,7 +43,7 @@ enum ForeignVariables {
     ) -> [ConfigurationProblem] {
         let settings = Setting.allCases.map(\.name).filter { $0.hasPrefix(discoveryPrefix) }
         let foreign = environment.filter {
-            $0.key.hasPrefix(discoveryPrefix) && !$0.value.isEmpty && !settings.contains($0.key)
+            $0.key.hasPrefix(discoveryPrefix) && !settings.contains($0.key)
         }
         func bare(_ name: String) -> String { String(name.dropFirst(discoveryPrefix.count)) }
         return foreign.keys.sorted().compactMap { name in
@@ -60,16 +60,13 @@ enum ForeignVariables {
     private static let discoveryPrefix = "DISCOVERY_"
 
     private static func advice(for name: String) -> String {
-        let settings = Setting.allCases.flatMap { setting in
-            setting.mayBeInFile ? [setting.name, setting.fileName] : [setting.name]
-        }
         let bare = String(name.dropFirst(prefix.count))
-        if let meant = Suggestion.nearest(to: bare, among: settings) {
+        if let meant = Suggestion.nearest(to: bare, among: Setting.variableNames) {
             return "did you mean \(meant)? Settings have no prefix"
         }
         if let meant = Suggestion.nearest(to: name, among: known.sorted()) {
             return "did you mean \(meant)?"
         }
-        return "remove it; see docs/CONFIGURATION.md for all settings"
+        return "remove it; \(Setting.referenceAdvice)"
     }
 }

@@ -1,3 +1,5 @@
+import Core
+
 /// The configuration, what is odd about it, and where each value came from.
 package struct LoadedConfiguration: Sendable {
     package let configuration: NodeConfiguration
@@ -12,7 +14,9 @@ package struct LoadedConfiguration: Sendable {
 
     /// A table for people: name, value, origin. Secrets are redacted.
     package var report: String {
-        let rows = values.map { ($0.setting.name, $0.text ?? "<redacted>", "\($0.origin)") }
+        let rows = values.map {
+            ($0.setting.name, $0.text?.printable ?? "<redacted>", "\($0.origin)".printable)
+        }
         let nameWidth = rows.map { $0.0.count }.max() ?? 0
         let valueWidth = min(40, rows.map { $0.1.count }.max() ?? 0)
         return rows.map { name, value, origin in

@@ -8,10 +8,10 @@ extension NodeConfiguration {
         case "sqlite": break
         case "sled":
             reader.warn(
-                .storageBackend, "'sled' is no longer a backend of its own",
-                "sqlite is used; write sqlite")
+                .storageBackend, "'sled' is an alias of sqlite",
+                "use sqlite")
         default:
-            reader.refuse(.storageBackend, "'\(text)' is not known", "write sqlite")
+            reader.refuse(.storageBackend, "'\(text)' is not a valid value", "use sqlite")
         }
     }
 
@@ -22,17 +22,25 @@ extension NodeConfiguration {
         if role == .storage {
             reader.miss(
                 .capacity, "is not set, but a storage node needs it",
-                "write the gigabytes that this node may fill")
+                "set it to the gigabytes that this node may use")
         }
         if role == .gateway {
             reader.miss(
                 .encryptionKey, "is not set, but a gateway needs it",
-                "write 64 hex digits, the same on all gateways; `openssl rand -hex 32` makes them")
+                "use 64 hex digits, the same on all gateways; `openssl rand -hex 32` generates them"
+            )
+            if reader.values[.rootAccessKey] == nil, reader.values[.rootSecretKey] == nil {
+                reader.warn(
+                    .rootAccessKey,
+                    "is not set, so this gateway has no root key: it refuses the admin API and "
+                        + "accepts only keys created through another gateway",
+                    "set ROOT_ACCESS_KEY and ROOT_SECRET_KEY")
+            }
         }
         if replicationFactor == 1, reader.values[.replicationFactor]?.origin != .standard {
             reader.warn(
-                .replicationFactor, "one copy of each chunk is lost with its disk",
-                "write 3 unless the data can be made again")
+                .replicationFactor, "with one copy, a failed disk loses data",
+                "use 3 unless the data can be recreated")
         }
         checkTimes(&reader)
     }
@@ -42,17 +50,18 @@ extension NodeConfiguration {
             reader.warn(
                 .garbageGrace,
                 "a download longer than this breaks when its object is overwritten",
-                "write 1m or more unless this is a test")
+                "use 1m or more unless this is a test")
         }
         if sweepAge < .seconds(3600) {
             reader.warn(
-                .sweepAge, "an upload that takes longer than this is refused at its end",
-                "write 1h or more unless this is a test")
+                .sweepAge, "an upload that takes longer than this is refused when it completes",
+                "use 1h or more unless this is a test")
         }
         if let staleUploadsExpiry, staleUploadsExpiry < .seconds(86400) {
             reader.warn(
-                .staleUploadsExpiry, "a multipart upload that pauses for longer than this is lost",
-                "write 1d or more unless this is a test")
+                .staleUploadsExpiry,
+                "a multipart upload that pauses for longer than this is aborted",
+                "use 1d or more unless this is a test")
         }
     }
 
@@ -60,26 +69,27 @@ extension NodeConfiguration {
         let hasToken = reader.text(.joinToken) != nil
         if joinToken != nil, role == .coordinator {
             reader.refuse(
-                .joinToken, "a coordinator does not join by a token",
+                .joinToken, "a coordinator cannot join with a token",
                 "remove it and set CLUSTER_SECRET or CLUSTER_SECRET_FILE")
         }
         if hasToken, role != .coordinator {
             if !clusterSecrets.isEmpty {
                 reader.refuse(
-                    .joinToken, "is set beside CLUSTER_SECRET, which makes it useless",
+                    .joinToken, "conflicts with CLUSTER_SECRET",
                     "remove one of the two; a node with a token needs no secret")
             }
             if let joinToken, joinToken.value.role != role {
                 reader.refuse(
                     .joinToken, "is for \(joinToken.value.role.rawValue) nodes",
-                    "make one by `dstnode token create --role \(role.rawValue)`")
+                    "create one with `dstnode token create --role \(role.rawValue)`")
             }
             return
         }
         let other =
-            role == .coordinator ? "" : ", or set JOIN_TOKEN (`dstnode token create` makes one)"
+            role == .coordinator ? "" : ", or set JOIN_TOKEN (`dstnode token create` prints one)"
         reader.miss(
             .clusterSecret, "is not set, but a \(role.rawValue) node needs it",
-            "write 64 hex digits, the same on all nodes; `openssl rand -hex 32` makes them\(other)")
+            "use 64 hex digits, the same on all nodes; `openssl rand -hex 32` generates them\(other)"
+        )
     }
 }

@@ -22,8 +22,8 @@ extension NodeConfiguration {
             let nearest = Suggestion.nearest(to: word.lowercased(), among: known)
             reader.refuse(
                 .discoveryMethod,
-                "there is no '\(word)'; known: \(known.joined(separator: ", "))",
-                nearest.map { "did you mean \($0)?" } ?? "write one or more of them")
+                "'\(word)' is not a discovery method; known: \(known.joined(separator: ", "))",
+                nearest.map { "did you mean \($0)?" } ?? "use one or more of them")
         }
         return methods
     }
@@ -32,12 +32,12 @@ extension NodeConfiguration {
         let names = reader.words(.discoveryDNSNames)
         if names.count > dnsNamesMax {
             reader.refuse(
-                .discoveryDNSNames, "has \(names.count) names", "write at most \(dnsNamesMax)")
+                .discoveryDNSNames, "has \(names.count) names", "use at most \(dnsNamesMax)")
         }
         for name in names where !isDNSName(name) {
             reader.refuse(
-                .discoveryDNSNames, "'\(name)' is neither a name with a port nor a service",
-                "write host:port, or a service such as _dst._tcp.example.com")
+                .discoveryDNSNames, "'\(name)' is neither host:port nor an SRV name",
+                "use host:port, or an SRV name such as _dst._tcp.example.com")
         }
         return names
     }
@@ -69,14 +69,14 @@ extension NodeConfiguration {
     /// - Throws: ``ConfigurationProblems`` of these settings alone.
     package static func loadDiscovery(
         _ sources: ConfigurationSources
-    ) async throws -> DiscoveryPlan {
-        var reader = await SettingReader(sources)
+    ) throws -> DiscoveryPlan {
+        var reader = SettingReader(sources)
         let plan = DiscoveryPlan(
             discovery: readDiscovery(&reader), clusterName: reader.label(.clusterName) ?? "",
             seeds: reader.addresses(.seedNodes))
         check(plan, &reader)
         guard reader.problems.isEmpty else {
-            throw ConfigurationProblems(problems: reader.problems)
+            throw ConfigurationProblems(problems: reader.problems, warnings: reader.warnings)
         }
         return plan
     }
@@ -91,9 +91,8 @@ extension NodeConfiguration {
         let methods = discovery.methods
         if methods.contains(.dns) {
             reader.miss(
-                .discoveryDNSNames, "is not set, but DISCOVERY_METHOD names dns",
-                "write host:port of the coordinators' name, or a service such as "
-                    + "_dst._tcp.example.com")
+                .discoveryDNSNames, "is not set, but DISCOVERY_METHOD includes dns",
+                "use the coordinators' host:port, or an SRV name such as _dst._tcp.example.com")
         } else if !discovery.dnsNames.isEmpty {
             reader.warn(
                 .discoveryDNSNames, "is not used", "add dns to DISCOVERY_METHOD or remove it")
@@ -102,7 +101,7 @@ extension NodeConfiguration {
             reader.refuse(
                 .clusterName,
                 "'\(clusterName)' can't be the value of a tag or label in every cloud",
-                "write 1 to 32 lower-case letters, digits and hyphens, a letter or digit at both "
+                "use 1 to 32 lower-case letters, digits and hyphens, a letter or digit at both "
                     + "ends")
         }
     }
@@ -133,14 +132,14 @@ extension NodeConfiguration {
         if seeds.isEmpty, !isAlone {
             reader.miss(
                 .seedNodes, "is not set, so the coordinators can't be found",
-                "write their host:port, separated by commas")
+                "list their host:port, separated by commas")
         } else if isOnly, role == .coordinator, formation != .never,
             seeds.count + 1 < bootstrapExpect
         {
             reader.refuse(
                 .seedNodes,
-                "names \(seeds.count), but BOOTSTRAP_EXPECT wants \(bootstrapExpect) coordinators",
-                "name all \(bootstrapExpect), this one may be among them")
+                "lists \(seeds.count), but BOOTSTRAP_EXPECT needs \(bootstrapExpect) coordinators",
+                "list all \(bootstrapExpect); this node may be one of them")
         }
     }
 }

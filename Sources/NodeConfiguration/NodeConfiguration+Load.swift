@@ -6,11 +6,11 @@ extension NodeConfiguration {
     /// Reads and checks all settings.
     ///
     /// - Throws: ``ConfigurationProblems`` with everything that is wrong, not only the first thing.
-    package static func load(_ sources: ConfigurationSources) async throws -> LoadedConfiguration {
-        var reader = await SettingReader(sources)
+    package static func load(_ sources: ConfigurationSources) throws -> LoadedConfiguration {
+        var reader = SettingReader(sources)
         let configuration = read(&reader)
         guard reader.problems.isEmpty, let configuration else {
-            throw ConfigurationProblems(problems: reader.problems)
+            throw ConfigurationProblems(problems: reader.problems, warnings: reader.warnings)
         }
         return LoadedConfiguration(
             configuration: configuration, warnings: reader.warnings,
@@ -23,7 +23,7 @@ extension NodeConfiguration {
         let role = reader.choice(.nodeType, of: NodeRole.self)
         if role == nil {
             reader.miss(
-                .nodeType, "is not set", "write coordinator, storage or gateway")
+                .nodeType, "is not set", "use coordinator, storage or gateway")
         }
         checkBackend(&reader)
         let listenAddress = reader.address(.listenAddress, defaultPort: nil)
@@ -35,7 +35,7 @@ extension NodeConfiguration {
             dataPath: readDataPath(&reader) ?? "",
             replicationFactor: reader.whole(.replicationFactor, in: 1...8) ?? 3,
             seeds: reader.addresses(.seedNodes),
-            capacityBytes: reader.gigabytes(.capacity, min: capacityBytesMin) ?? 0,
+            capacityBytes: readCapacity(&reader, role) ?? 0,
             zone: reader.label(.zone) ?? "",
             clusterName: reader.label(.clusterName) ?? "",
             clusterSecrets: reader.hexKeys(.clusterSecret, countMax: 2),
@@ -53,18 +53,19 @@ extension NodeConfiguration {
             garbageGrace: reader.duration(.garbageGrace, in: .seconds(1)...week) ?? week,
             sweepAge: reader.duration(.sweepAge, in: .seconds(1)...year) ?? year,
             staleUploadsExpiry: readStaleUploadsExpiry(&reader),
-            logLevel: reader.choice(.logLevel, of: Logger.Level.self) ?? .info,
+            logLevel: reader.choice(.logLevel, of: Logger.Level.self, aliases: levelAliases)
+                ?? .info,
             logFormat: reader.choice(.logFormat, of: LogFormat.self) ?? .auto,
             discovery: readDiscovery(&reader),
             lifecycle: reader.choice(.lifecycle, of: Lifecycle.self) ?? .none)
-        if let role { configuration.check(role, &reader) }
+        if let role, !reader.isFileUnreadable { configuration.check(role, &reader) }
         return role == nil ? nil : configuration
     }
 
     /// Where the node listens, for tools beside it that need nothing else; `nil` where that is not
     /// said or makes no sense.
-    package static func listenAddress(_ sources: ConfigurationSources) async -> HostPort? {
-        var reader = await SettingReader(sources)
+    package static func listenAddress(_ sources: ConfigurationSources) -> HostPort? {
+        var reader = SettingReader(sources)
         return reader.address(.listenAddress, defaultPort: nil)
     }
 
@@ -74,6 +75,9 @@ extension NodeConfiguration {
     package static let gatewayMemoryBytesMin = 96 << 20
     private static let year = Duration.seconds(365 * 86400)
     private static let week = Duration.seconds(7 * 86400)
+    private static let levelAliases: [String: Logger.Level] = [
+        "warn": .warning, "err": .error, "crit": .critical, "fatal": .critical,
+    ]
     private static let standIn = HostPort(host: "0.0.0.0", port: HostPort.defaultPort)
 
     // MARK: Single settings
@@ -84,8 +88,8 @@ extension NodeConfiguration {
         guard reader.values[.nodeID] == nil else { return nil }
         guard reader.isLabel(host) else {
             reader.miss(
-                .nodeID, "is not set and the host name is no label",
-                "write 1 to 64 letters, digits, dots, hyphens or underscores")
+                .nodeID, "is not set and the host name is not a valid node name",
+                "use 1 to 64 letters, digits, dots, hyphens or underscores")
             return nil
         }
         reader.derive(.nodeID, host, from: .hostName)
@@ -98,8 +102,9 @@ extension NodeConfiguration {
         if let address = reader.address(.advertiseAddress, defaultPort: listen?.port) {
             if address.isWildcard {
                 reader.refuse(
-                    .advertiseAddress, "'\(address)' is no address that others can connect to",
-                    "write this machine's address and port")
+                    .advertiseAddress,
+                    "'\(address)' is not an address that other nodes can connect to",
+                    "use this machine's address and port")
             }
             return address
         }
@@ -116,20 +121,20 @@ extension NodeConfiguration {
         } else {
             reader.miss(
                 .advertiseAddress, "is not set and this machine has no address",
-                "write the address and port that other nodes connect to")
+                "use the address and port that other nodes connect to")
             return nil
         }
         reader.derive(.advertiseAddress, "\(address)", from: from)
         return address
     }
 
-    private static func readDataPath(_ reader: inout SettingReader) -> String? {
-        guard let path = reader.text(.dataPath) else { return nil }
-        if path.hasPrefix("/"), path != "/", !path.contains("\0") { return path }
-        reader.refuse(
-            .dataPath, "'\(path)' is not an absolute path of a directory",
-            "write a path such as /opt/dstorage/data")
-        return nil
+    /// Other roles ignore the setting, so that one unit file can pass it to all.
+    private static func readCapacity(_ reader: inout SettingReader, _ role: NodeRole?) -> Int? {
+        switch role {
+        case .storage: reader.gigabytes(.capacity, min: capacityBytesMin)
+        case nil: reader.gigabytes(.capacity, min: 0)
+        case .coordinator, .gateway: reader.text(.capacity).map { _ in 0 }
+        }
     }
 
     private static func readBootstrapExpect(_ reader: inout SettingReader) -> Int? {
@@ -137,7 +142,7 @@ extension NodeConfiguration {
         if let count = Int(text), (1...7).contains(count), count % 2 == 1 { return count }
         reader.refuse(
             .bootstrapExpect, "'\(text)' is not an odd number from 1 to 7",
-            "write 3 (or 5): an even number of coordinators survives no more failures than one less"
+            "use 3 (or 5): an even number of coordinators adds no fault tolerance"
         )
         return nil
     }
@@ -146,8 +151,8 @@ extension NodeConfiguration {
         guard let text = reader.text(.joinToken) else { return nil }
         if let token = JoinToken(text) { return Redacted(token) }
         reader.refuse(
-            .joinToken, "is no join token",
-            "write what `dstnode token create` printed: dst1.ROLE. and three parts of hex digits")
+            .joinToken, "is not a join token",
+            "use the output of `dstnode token create`: dst1.ROLE. and three parts of hex digits")
         return nil
     }
 
@@ -162,16 +167,16 @@ extension NodeConfiguration {
             return .until(WallTime(milliseconds: Int64(date.timeIntervalSince1970 * 1000)))
         }
         reader.refuse(
-            .formCluster, "'\(text)' is not known",
-            "write auto, never, or the time after which no cluster is formed, such as "
-                + "2026-12-31T00:00:00Z")
+            .formCluster, "'\(text)' is not a valid value",
+            "use auto, never, or the time after which no cluster is formed, as YYYY-MM-DDThh:mm:ssZ"
+        )
         return nil
     }
 
     /// - Returns: `nil` for never.
     private static func readStaleUploadsExpiry(_ reader: inout SettingReader) -> Duration? {
-        let text = reader.text(.staleUploadsExpiry)?.lowercased()
-        if text == "off" || text == "0" { return nil }
+        guard let text = reader.text(.staleUploadsExpiry) else { return nil }
+        if text.lowercased() == "off" || DurationText.parse(text) == .zero { return nil }
         return reader.duration(.staleUploadsExpiry, in: .seconds(1)...year)
     }
 
@@ -180,15 +185,20 @@ extension NodeConfiguration {
         let secretKey = reader.text(.rootSecretKey)
         if let accessKey, accessKey.utf8.count < 3 || !reader.isLabel(accessKey) {
             reader.refuse(
-                .rootAccessKey, "'\(accessKey)' can't be signed with",
-                "write 3 to 64 letters, digits, dots, hyphens or underscores")
+                .rootAccessKey, "'\(accessKey)' is not a valid access key",
+                "use 3 to 64 letters, digits, dots, hyphens or underscores")
         }
         if let secretKey {
+            if SettingText.isQuoted(secretKey) {
+                reader.warn(
+                    .rootSecretKey, "is in quotation marks, which count as part of the key",
+                    "remove them unless clients use them too")
+            }
             let isPrintable = secretKey.utf8.allSatisfy { (0x21...0x7E).contains($0) }
             if !isPrintable || !(8...256).contains(secretKey.utf8.count) {
                 reader.refuse(
-                    .rootSecretKey, "can't be signed with",
-                    "write 8 to 256 printable ASCII characters without spaces")
+                    .rootSecretKey, "is not a valid secret key",
+                    "use 8 to 256 printable ASCII characters without spaces")
             }
         }
         if accessKey != nil, secretKey == nil {
@@ -211,7 +221,7 @@ extension NodeConfiguration {
             return text.lowercased()
         }
         reader.refuse(
-            .s3Domain, "'\(text)' is not a domain", "write a name such as s3.example.com")
+            .s3Domain, "'\(text)' is not a domain", "use a name such as s3.example.com")
         return nil
     }
 }

@@ -1,77 +1,80 @@
 extension Setting {
-    /// One sentence for `--help` and docs/CONFIGURATION.md.
+    /// One sentence for `--help` and docs/reference/configuration.md.
     package var summary: String {
         switch self {
-        case .nodeType: "What the node does: coordinator, storage or gateway. Required."
-        case .nodeID: "A label for people, unique among live nodes. Default: the host name."
+        case .nodeType: "The node's role: coordinator, storage or gateway. Required."
+        case .nodeID: "The node name, unique among live nodes. Default: the host name."
         case .listenAddress: "Address and port to listen on."
         case .advertiseAddress:
             "Address and port that other nodes connect to. Default: the listen address, or the "
                 + "machine's own address if that is 0.0.0.0."
-        case .dataPath: "Directory for everything the node keeps; its identity lives there."
+        case .dataPath: "The data directory. It holds the node's identity and all of its state."
         case .storageBackend: "sqlite: segment files with a SQLite index."
-        case .replicationFactor: "Copies of each chunk, on that many storage nodes."
+        case .replicationFactor: "Copies of each chunk, each on a different storage node."
         case .discoveryMethod:
             "How coordinators are found: one or more of static (SEED_NODES), dns "
                 + "(DISCOVERY_DNS_NAMES), aws, gcp, azure (instances with the tag or label "
-                + "dst-cluster=CLUSTER_NAME) and cloud (the one that this machine runs on), "
-                + "separated by commas."
+                + "dst-cluster=CLUSTER_NAME) and cloud (detect the provider), separated by commas."
         case .seedNodes: "host:port of the coordinators, separated by commas."
         case .discoveryDNSNames:
-            "Names to look up, separated by commas: host:port for its addresses, or one that "
-                + "starts with an underscore (_dst._tcp.example.com) for its services (SRV)."
+            "DNS names of the coordinators, separated by commas: host:port for address records, "
+                + "or a name that starts with an underscore (_dst._tcp.example.com) for SRV records."
         case .discoveryDNSServer:
-            "host:port of a DNS server to ask instead of those of /etc/resolv.conf."
-        case .discoveryPort: "Port of nodes that are found in a cloud, whose lists have none."
+            "host:port of a DNS server to query instead of those in /etc/resolv.conf."
+        case .discoveryPort: "Port of the nodes that cloud discovery finds."
         case .discoveryAzureClientID:
-            "Client id of the user-assigned identity to use, where the VM has several."
+            "Client ID of the user-assigned identity to use if the VM has several."
         case .lifecycle:
-            "Watch for the end of this machine and drain: none, aws, gcp, azure or cloud (the one "
-                + "that it runs on)."
+            "Watch for instance termination notices and drain the node: none, aws, gcp, azure or "
+                + "cloud (detect the provider)."
         case .capacity:
-            "Gigabytes (10^9 bytes) the node may fill, or a size such as 500GiB. Required for "
-                + "storage nodes, ignored by others."
+            "Disk space the node may use: gigabytes (10^9 bytes), or a size such as 500GiB or "
+                + "1.5TB. Required for storage nodes, ignored by other roles."
         case .zone:
-            "Failure domain; copies are spread over zones. auto: the zone that the cloud's metadata "
-                + "service names, asked at the start."
+            "Failure domain; copies are spread across zones. auto: read the zone from the cloud's "
+                + "metadata service at startup."
         case .clusterName:
-            "A label for people, shown by dstnode status; and what instances of a cloud carry as "
-                + "the value of dst-cluster."
+            "The name shown by dstnode status, and the value of the dst-cluster tag in cloud "
+                + "discovery."
         case .clusterSecret:
-            "64 hex digits, the same on all nodes: the root of trust. Two, separated by a comma, "
-                + "while one replaces the other; the first is used, both are accepted."
+            "64 hex digits, the same on all nodes: the root of trust. During a rotation, two "
+                + "separated by a comma: the first is used, both are accepted."
         case .joinToken:
-            "Lets a storage node or gateway join without the secret; `dstnode token create` makes one."
+            "Lets a storage node or gateway join without CLUSTER_SECRET. Create one with "
+                + "`dstnode token create`."
         case .bootstrapExpect:
-            "Blank coordinators that must meet to form a cluster; odd, and more than half of those "
-                + "that are started."
+            "Number of new coordinators needed to form a cluster. It must be odd, and more than "
+                + "half of the coordinators that are started."
         case .formCluster:
-            "auto, never, or a time such as 2026-12-31T00:00:00Z after which no new cluster is "
-                + "formed."
-        case .rootAccessKey: "Access key with all rights, 3 to 64 characters. Gateways."
-        case .rootSecretKey: "Its secret, 8 to 256 characters."
+            "Whether new coordinators may form a cluster: auto, never, or a deadline in the form "
+                + "YYYY-MM-DDThh:mm:ssZ."
+        case .rootAccessKey: "The root access key, with all rights; 3 to 64 characters. Gateways."
+        case .rootSecretKey: "The root key's secret, 8 to 256 characters. Gateways."
         case .encryptionKey:
-            "64 hex digits, the same on all gateways: seals the objects' keys. More, separated by "
-                + "commas, once it was replaced: the first seals, all open, and older ones stay for "
-                + "good. Required for gateways."
+            "64 hex digits, the same on all gateways: encrypts the per-object keys. After a "
+                + "rotation, up to 8 separated by commas: the first encrypts, all decrypt, and old "
+                + "keys must be kept permanently. Required for gateways."
         case .s3Region:
-            "Region that clients must sign for. Default: any, and buckets are said to be in us-east-1."
-        case .s3Domain: "Domain of virtual-host style requests (bucket.DOMAIN). Default: none."
+            "Region that clients must sign for. Default: any region is accepted, and buckets "
+                + "report us-east-1."
+        case .s3Domain: "Domain of virtual-hosted-style requests (bucket.DOMAIN). Default: none."
         case .gatewayMemory:
-            "What requests may hold of a gateway's memory, 96MiB or more: 3 MiB for each large upload "
-                + "or download. More wait for a moment, and are told to slow down then. Half of what "
-                + "the node has, at most."
-        case .metadataRanges: "Ranges that a new cluster cuts its object index into, 1 to 64."
-        case .repairDelay: "How long a node may be away before its copies are made elsewhere."
-        case .garbageGrace: "How long chunks of deleted objects are kept."
+            "A gateway's memory budget for requests: at least 96MiB, and at most half of the "
+                + "node's memory. A large upload or download takes 3 MiB. Requests over the "
+                + "budget wait briefly, then get SlowDown."
+        case .metadataRanges:
+            "Number of ranges that a new cluster splits its object index into, 1 to 64."
+        case .repairDelay:
+            "How long a node may be down before it is marked lost and its copies are rebuilt on "
+                + "other nodes."
+        case .garbageGrace: "How long the chunks of deleted objects are kept."
         case .sweepAge:
-            "How long chunks that no object names are kept; an upload (of an object, or of one "
-                + "part) that takes longer is refused. Coordinators and storage nodes, the same on "
-                + "all."
+            "How long unreferenced chunks are kept. An upload of an object or a part that takes "
+                + "longer is refused. Set the same value on all coordinators and storage nodes."
         case .staleUploadsExpiry:
-            "How long an unfinished multipart upload is kept to which nothing is added; off: for "
-                + "good. Coordinators."
-        case .logLevel: "trace, debug, info, notice, warning, error or critical."
+            "How long an idle, incomplete multipart upload is kept; off keeps it forever. "
+                + "Coordinators."
+        case .logLevel: "trace, debug, info, notice, warning (or warn), error or critical."
         case .logFormat:
             "text, json, or auto: text on a terminal and in the journal, JSON otherwise."
         }

@@ -36,6 +36,13 @@ package enum Setting: String, CaseIterable, Sendable {
     case logLevel = "LOG_LEVEL"
     case logFormat = "LOG_FORMAT"
 
+    /// Every variable that is a setting or names the file of one.
+    static let variableNames = allCases.flatMap {
+        $0.mayBeInFile ? [$0.name, $0.fileName] : [$0.name]
+    }
+
+    static let referenceAdvice = "see `dstnode start --help` for all settings"
+
     /// In the environment.
     package var name: String { rawValue }
 

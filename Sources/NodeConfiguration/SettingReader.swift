@@ -29,63 +29,45 @@ struct SettingReader {
     private let document: YAMLDocument?
     /// Where the service manager keeps what it hands over.
     private let credentials: String?
-    let machine: ConfigurationSources.Machine
+    private let sources: ConfigurationSources
+    /// The YAML file could not be parsed, so it is unknown which settings are missing.
+    let isFileUnreadable: Bool
+    var machine: ConfigurationSources.Machine { sources.machine }
     private(set) var problems: [ConfigurationProblem]
-    private(set) var warnings: [ConfigurationProblem] = []
+    private(set) var warnings: [ConfigurationProblem]
     private(set) var values: [Setting: EffectiveValue] = [:]
 
-    init(_ sources: ConfigurationSources) async {
-        var problems = ForeignVariables.problems(in: sources.environment)
-        document = sources.yamlPath.flatMap { YAMLDocument.read(path: $0, problems: &problems) }
-        machine = sources.machine
-        credentials = sources.environment["CREDENTIALS_DIRECTORY"].flatMap {
-            $0.isEmpty ? nil : $0
+    init(_ sources: ConfigurationSources) {
+        let environment = SettingText.normalized(sources.environment)
+        var problems = ForeignVariables.problems(in: environment)
+        let refused = Set(problems.map(\.place))
+        warnings = MisspelledVariables.warnings(in: environment).filter {
+            !refused.contains($0.place)
         }
-        var providers: [any ConfigProvider] = [
-            InMemoryProvider(name: Self.flagsName, values: Self.contents(of: sources.flags)),
-            // Compose files pass variables that nobody set as empty ones.
-            EnvironmentVariablesProvider(
-                environmentVariables: sources.environment.filter { !$0.value.isEmpty }),
-        ]
-        if let document {
-            do {
-                providers.append(try await Self.yamlProvider(path: document.path))
-            } catch {
-                if problems.isEmpty {
-                    problems.append(
-                        ConfigurationProblem(
-                            place: document.path, name: "", text: "can't be read (\(error))",
-                            advice: "write lines like node_type: storage"))
-                }
-            }
-        }
+        let yamlPath = sources.yamlPath?.trimmed ?? environment["DST_CONFIG"]
+        document = yamlPath.flatMap { YAMLDocument.read(path: $0, problems: &problems) }
+        isFileUnreadable = yamlPath != nil && document == nil
+        self.sources = sources
+        credentials = environment["CREDENTIALS_DIRECTORY"]
         let defaults = Setting.allCases.compactMap { setting in
             setting.defaultText.map { (setting.key, $0) }
         }
-        providers.append(
-            InMemoryProvider(
-                name: Self.defaultsName,
-                values: Self.contents(of: Dictionary(uniqueKeysWithValues: defaults))))
+        let providers: [any ConfigProvider] = [
+            Self.provider(Self.flagsName, sources.flags),
+            EnvironmentVariablesProvider(environmentVariables: environment),
+            Self.provider("file", document?.texts ?? [:]),
+            Self.provider(Self.defaultsName, Dictionary(uniqueKeysWithValues: defaults)),
+        ]
         reader = ConfigReader(providers: providers, accessReporter: lastAccess)
         self.problems = problems
     }
 
-    private static func contents(of texts: [String: String]) -> [AbsoluteConfigKey: ConfigValue] {
-        let lists = Set(Setting.allCases.filter(\.isList).map(\.key))
-        return Dictionary(
-            uniqueKeysWithValues: texts.map { key, text in
-                let content: ConfigContent =
-                    lists.contains(key)
-                    ? .stringArray(text.split(separator: ",").map(String.init)) : .string(text)
-                return (AbsoluteConfigKey([key]), ConfigValue(content, isSecret: false))
-            })
-    }
-
-    private static func yamlProvider(path: String) async throws -> FileProvider<YAMLSnapshot> {
-        let path = InMemoryProvider(values: [
-            "filePath": ConfigValue(.string(path), isSecret: false)
-        ])
-        return try await FileProvider(config: ConfigReader(provider: path))
+    private static func provider(_ name: String, _ texts: [String: String]) -> InMemoryProvider {
+        // An empty value is not set, so that the next source or the default applies.
+        let values = texts.mapValues(\.trimmed).filter { !$0.value.isEmpty }.map { key, text in
+            (AbsoluteConfigKey([key]), ConfigValue(.string(text), isSecret: false))
+        }
+        return InMemoryProvider(name: name, values: Dictionary(uniqueKeysWithValues: values))
     }
 
     // MARK: Reading
@@ -98,14 +80,22 @@ struct SettingReader {
         return text
     }
 
+    /// The text of a setting that ``text(_:)`` has found, before it was trimmed.
+    func untrimmed(_ setting: Setting) -> String? {
+        switch values[setting]?.origin {
+        case .flag: sources.flags[setting.key]
+        case .environment: sources.environment[setting.name]
+        case .yaml: document?.texts[setting.key]
+        case .credential, .standard, .derived, nil: nil
+        }
+    }
+
     private mutating func textOrFile(_ setting: Setting) -> String? {
         let direct = lookUp(setting.key, of: setting)
         let file = lookUp(setting.fileKey, of: setting)
         if let direct, let file, direct.origin.rank == file.origin.rank {
-            problems.append(
-                ConfigurationProblem(
-                    place: "\(direct.origin)", name: "",
-                    text: "is given beside \(file.origin)", advice: "keep one of them"))
+            note(setting, "", direct.origin)
+            refuse(setting, "conflicts with \(file.origin)", "keep one of them")
             return nil
         }
         if let file, file.origin.rank < direct?.origin.rank ?? .max {
@@ -126,16 +116,12 @@ struct SettingReader {
     ) -> String? {
         note(setting, "", origin)
         do {
-            let data = try Data(contentsOf: URL(fileURLWithPath: path))
-            let text = String(decoding: data.prefix(64 << 10), as: UTF8.self)
-                .trimmingCharacters(in: .whitespacesAndNewlines)
+            let text = try TextFile.secret(path)
             note(setting, text, origin)
             if !text.isEmpty { return text }
-            refuse(setting, "\(path) is empty", "write the value into the file")
+            refuse(setting, "\(path) is empty", "put the value into the file")
         } catch {
-            refuse(
-                setting, "\(path) can't be read (\(YAMLDocument.reason(error)))",
-                "check the path and its permissions")
+            refuse(setting, "\(path) \(error.text)", error.advice)
         }
         return nil
     }
@@ -148,30 +134,22 @@ struct SettingReader {
         guard FileManager.default.fileExists(atPath: path) else { return nil }
         let origin = Origin.credential(path)
         do {
-            let data = try Data(contentsOf: URL(fileURLWithPath: path))
-            let text = String(decoding: data.prefix(64 << 10), as: UTF8.self)
-                .trimmingCharacters(in: .whitespacesAndNewlines)
+            let text = try TextFile.secret(path)
             guard !text.isEmpty else { return nil }
             note(setting, text, origin)
             return text
         } catch {
             note(setting, "", origin)
             refuse(
-                setting, "can't be read (\(YAMLDocument.reason(error)))",
+                setting, error.text,
                 "check the unit's LoadCredential=\(setting.credentialName)")
             return nil
         }
     }
 
     private func lookUp(_ key: String, of setting: Setting) -> (text: String, origin: Origin)? {
-        let configKey = ConfigKey([key])
-        var text: String?
-        if setting.isList {
-            text = reader.stringArray(forKey: configKey, isSecret: setting.isSecret)?
-                .joined(separator: ",")
-        }
-        text = text ?? reader.string(forKey: configKey, isSecret: setting.isSecret)
-        guard let text, !text.isEmpty, let provider = lastAccess.provider else { return nil }
+        let text = reader.string(forKey: ConfigKey([key]), isSecret: setting.isSecret)
+        guard let text, let provider = lastAccess.provider else { return nil }
         return (text, origin(of: key, setting: setting, provider: provider.name))
     }
 
@@ -199,13 +177,15 @@ struct SettingReader {
     /// Notes a setting that must be given and was not.
     mutating func miss(_ setting: Setting, _ text: String, _ advice: String) {
         // A value that was given and refused is not missing too.
-        guard values[setting] == nil else { return }
+        let isRefusedInFile = [setting.key, setting.fileKey].contains {
+            document?.lines[$0] != nil && document?.texts[$0] == nil
+        }
+        guard values[setting] == nil, !isRefusedInFile, !isFileUnreadable else { return }
         var advice = advice
         if setting.isSecret, credentials != nil {
             let name = setting.credentialName
             advice +=
-                ", into the file that the unit's LoadCredential=\(name) names: as packaged "
-                + "/etc/dstnode/\(name)"
+                "; the unit reads it with LoadCredential=\(name), as packaged /etc/dstnode/\(name)"
         }
         problems.append(
             ConfigurationProblem(place: "", name: setting.name, text: text, advice: advice))

@@ -1,14 +1,16 @@
 import Foundation
 import Yams
 
-/// The shape of a configuration file: which settings stand on which lines. The values themselves
-/// are read by swift-configuration.
+/// A configuration file: its settings, and the lines that they stand on.
 struct YAMLDocument {
     static let bytesMax = 1 << 20
+    private static let example = "use lines like node_type: storage"
 
     let path: String
     /// By setting key as written.
     private(set) var lines: [String: Int] = [:]
+    /// By setting key; lists are joined by commas. Values that were refused are left out.
+    private(set) var texts: [String: String] = [:]
 
     /// Reads the file and finds everything that is wrong with its shape.
     ///
@@ -20,30 +22,27 @@ struct YAMLDocument {
         }
         let text: String
         do {
-            let data = try Data(contentsOf: URL(fileURLWithPath: path))
-            guard data.count <= bytesMax, let decoded = String(bytes: data, encoding: .utf8) else {
-                refuse(path, "is not a configuration file", "write at most 1 MiB of UTF-8 text")
-                return nil
-            }
-            text = decoded
+            text = try TextFile.read(path, bytesMax: bytesMax)
         } catch {
-            refuse(path, "can't be read (\(reason(error)))", "check the path and its permissions")
+            refuse(path, error.text, error.advice)
             return nil
         }
+        let failure: (line: Int, text: String)
         do {
-            guard let root = try Yams.compose(yaml: text) else { return nil }
-            if root.null != nil { return nil }
-            guard let mapping = root.mapping else {
-                refuse(
-                    "\(path):1", "is not a list of settings", "write lines like node_type: storage")
-                return nil
+            guard let root = try Yams.compose(yaml: text), root.null == nil else {
+                return YAMLDocument(path: path, mapping: [:], problems: &problems)
             }
-            return YAMLDocument(path: path, mapping: mapping, problems: &problems)
-        } catch let error as YamlError {
-            let (line, text) = explain(error)
-            refuse("\(path):\(line)", text, "write lines like node_type: storage")
+            if let mapping = root.mapping {
+                return YAMLDocument(path: path, mapping: mapping, problems: &problems)
+            }
+            failure = (1, "is not a list of settings")
         } catch {
-            refuse(path, "is not YAML (\(error))", "write lines like node_type: storage")
+            failure = explain(error)
+        }
+        if let (line, mistake, advice) = commonMistake(in: text, upTo: failure.line) {
+            refuse("\(path):\(line)", "is not YAML (\(mistake))", advice)
+        } else {
+            refuse("\(path):\(failure.line)", failure.text, example)
         }
         return nil
     }
@@ -52,8 +51,7 @@ struct YAMLDocument {
         path: String, mapping: Node.Mapping, problems: inout [ConfigurationProblem]
     ) {
         self.path = path
-        let known = Set(Setting.allCases.map(\.key))
-            .union(Setting.allCases.filter(\.mayBeInFile).map(\.fileKey))
+        let known = Setting.variableNames.map { $0.lowercased() }
         for (keyNode, value) in mapping {
             let line = keyNode.mark?.line ?? 1
             let key = keyNode.string ?? ""
@@ -67,43 +65,69 @@ struct YAMLDocument {
                 let nearest = Suggestion.nearest(to: plain, among: known.sorted())
                 refuse(
                     "there is no such setting",
-                    nearest.map { "did you mean \($0)?" }
-                        ?? "see docs/CONFIGURATION.md for all settings")
+                    nearest.map { "did you mean \($0)?" } ?? Setting.referenceAdvice)
                 continue
             }
             lines[key] = line
             let isList = Setting.allCases.contains { $0.key == key && $0.isList }
             if value.mapping != nil {
-                refuse("holds further settings", "write one value after the colon")
-            } else if value.scalar?.string.isEmpty ?? false || value.null != nil {
-                refuse("is empty", "write a value after the colon or remove the line")
+                refuse("has nested keys", "put one value after the colon")
             } else if let sequence = value.sequence {
-                if !isList { refuse("is a list", "write one value after the colon") }
-                if sequence.contains(where: { $0.scalar == nil }) {
-                    refuse("holds more than plain values", "write a list of plain values")
+                let items = sequence.compactMap { $0.scalar?.string }
+                if !isList {
+                    refuse("is a list", "put one value after the colon")
+                } else if items.count < sequence.count {
+                    refuse("has nested items", "use a list of plain values")
+                } else {
+                    texts[key] = items.joined(separator: ",")
                 }
+            } else if let text = value.scalar?.string, !text.trimmed.isEmpty, value.null == nil {
+                texts[key] = text
+            } else {
+                refuse("is empty", "put a value after the colon or remove the line")
             }
         }
     }
 
-    private static func explain(_ error: YamlError) -> (line: Int, text: String) {
-        switch error {
-        case .scanner(_, let problem, let mark, _), .parser(_, let problem, let mark, _),
-            .composer(_, let problem, let mark, _):
-            (mark.line, "is not YAML (\(problem))")
+    /// Never quotes the file, which may hold secrets.
+    private static func explain(_ error: any Error) -> (line: Int, text: String) {
+        switch error as? YamlError {
+        case .scanner(let context, let problem, let mark, _):
+            // The scanner notices most mistakes late; the context is where the token began.
+            let place = problem.contains("tab character") ? mark : context?.mark ?? mark
+            return (place.line, "is not YAML (\(problem))")
+        case .parser(_, let problem, let mark, _), .composer(_, let problem, let mark, _):
+            return (mark.line, "is not YAML (\(problem))")
+        case .reader(let problem, let offset, _, let yaml):
+            return (
+                yaml.prefix(offset ?? 0).count(where: \.isNewline) + 1, "is not YAML (\(problem))"
+            )
         case .duplicatedKeysInMapping(let duplicates, let context):
-            (
+            return (
                 context.mark.line,
                 "the same setting is given twice (\(duplicates.joined(separator: ", ")))"
             )
-        default: (1, "is not YAML (\(error))")
+        default: return (1, "is not YAML")
         }
     }
 
-    static func reason(_ error: any Error) -> String {
-        let underlying = (error as NSError).userInfo[NSUnderlyingErrorKey] as? NSError
-        let system = underlying ?? error as NSError
-        guard system.domain == NSPOSIXErrorDomain else { return error.localizedDescription }
-        return String(cString: strerror(Int32(system.code)))
+    /// The parser reports these mistakes in its own terms, and often a line too late.
+    private static func commonMistake(
+        in text: String, upTo lastLine: Int
+    ) -> (line: Int, mistake: String, advice: String)? {
+        let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+        for (number, line) in zip(1..., lines.prefix(lastLine)) {
+            if line.first == "\t" { return (number, "a tab starts the line", "indent with spaces") }
+            let key = line.prefix { $0.isLetter || $0.isNumber || $0 == "_" }
+            guard Setting.variableNames.contains(key.uppercased()) else { continue }
+            let rest = line.dropFirst(key.count).drop { $0 == " " }
+            let advice = "use \(key.lowercased()): VALUE"
+            if rest.first == "=" { return (number, "'=' in place of a colon", advice) }
+            if rest.first == ":", let next = rest.dropFirst().first, next != " ", next != "\t" {
+                let mistake = next.isWhitespace ? "'\(next)' in place of a space" : "no space"
+                return (number, "\(mistake) after the colon", advice)
+            }
+        }
+        return nil
     }
 }

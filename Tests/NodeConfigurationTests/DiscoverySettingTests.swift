@@ -8,16 +8,16 @@ private let base = [
     "CLUSTER_SECRET": "00112233445566778899aabbccddeeff0123456789abcdeffedcba9876543210",
 ]
 
-private func load(_ more: [String: String]) async throws -> LoadedConfiguration {
-    try await NodeConfiguration.load(
+private func load(_ more: [String: String]) throws -> LoadedConfiguration {
+    try NodeConfiguration.load(
         ConfigurationSources(
             flags: [:], environment: base.merging(more) { $1 }, yamlPath: nil,
             machine: .init(hostName: "host-7", address: "10.1.2.3")))
 }
 
-private func problems(_ more: [String: String]) async throws -> [String] {
+private func problems(_ more: [String: String]) throws -> [String] {
     do {
-        _ = try await load(more)
+        _ = try load(more)
         return []
     } catch let error as ConfigurationProblems {
         return error.problems.map(\.description)
@@ -25,8 +25,8 @@ private func problems(_ more: [String: String]) async throws -> [String] {
 }
 
 @Suite struct DiscoverySettingTests {
-    @Test func `several methods are read in order, each once`() async throws {
-        let loaded = try await load([
+    @Test func `several methods are read in order, each once`() throws {
+        let loaded = try load([
             "DISCOVERY_METHOD": "aws, DNS,aws", "DISCOVERY_DNS_NAMES": "c:9000, _dst._tcp.x.consul",
             "DISCOVERY_DNS_SERVER": "10.0.0.2", "DISCOVERY_PORT": "9100", "ZONE": "auto",
             "LIFECYCLE": "cloud", "DISCOVERY_AZURE_CLIENT_ID": "c-1",
@@ -42,12 +42,12 @@ private func problems(_ more: [String: String]) async throws -> [String] {
     }
 
     @Test(arguments: [
-        (["DISCOVERY_METHOD": "awz"], "there is no 'awz'; known: static, dns, aws, gcp, azure,"),
+        (["DISCOVERY_METHOD": "awz"], "'awz' is not a discovery method; known: static, dns,"),
         (["DISCOVERY_METHOD": "static,gpc", "SEED_NODES": "a:1,b:1"], "did you mean gcp?"),
         (["DISCOVERY_METHOD": "dns"], "DISCOVERY_DNS_NAMES: is not set, but DISCOVERY_METHOD"),
         (
             ["DISCOVERY_METHOD": "dns", "DISCOVERY_DNS_NAMES": "coordinators"],
-            "'coordinators' is neither a name with a port nor a service"
+            "'coordinators' is neither host:port nor an SRV name"
         ),
         (
             ["DISCOVERY_METHOD": "dns", "DISCOVERY_DNS_NAMES": "_dst._tcp.x:9000"],
@@ -72,20 +72,20 @@ private func problems(_ more: [String: String]) async throws -> [String] {
         (["DISCOVERY_AZURE_CLIENT": "x"], "did you mean DISCOVERY_AZURE_CLIENT_ID?"),
     ]) func `what can't work is refused with what to write`(
         settings: [String: String], text: String
-    ) async throws {
-        let problems = try await problems(settings)
+    ) throws {
+        let problems = try problems(settings)
         #expect(problems.contains { $0.contains(text) }, "\(problems)")
     }
 
-    @Test func `what a platform names after its services is nobody's setting`() async throws {
-        _ = try await load([
+    @Test func `what a platform names after its services is nobody's setting`() throws {
+        _ = try load([
             "DISCOVERY_METHOD": "cloud", "DISCOVERY_SERVICE_HOST": "10.0.0.1",
             "DISCOVERY_PORT_80_TCP": "x", "DISCOVERY_URL": "x",
         ])
     }
 
-    @Test func `what is not used is said`() async throws {
-        let loaded = try await load([
+    @Test func `what is not used is said`() throws {
+        let loaded = try load([
             "DISCOVERY_METHOD": "cloud", "SEED_NODES": "a:9000", "DISCOVERY_DNS_NAMES": "c:9000",
         ])
         #expect(loaded.warnings.map(\.text) == ["is not used", "is not used"])

@@ -14,8 +14,8 @@ import Testing
     private func refusal(
         _ first: MissingNetwork.Way, _ second: MissingNetwork.Way, address: String? = nil,
         _ settings: [String: String] = [:]
-    ) async throws -> MissingNetwork? {
-        let loaded = try await NodeConfiguration.load(
+    ) throws -> MissingNetwork? {
+        let loaded = try NodeConfiguration.load(
             ConfigurationSources(
                 flags: [:], environment: Self.settings.merging(settings) { $1 }, yamlPath: nil,
                 machine: .init(hostName: "s1", address: address)))
@@ -28,24 +28,24 @@ import Testing
     }
 
     @Test func `a node without a network tells nobody its host name, and is started again`()
-        async throws
+        throws
     {
-        let error = try #require(try await refusal(.closed, .closed))
+        let error = try #require(try refusal(.closed, .closed))
         #expect(error.advertised == HostPort(host: "s1", port: 9000))
         #expect(ExitReason(error).exitCode.rawValue == 75)
         // A coordinator finds itself by its own name.
-        #expect(try await refusal(.here, .closed) != nil)
+        #expect(try refusal(.here, .closed) != nil)
     }
 
-    @Test func `a node that has somebody to talk to goes on`() async throws {
-        #expect(try await refusal(.here, .here) == nil)
-        #expect(try await refusal(.closed, .open) == nil)
+    @Test func `a node that has somebody to talk to goes on`() throws {
+        #expect(try refusal(.here, .here) == nil)
+        #expect(try refusal(.closed, .open) == nil)
     }
 
-    @Test func `a node that knows its address goes on`() async throws {
-        #expect(try await refusal(.closed, .closed, address: "10.0.0.21") == nil)
+    @Test func `a node that knows its address goes on`() throws {
+        #expect(try refusal(.closed, .closed, address: "10.0.0.21") == nil)
         for name in ["ADVERTISE_ADDRESS", "LISTEN_ADDRESS"] {
-            #expect(try await refusal(.closed, .closed, [name: "10.0.0.21:9000"]) == nil)
+            #expect(try refusal(.closed, .closed, [name: "10.0.0.21:9000"]) == nil)
         }
     }
 

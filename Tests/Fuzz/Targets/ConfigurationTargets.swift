@@ -1,6 +1,5 @@
 import Core
 import Foundation
-import Synchronization
 
 @testable import Cloud
 @testable import Discovery
@@ -19,27 +18,15 @@ let configurationTargets = [
 
 private let machine = ConfigurationSources.Machine(hostName: "host-1", address: "10.0.0.1")
 
-/// Runs `body` to its end: libFuzzer's inputs come one by one.
-private func wait(_ body: @escaping @Sendable () async -> Void) {
-    let isDone = DispatchSemaphore(value: 0)
-    Task {
-        await body()
-        isDone.signal()
-    }
-    isDone.wait()
-}
-
 private func load(_ sources: ConfigurationSources) {
-    wait {
-        _ = await NodeConfiguration.listenAddress(sources)
-        do {
-            let loaded = try await NodeConfiguration.load(sources)
-            check(!loaded.report.isEmpty, "settings in force, and nothing to show")
-        } catch let error as ConfigurationProblems {
-            check(!error.problems.isEmpty && !"\(error)".isEmpty, "refused without a reason")
-        } catch {
-            preconditionFailure("an error of another kind: \(error)")
-        }
+    _ = NodeConfiguration.listenAddress(sources)
+    do {
+        let loaded = try NodeConfiguration.load(sources)
+        check(!loaded.report.isEmpty, "settings in force, and nothing to show")
+    } catch let error as ConfigurationProblems {
+        check(!error.problems.isEmpty && !"\(error)".isEmpty, "refused without a reason")
+    } catch {
+        preconditionFailure("an error of another kind: \(error)")
     }
 }
 
@@ -77,7 +64,7 @@ private func feedEnvironment(_ input: [UInt8]) {
                 continue
             }
             pairs[name.lowercased()] = String(parts[1])
-        } else if name != "CREDENTIALS_DIRECTORY" {
+        } else if !["CREDENTIALS_DIRECTORY", "DST_CONFIG"].contains(name.trimmed) {
             pairs[name] = String(parts[1])
         }
     }

@@ -156,7 +156,7 @@ class AWSRequests(Recorded):
     def test_a_mistyped_plugin_is_refused_with_the_list(self):
         result = run("discover", DISCOVERY_METHOD="awz")
         self.assertEqual(result.returncode, 78)
-        self.assertIn("there is no 'awz'; known: static, dns, aws, gcp, azure, cloud",
+        self.assertIn("'awz' is not a discovery method; known: static, dns, aws, gcp, azure, cloud",
                       result.stderr)
 
 

@@ -1,0 +1,55 @@
+/// Finds variables that are nearly a setting. Settings have no prefix and share the environment
+/// with other software, so a match only warns, and it is strict: `NODE_IP` is not `NODE_ID`.
+enum MisspelledVariables {
+    /// Names that other software uses for the same thing.
+    private static let synonyms: [String: Setting] = [
+        "DATADIR": .dataPath, "DATADIRECTORY": .dataPath, "CAPACITY": .capacity,
+        "SEEDS": .seedNodes, "REPLICATION": .replicationFactor, "NODEROLE": .nodeType,
+        "LISTENADDR": .listenAddress, "ADVERTISEADDR": .advertiseAddress,
+        "DISCOVERY": .discoveryMethod, "ROOTSECRETACCESSKEY": .rootSecretKey,
+    ]
+    private static let prefixes = ["", "DSTORAGE", "DSTNODE", "EXPORT"]
+    private static let nameBytesMax = 64
+
+    static func warnings(in environment: [String: String]) -> [ConfigurationProblem] {
+        let names = Setting.variableNames
+        return environment.keys.sorted().compactMap { name in
+            guard !names.contains(name), name.utf8.count <= nameBytesMax else { return nil }
+            let written = essence(of: name)
+            let synonym = synonyms[written].flatMap { environment[$0.name] == nil ? $0.name : nil }
+            guard let meant = nearest(to: written, among: names) ?? synonym else { return nil }
+            return ConfigurationProblem(
+                place: "environment \(name)", name: "", text: "is not a setting and is ignored",
+                advice: "did you mean \(meant)?")
+        }
+    }
+
+    /// Upper case, without separators.
+    private static func essence(of name: String) -> String {
+        name.uppercased().filter { $0.isLetter || $0.isNumber }
+    }
+
+    private static func nearest(to written: String, among names: [String]) -> String? {
+        let matches = names.compactMap { name -> (name: String, edits: Int)? in
+            let meant = essence(of: name)
+            if prefixes.contains(where: { written == $0 + meant }) { return (name, 0) }
+            return edits(from: Array(written.utf8), to: Array(meant.utf8)).map { (name, $0) }
+        }
+        return matches.min { $0.edits < $1.edits }?.name
+    }
+
+    /// - Returns: The edit distance; `nil` where it is too large for a typing error.
+    private static func edits(from written: [UInt8], to meant: [UInt8]) -> Int? {
+        // Another first letter makes another word: CODE_TYPE, GLOG_LEVEL.
+        guard abs(written.count - meant.count) <= 2, let first = written.first,
+            meant.prefix(2).contains(first)
+        else { return nil }
+        let edits = Suggestion.distance(written, meant)
+        if meant.count >= 8 { return edits <= (meant.count >= 12 ? 2 : 1) ? edits : nil }
+        // A short name has many innocent neighbours: count swapped, doubled and dropped letters.
+        let isSwap = written.sorted() == meant.sorted()
+        let isDoubledOrDropped =
+            written.count != meant.count && first == meant[0] && written.allSatisfy(meant.contains)
+        return edits == 1 && (isSwap || isDoubledOrDropped) ? edits : nil
+    }
+}
