@@ -52,7 +52,7 @@ package final class CloudClients: Sendable {
                 try await azure.secret(vault: vault, path: path, deadline)
             }
         guard (1...CloudLimits.secretBytesMax).contains(value.count) else {
-            throw .malformed("the secret's store", what: "a secret of \(value.count) bytes")
+            throw .malformed("the secret manager", what: "a secret of \(value.count) bytes")
         }
         return value
     }

@@ -83,43 +83,42 @@ extension CloudError: CustomStringConvertible {
         case .unreachable(let host, let reason):
             "\(host) can't be reached (\(reason)); check the route, the firewall and, for a "
                 + "private endpoint, its DNS name"
-        case .late(let host): "\(host) did not answer in time; it is asked again"
+        case .late(let host): "\(host) did not respond in time"
         case .tooLong(let host, let max):
-            "\(host) answers with more than \(max) bytes; check what listens there"
+            "\(host) returned more than \(max) bytes; check what listens there"
         case .malformed(let host, let what):
-            "\(host) answers with something else than expected (\(what)); check what listens there"
+            "\(host) returned an unexpected response (\(what)); check what listens there"
         case .notThisCloud(let cloud):
-            "the metadata service is not that of \(cloud.title); write DISCOVERY_METHOD=cloud or "
+            "the metadata service is not that of \(cloud.title); use DISCOVERY_METHOD=cloud or "
                 + "the cloud that this machine runs on"
         case .noCloud:
-            "no cloud's metadata service answers; write DISCOVERY_METHOD=static or dns where this "
-                + "machine runs in no cloud"
+            "no cloud metadata service responds; use DISCOVERY_METHOD=static or dns if this "
+                + "machine is not in a cloud"
         case .ambiguous(let clouds):
-            "the metadata services of \(clouds.map(\.title).joined(separator: " and ")) answer; "
-                + "write the name of the cloud instead of cloud"
+            "the metadata services of \(clouds.map(\.title).joined(separator: " and ")) respond; "
+                + "use the provider's name instead of cloud"
         case .noIdentity(let cloud, let detail): Self.identityAdvice(cloud) + " (\(detail))"
         case .denied(let permission, let detail):
-            "the instance's identity lacks \(permission); grant it, which takes minutes to work"
+            "the instance's identity lacks \(permission); grant it and allow minutes for it to apply"
                 + (detail.isEmpty ? "" : " (\(detail))")
         case .credentialsRefused(let service, let detail):
-            "\(service) refuses the instance's credentials (\(detail)); new ones are fetched"
+            "\(service) refuses the instance's credentials (\(detail)); fetching new ones"
         case .clockWrong(let service):
-            "\(service) finds that this machine's clock is wrong; check NTP"
+            "\(service) reports that this machine's clock is wrong; check NTP"
         case .throttled(let service, let after):
-            "\(service) is asked too often"
-                + (after.map { "; it wants \($0.components.seconds) s of rest" } ?? "")
+            "\(service) is throttling requests"
+                + (after.map { "; retry after \($0.components.seconds) s" } ?? "")
         case .unavailable(let service, let status, let detail, _):
-            "\(service) has a problem (\(status)\(detail.isEmpty ? "" : ", \(detail)")); it is "
-                + "asked again"
+            "\(service) is unavailable (\(status)\(detail.isEmpty ? "" : ", \(detail)"))"
         case .refused(let service, let status, let detail):
             "\(service) refuses the request (\(status), \(detail)); check the settings"
         case .notFound(let what): "not found, or without a value yet: \(what)"
         case .foreignLink(let host):
-            "the next page is said to be at \(host); nothing is sent to another host"
+            "the next page links to another host, \(host); the link is not followed"
         case .badReference(let text, let advice):
-            "'\(text)' is no reference to a secret; \(advice)"
+            "'\(text)' is not a secret reference; \(advice)"
         case .badEndpoint(let name, let value):
-            "\(name)='\(value)' is no endpoint; write http://host:port or https://host"
+            "\(name)='\(value)' is not an endpoint; use http://host:port or https://host"
         case .cancelled: "cancelled"
         }
     }
@@ -129,7 +128,7 @@ extension CloudError: CustomStringConvertible {
         case .aws: "the instance has no role; attach an instance profile"
         case .gcp: "the instance has no service account; attach one with the scope cloud-platform"
         case .azure:
-            "the VM has no identity, or several; assign one, or name its client id in "
+            "the VM has no identity, or several; assign one, or set its client ID in "
                 + "DISCOVERY_AZURE_CLIENT_ID"
         }
     }

@@ -88,9 +88,10 @@ package final class HTTPTransport: CloudTransport {
                 .getConnectionFromPoolTimeout:
                 .late(request.name)
             case .cancelled: .cancelled
-            default: .unreachable(request.endpoint.authority, reason: error.shortDescription)
+            default:
+                .unreachable(request.endpoint.authority, reason: ConnectionFailure.reason(error))
             }
-        default: .unreachable(request.endpoint.authority, reason: Words.short("\(error)"))
+        default: .unreachable(request.endpoint.authority, reason: ConnectionFailure.reason(error))
         }
     }
 }

@@ -14,9 +14,9 @@ enum JSONReply {
             _, let context)
         {
             let path = context.codingPath.map(\.stringValue).joined(separator: ".")
-            throw .malformed(host, what: "another type at \(Words.short(path))")
+            throw .malformed(host, what: "wrong type at \(Words.short(path))")
         } catch {
-            throw .malformed(host, what: "no JSON")
+            throw .malformed(host, what: "invalid JSON")
         }
     }
 

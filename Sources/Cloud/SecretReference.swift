@@ -32,10 +32,10 @@ package enum SecretReference: Sendable, Equatable {
 
     private static func advice(_ scheme: String) -> String {
         switch scheme {
-        case "aws": "write aws:arn:aws:secretsmanager:REGION:ACCOUNT:secret:NAME"
-        case "gcp": "write gcp:projects/PROJECT/secrets/NAME/versions/latest"
-        case "azure": "write azure:https://VAULT.vault.azure.net/secrets/NAME"
-        default: "there is no '\(scheme.prefix(40))'; write aws:…, gcp:… or azure:…"
+        case "aws": "use aws:arn:aws:secretsmanager:REGION:ACCOUNT:secret:NAME"
+        case "gcp": "use gcp:projects/PROJECT/secrets/NAME/versions/latest"
+        case "azure": "use azure:https://VAULT.vault.azure.net/secrets/NAME"
+        default: "unknown provider '\(scheme.prefix(40))'; use aws:…, gcp:… or azure:…"
         }
     }
 

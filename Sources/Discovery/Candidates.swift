@@ -101,13 +101,13 @@ package final class Candidates: Sendable {
         switch event {
         case .failed(let reason):
             logger.warning(
-                "discovery failed; going on with the last candidates",
+                "discovery failed; using the last known peers",
                 metadata: ["source": "\(source)", "error": "\(reason)"])
-        case .recovered: logger.info("discovery works again", metadata: ["source": "\(source)"])
+        case .recovered: logger.info("discovery recovered", metadata: ["source": "\(source)"])
         case .nobody(let leftOut):
             let seen = leftOut.prefix(3).map { "\($0.what): \($0.reason)" }
             logger.warning(
-                "discovery finds nobody",
+                "discovery found no peers",
                 metadata: [
                     "source": "\(source)", "left.out": "\(seen.joined(separator: "; "))",
                 ])
@@ -130,7 +130,7 @@ package final class Candidates: Sendable {
             try DurableFile.replace(path, with: Array(try JSONEncoder().encode(found)))
         } catch {
             // The next start asks the sources anyway.
-            logger.warning("candidates not kept", metadata: ["error": "\(error)"])
+            logger.warning("cannot save the discovered peers", metadata: ["error": "\(error)"])
         }
     }
 

@@ -41,14 +41,14 @@ enum CloudPeers {
             return .failure(Reason(text: "no address yet"))
         }
         guard let address = address(text, port: port) else {
-            return .failure(Reason(text: "'\(text.prefix(64))' is no address"))
+            return .failure(Reason(text: "'\(text.prefix(64))' is not an address"))
         }
         let tag = instance.tags[CloudTag.role] ?? ""
         let role = NodeRole(rawValue: tag)
         guard tag.isEmpty || role != nil else {
             return .failure(
                 Reason(
-                    text: "\(CloudTag.role)=\(tag.prefix(64)) is no role; write coordinator, "
+                    text: "\(CloudTag.role)=\(tag.prefix(64)) is not a role; use coordinator, "
                         + "storage or gateway"))
         }
         return .success(Peer(address: address, role: role, zone: instance.zone, source: source))

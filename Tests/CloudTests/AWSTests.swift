@@ -162,7 +162,7 @@ private func fault(_ status: Int, _ code: String, _ message: String = "m") -> Cl
             .refused(
                 "ec2.eu-west-1.amazonaws.com", status: 400, detail: "InvalidParameterValue: m")
         ),
-        (.text("<html>"), .malformed("ec2.eu-west-1.amazonaws.com", what: "no XML")),
+        (.text("<html>"), .malformed("ec2.eu-west-1.amazonaws.com", what: "invalid XML")),
     ]) func `errors say what to do`(reply: CloudReply, expected: CloudError) async {
         let world = world { _, _ in reply }
         let failure = await error {

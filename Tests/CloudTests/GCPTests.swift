@@ -62,7 +62,7 @@ extension CloudReply {
         let world = world { _, _ in .text(#"{"unreachables":["zones/x"]}"#) }
         let list = try await GCPClient(shell: world.shell).instances(
             cluster: "c", world.shell.round())
-        #expect(list.isPartial && list.notes == ["zones/x did not answer"])
+        #expect(list.isPartial && list.notes == ["zones/x did not respond"])
     }
 
     @Test func `a stranger at the metadata address is not believed`() async {
@@ -126,7 +126,7 @@ extension CloudReply {
         let good = try GCPSecrets.value(
             .text(#"{"payload":{"data":"aGVsbG8=","dataCrc32c":"\#(sum)"}}"#), "h")
         #expect(good == Array("hello".utf8))
-        #expect(throws: CloudError.malformed("h", what: "another checksum than it says")) {
+        #expect(throws: CloudError.malformed("h", what: "checksum mismatch")) {
             try GCPSecrets.value(
                 .text(#"{"payload":{"data":"aGVsbG8=","dataCrc32c":"1"}}"#), "h")
         }

@@ -15,7 +15,8 @@ import Testing
     }
 
     @Test(arguments: [
-        ("", "there is no ''"), ("awz:arn", "there is no 'awz'"), ("aws:arn:aws:s3:::x", "aws:arn"),
+        ("", "unknown provider ''"), ("awz:arn", "unknown provider 'awz'"),
+        ("aws:arn:aws:s3:::x", "aws:arn"),
         ("aws:arn:aws:secretsmanager:a/b:1:secret:n", "aws:arn"),
         ("gcp:projects/p/secrets/s", "gcp:projects"),
         ("gcp:projects/p/secrets/../versions/1", "gcp:projects"),

@@ -79,7 +79,7 @@ class Formation(DiscoveryCase):
         for node in self.cluster.nodes:
             node.start()
         for node in self.cluster.nodes:
-            said = "discovery finds nobody"
+            said = "discovery found no peers"
             wait_until(f"{node.name}: {said}", lambda: said in node.log.read_text(), 30)
         # No machine is in the list at once with the others, nor with itself.
         for count in range(1, len(instances) + 1):

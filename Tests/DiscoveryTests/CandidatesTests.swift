@@ -69,7 +69,7 @@ private final class LineCounter: LogHandler {
         #expect(
             counter.lines.withLock { $0 }
                 == [
-                    "discovery finds nobody", "discovery found peers", "discovery finds nobody",
+                    "discovery found no peers", "discovery found peers", "discovery found no peers",
                 ])
     }
 
@@ -145,10 +145,10 @@ private final class LineCounter: LogHandler {
             _ = await candidates.find()
             clocks.advance(.seconds(120))
         }
-        let failed = "discovery failed; going on with the last candidates"
+        let failed = "discovery failed; using the last known peers"
         #expect(
             counter.lines.withLock { $0 } == [
-                failed, failed, "discovery works again", "discovery found peers",
+                failed, failed, "discovery recovered", "discovery found peers",
             ])
     }
 

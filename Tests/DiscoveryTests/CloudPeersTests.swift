@@ -32,8 +32,8 @@ import Testing
         #expect(
             found.leftOut.map { "\($0.what): \($0.reason)" } == [
                 "c: no address yet", "d: not running (stopped)",
-                "e: dst-role=boss is no role; write coordinator, storage or gateway",
-                "g: '10.0.0.1:22' is no address",
+                "e: dst-role=boss is not a role; use coordinator, storage or gateway",
+                "g: '10.0.0.1:22' is not an address",
             ])
     }
 }

@@ -42,7 +42,7 @@ package final class AWSClient: Sendable {
         session.withLock { $0 = nil }
         let again = try await ask(path, try await sessionToken(deadline), deadline)
         guard again.status != 401 else {
-            throw .credentialsRefused(metadataHost, detail: "a new session, too")
+            throw .credentialsRefused(metadataHost, detail: "even with a new session")
         }
         return again
     }

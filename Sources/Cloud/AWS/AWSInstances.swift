@@ -54,7 +54,7 @@ enum AWSInstances {
                     bytesMax: CloudLimits.pageBytesMax, elementsMax: CloudLimits.pageElementsMax),
                 keeping: kept)
         } catch {
-            throw .malformed(host, what: "no XML")
+            throw .malformed(host, what: "invalid XML")
         }
         guard root.name == "DescribeInstancesResponse" else {
             throw .malformed(host, what: "no DescribeInstancesResponse")

@@ -75,7 +75,7 @@ enum AWSMetadata {
         }
         guard let key = grant.accessKey, let secret = grant.secret, let token = grant.token,
             let seconds = grant.expiration.flatMap(JSONReply.seconds)
-        else { throw .malformed(host, what: "credentials without a part") }
+        else { throw .malformed(host, what: "incomplete credentials") }
         return AWSCredentials(
             accessKey: key, secret: secret, token: token,
             expires: WallTime(milliseconds: seconds * 1000))

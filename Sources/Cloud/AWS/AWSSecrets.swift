@@ -10,7 +10,7 @@ enum AWSSecrets {
         do {
             body = try JSONEncoder().encode(["SecretId": arn])
         } catch {
-            throw .badReference(arn, advice: "write it in UTF-8")
+            throw .badReference(arn, advice: "use UTF-8")
         }
         return CloudRequest(
             "POST", endpoint, "/",

@@ -192,7 +192,7 @@ extension AzureClient {
             guard items.count <= CloudLimits.instancesMax * 4 else { break }
             request = next
         }
-        list.note(partial: "the list of \(permission) has more than is read")
+        list.note(partial: "the list of \(permission) exceeds the page limit")
         return items
     }
 }

@@ -107,7 +107,7 @@ extension GCPClient {
                 request, permission: GCPInstances.permission, deadline)
             let page = try GCPInstances.page(reply, endpoint.authority)
             list.callCount += callCount
-            for place in page.unreachables { list.note(partial: "\(place) did not answer") }
+            for place in page.unreachables { list.note(partial: "\(place) did not respond") }
             for warning in page.warnings { list.note(partial: warning) }
             guard list.append(page.instances) else { return list }
             token = page.nextToken

@@ -23,11 +23,11 @@ enum GCPSecrets {
     static func value(_ reply: CloudReply, _ host: String) throws(CloudError) -> [UInt8] {
         let payload = try JSONReply.decode(Document.self, reply, from: host).payload
         guard let bytes = Base64.decode(payload.data) else {
-            throw .malformed(host, what: "no base64")
+            throw .malformed(host, what: "invalid base64")
         }
         if let text = payload.dataCrc32c, let expected = UInt32(text) {
             guard CRC32C.of(bytes) == expected else {
-                throw .malformed(host, what: "another checksum than it says")
+                throw .malformed(host, what: "checksum mismatch")
             }
         }
         return bytes

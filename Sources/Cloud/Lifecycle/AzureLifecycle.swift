@@ -83,7 +83,7 @@ package final class AzureLifecycle: LifecycleWatch {
         do {
             body = try JSONEncoder().encode(["StartRequests": [["EventId": event.id]]])
         } catch {
-            throw .malformed(endpoint.authority, what: "an event id that is no text")
+            throw .malformed(endpoint.authority, what: "an invalid event ID")
         }
         return CloudRequest(
             "POST", endpoint, "/metadata/" + AzureMetadata.eventsTarget,

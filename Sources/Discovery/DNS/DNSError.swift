@@ -12,12 +12,12 @@ package enum DNSError: Error, Equatable, Sendable, CustomStringConvertible {
     package var description: String {
         switch self {
         case .noServer(let path):
-            "\(path) names no server; set DISCOVERY_DNS_SERVER to host:port of one"
+            "\(path) lists no name server; set DISCOVERY_DNS_SERVER to host:port of one"
         case .silent(let name, let reason):
-            "no DNS server answers for \(name) (\(reason)); check /etc/resolv.conf or "
+            "no DNS server responds for \(name) (\(reason)); check /etc/resolv.conf or "
                 + "DISCOVERY_DNS_SERVER"
         case .refused(let name, let code):
-            "the DNS server answers \(Self.word(code)) for \(name); it is asked again"
+            "the DNS server returned \(Self.word(code)) for \(name)"
         case .aliasLoop(let name):
             "\(name) has too many aliases (CNAME), or they form a loop; check its zone"
         case .cancelled: "cancelled"

@@ -76,7 +76,7 @@ package final class DNSResolver: Sendable {
     private func ask(
         _ question: DNSQuestion, _ search: Search
     ) async throws(DNSError) -> DNSAnswer {
-        var last = DNSError.silent("\(question.name)", reason: "no time left")
+        var last = DNSError.silent("\(question.name)", reason: "timed out")
         for _ in 0..<DiscoveryLimits.dnsTries {
             for server in search.settings.servers {
                 if Task.isCancelled { throw .cancelled }
@@ -117,9 +117,9 @@ package final class DNSResolver: Sendable {
                 query, with: server, isStream: isStream,
                 within: min(.milliseconds(left), DiscoveryLimits.dnsTryTime)
             ) { DNSMessage.parse($0)?.answers(question, id: id) ?? false }
-            guard let reply = DNSMessage.parse(bytes) else { throw .failed("no reply") }
+            guard let reply = DNSMessage.parse(bytes) else { throw .failed("malformed response") }
             if !reply.isTruncated { return reply }
         }
-        throw .failed("a reply that is cut even over TCP")
+        throw .failed("response truncated even over TCP")
     }
 }

@@ -1,3 +1,4 @@
+import Cloud
 import Core
 import Foundation
 import NIOCore
@@ -21,7 +22,7 @@ package enum DNSTransportError: Error, Equatable, CustomStringConvertible {
 
     package var description: String {
         switch self {
-        case .late: "no answer in time"
+        case .late: "timed out"
         case .failed(let reason): reason
         }
     }
@@ -108,7 +109,8 @@ package struct NIODNSTransport: DNSTransport {
         if let error = error as? IOError {
             return String(cString: strerror(error.errnoCode))
         }
-        return "\(error)"
+        return error is SocketAddressError.UnknownHost
+            ? "the host name does not resolve" : ConnectionFailure.reason(error)
     }
 }
 
@@ -172,7 +174,7 @@ private final class DNSExchangeHandler: ChannelInboundHandler, Sendable {
     func errorCaught(context: ChannelHandlerContext, error: any Error) { promise.fail(error) }
 
     func channelInactive(context: ChannelHandlerContext) {
-        promise.fail(DNSTransportError.failed("the server hung up"))
+        promise.fail(DNSTransportError.failed("the server closed the connection"))
         context.fireChannelInactive()
     }
 }

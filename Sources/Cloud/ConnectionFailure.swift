@@ -1,0 +1,37 @@
+import AsyncHTTPClient
+import Foundation
+import NIOCore
+import NIOHTTP1
+import NIOPosix
+import NIOSSL
+
+/// Describes errors of the HTTP client for operators, without the names of Swift types.
+package enum ConnectionFailure {
+    package static func reason(_ error: any Error) -> String {
+        switch error {
+        case let error as NIOConnectionError:
+            error.connectionErrors.last.map { reason($0.error) } ?? "the host name does not resolve"
+        case let error as IOError: String(cString: strerror(error.errnoCode)).lowercased()
+        case let error as HTTPClientError: reason(ofClient: error)
+        case ChannelError.connectTimeout: reason(ofClient: .connectTimeout)
+        case is ChannelError, NIOSSLError.uncleanShutdown: reason(ofClient: .remoteConnectionClosed)
+        case is HTTPParserError: "the response is not HTTP"
+        case is NIOTooManyBytesError: "the response is too large"
+        case is NIOSSLError, is NIOSSLExtraError:
+            "\(error)".contains("WRONG_VERSION_NUMBER")
+                ? "the server does not use TLS"
+                : "the TLS handshake failed, or the certificate is not trusted for this name"
+        default: Words.short(error.localizedDescription)
+        }
+    }
+
+    private static func reason(ofClient error: HTTPClientError) -> String {
+        switch error {
+        case .connectTimeout, .getConnectionFromPoolTimeout: "the connection attempt timed out"
+        case .tlsHandshakeTimeout: "the TLS handshake timed out"
+        case .deadlineExceeded, .readTimeout: "the request timed out"
+        case .remoteConnectionClosed: "the server closed the connection"
+        default: error.shortDescription
+        }
+    }
+}
