@@ -24,9 +24,21 @@ package enum AdminPaths {
     package static let tokens = root + "/tokens"
     package static let nodes = root + "/nodes"
 
-    package static func key(_ id: String) -> String { keys + "/" + id }
-    package static func node(_ name: String) -> String { nodes + "/" + name }
-    package static func token(_ id: String) -> String { tokens + "/" + id }
+    package static func key(_ id: String) -> String { keys + "/" + segment(id) }
+    package static func node(_ name: String) -> String { nodes + "/" + segment(name) }
+    package static func token(_ id: String) -> String { tokens + "/" + segment(id) }
     package static func enable(_ id: String) -> String { key(id) + "/enable" }
     package static func disable(_ id: String) -> String { key(id) + "/disable" }
+
+    /// Percent-encodes a name, so that a `/` or `?` in it cannot select another operation.
+    private static func segment(_ name: String) -> String {
+        name.utf8.map { byte in
+            let character = Character(Unicode.Scalar(byte))
+            let isUnreserved =
+                byte < 0x80
+                && (character.isLetter || character.isNumber || "-._~".contains(character))
+            if isUnreserved { return String(character) }
+            return (byte < 16 ? "%0" : "%") + String(byte, radix: 16, uppercase: true)
+        }.joined()
+    }
 }

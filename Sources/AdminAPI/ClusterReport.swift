@@ -1,3 +1,10 @@
+/// What `dstnode node list --json` prints.
+package struct NodeList: Codable, Sendable, Equatable {
+    package var nodes: [ClusterReport.Node]
+
+    package init(nodes: [ClusterReport.Node]) { self.nodes = nodes }
+}
+
 /// The cluster as the system range's leader sees it, for `dstnode status` and for scripts.
 package struct ClusterReport: Codable, Sendable, Equatable {
     package struct Node: Codable, Sendable, Equatable {

@@ -25,7 +25,7 @@ enum DeterministicProcess {
     struct CannotRestart: Error, CustomStringConvertible {
         let reason: String
         var description: String {
-            "this program could not start itself anew (\(reason)): set \(variable)=1"
+            "dstnode could not re-execute itself (\(reason)): set \(variable)=1"
         }
     }
 }

@@ -12,7 +12,7 @@ struct Dstnode: AsyncParsableCommand {
             StartCommand.self, ConfigCommand.self, StatusCommand.self, KeyCommand.self,
             TokenCommand.self, NodeCommand.self, DrainCommand.self, DiscoverCommand.self,
             SecretCommand.self, HealthCommand.self, BenchCommand.self, ProveCommand.self,
-            SimulateCommand.self, DevCommand.self,
+            SimulateCommand.self, DevCommand.self, VersionCommand.self,
         ])
 
     static func main() async {

@@ -45,8 +45,8 @@ struct MissingVolume: Error, CustomStringConvertible {
     let path: String
 
     var description: String {
-        "no volume is mounted at \(path): what this node keeps would vanish with its container, or "
-            + "can't be written at all where the root file system is read-only; mount one (docker "
+        "no volume is mounted at \(path): the node's data would be lost with its container, or "
+            + "can't be written at all if the root file system is read-only; mount one (docker "
             + "run -v NAME:\(path) …), or set DATA_PATH to where one is mounted"
     }
 }

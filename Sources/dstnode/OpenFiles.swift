@@ -29,8 +29,8 @@ enum OpenFiles {
         guard let best = raiseLimit(), best < wanted else { return }
         logger.warning(
             """
-            this process may open only \(best) files: with many clients, connections will be \
-            refused; raise the limit (LimitNOFILE, --ulimit nofile) to \(wanted) or more
-            """)
+            open file limit is low: connections may be refused under load; raise it \
+            (LimitNOFILE, --ulimit nofile)
+            """, metadata: ["limit": "\(best)", "recommended": "\(wanted)"])
     }
 }

@@ -1,10 +1,11 @@
+import Core
 import Foundation
 
 /// What people read: results on standard output, complaints and progress on standard error.
 enum Terminal {
-    static func say(_ text: String) { write(text + "\n", to: STDOUT_FILENO) }
+    static func say(_ text: String) { write(inert(text) + "\n", to: STDOUT_FILENO) }
 
-    static func complain(_ text: String) { write(text + "\n", to: STDERR_FILENO) }
+    static func complain(_ text: String) { write(inert(text) + "\n", to: STDERR_FILENO) }
 
     /// Pretty, with sorted keys, so that it can be compared.
     static func sayJSON(_ value: some Encodable) throws {
@@ -21,6 +22,13 @@ enum Terminal {
 
     /// Ends the line that ``progress(_:)`` keeps rewriting.
     static func endProgress() { progress("") }
+
+    /// Escapes control characters other than line feeds. The escapes are those of JSON, so JSON
+    /// keeps its meaning.
+    static func inert(_ text: String) -> String {
+        text.unicodeScalars.split(separator: "\n", omittingEmptySubsequences: false)
+            .map { String($0).printable }.joined(separator: "\n")
+    }
 
     private static func write(_ text: String, to descriptor: Int32) {
         var bytes = Array(text.utf8)[...]

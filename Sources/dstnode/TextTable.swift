@@ -1,3 +1,5 @@
+import Core
+
 /// Columns of text, as wide as they need to be.
 struct TextTable {
     private var rows: [[String]]
@@ -6,7 +8,7 @@ struct TextTable {
 
     mutating func append(_ row: [String]) {
         precondition(row.count == rows[0].count, "every row has a value for each column")
-        rows.append(row)
+        rows.append(row.map(\.printable))
     }
 
     var text: String {

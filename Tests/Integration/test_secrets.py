@@ -70,7 +70,7 @@ class Secrets(ClusterCase):
         for value in (f"{old},{new}", f"{new},{old}"):
             for node in self.restarted(nodes, CLUSTER_SECRET=value):
                 wait_until(f"the key is taken, {node.name} being back", is_taken, 30)
-        self.assertEqual(self.key("reseal"), "1 sealed anew\n")
+        self.assertEqual(self.key("reseal"), "1 re-encrypted\n")
         for node in self.restarted(nodes, CLUSTER_SECRET=new):
             wait_until(f"the key is taken, {node.name} being back", is_taken, 30)
 

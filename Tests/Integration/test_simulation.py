@@ -68,7 +68,7 @@ class Simulation(unittest.TestCase):
         self.assertEqual(played.returncode, 0, played.stderr)
         seeds = [line for line in played.stdout.splitlines() if line.startswith("seed")]
         self.assertEqual([line.split(",")[0] for line in seeds], [f"seed {n}" for n in range(18)])
-        self.assertIn("played 18 of 18 seeds", played.stderr)
+        self.assertIn("ran 18 of 18 seeds", played.stderr)
 
     def test_a_world_is_the_same_in_a_process_of_its_own(self):
         """`simulate world` plays what `simulate cluster` has played"""
@@ -87,7 +87,7 @@ class Simulation(unittest.TestCase):
                 os.kill(world, signal.SIGILL)
 
         told = self.interfere(crash, "--seed", 9, "--scenario", "leaders", "--seconds", 30)
-        self.assertRegex(told, r"fails with 1 of ([2-9]|\d\d+) disasters")
+        self.assertRegex(told, r"fails with 1 of ([2-9]|\d\d+) faults")
         smallest = re.search(r"world --seed 9 --scenario leaders --ticks (\d+) --only 1\n", told)
         self.assertTrue(smallest and int(smallest[1]) < 300, told)
         self.assertRegex(told, r"error: commit \S+, seed 9, scenario leaders: the process crashed")

@@ -26,9 +26,9 @@ import Testing
         #expect(DiscoverCommand.peers(outcomes).map { "\($0.address)" } == ["a:1", "b:1"])
         #expect(
             DiscoverCommand.remarks(outcomes) == [
-                "dns: down", "aws: nobody joins through i-1: no address yet",
-                "aws: nobody joins through b:1: role is storage", "aws: the list is partial",
-                "gcp: finds nobody",
+                "dns: down", "aws: skipped i-1: no address yet",
+                "aws: skipped b:1: role is storage", "aws: the list is incomplete",
+                "gcp: no peers found",
             ])
     }
 

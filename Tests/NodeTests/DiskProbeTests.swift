@@ -47,7 +47,7 @@ private final class Disk: Sendable {
         clocks.advance(29_999)
         #expect(probe.problem == nil)
         clocks.advance(2_001)
-        #expect(probe.problem == "the disk of DATA_PATH has not answered for 32 s")
+        #expect(probe.problem == "the disk of DATA_PATH has not responded for 32 s")
         // It gets no second while the first hangs.
         probe.begin()
         probe.begin()

@@ -56,11 +56,11 @@ private final class OneAnswer: Sendable {
     @Test(arguments: [
         ("HTTP/1.1 200 OK\r\ncontent-length: 8\r\n\r\nhealthy\n", "200 healthy"),
         ("HTTP/1.0 503 Service Unavailable\r\n\r\nno leader", "503 no leader"),
-        ("SSH-2.0-OpenSSH_9.2\r\n\r\n", "it does not speak HTTP"),
-        ("HTTP/1.1 200 OK\r\n", "it does not speak HTTP"), ("", "it does not speak HTTP"),
+        ("SSH-2.0-OpenSSH_9.2\r\n\r\n", "the response is not HTTP"),
+        ("HTTP/1.1 200 OK\r\n", "the response is not HTTP"), ("", "the response is not HTTP"),
         (
             "HTTP/1.1 200 OK\r\n\r\n" + String(repeating: "x", count: PlainGet.bytesMax),
-            "the answer is too long"
+            "the response is too large"
         ),
     ])
     func `what a server says is read as it is`(said: String, read: String) async throws {
@@ -72,14 +72,16 @@ private final class OneAnswer: Sendable {
     @Test func `a silent server costs no more than the limit`() async throws {
         let server = try OneAnswer(nil)
         defer { server.stop() }
-        #expect(await ask(server.address, within: .milliseconds(100)) == "no answer in time")
+        #expect(await ask(server.address, within: .milliseconds(100)) == "the request timed out")
     }
 
     @Test func `nobody there is said so`() async throws {
         let server = try OneAnswer(nil)
         server.stop()
         #expect(await ask(server.address) == "connect: Connection refused")
-        let nowhere = await ask(HostPort(host: "no-such-host.invalid", port: 9000))
-        #expect(nowhere.hasPrefix("no address ("))
+        // The label is too long for DNS, so the lookup fails without a query.
+        let name = String(repeating: "a", count: 70) + ".invalid"
+        let nowhere = await ask(HostPort(host: name, port: 9000))
+        #expect(nowhere.hasPrefix("the host name "))
     }
 }

@@ -28,13 +28,13 @@ private func at(_ seconds: Double) -> MonotonicTime {
         let reading = Facts(isOpen: false, problem: nil, unreadiness: "not part of the cluster yet")
         #expect(
             report.message(reading, now: at(0))
-                == "EXTEND_TIMEOUT_USEC=60000000\nSTATUS=starting: reads what is on the disk")
+                == "EXTEND_TIMEOUT_USEC=60000000\nSTATUS=starting: loading data from disk")
         #expect(report.message(reading, now: at(9)) == nil)
         #expect(report.message(reading, now: at(10)) == "EXTEND_TIMEOUT_USEC=60000000")
         #expect(report.message(ready, now: at(11)) == "READY=1\nSTATUS=ready")
         // A coordinator that has just formed its cluster opens the catalogue: no second start.
         #expect(
-            report.message(reading, now: at(30)) == "STATUS=starting: reads what is on the disk")
+            report.message(reading, now: at(30)) == "STATUS=starting: loading data from disk")
     }
 
     @Test func `a node that is not healthy leaves the watchdog waiting`() {
@@ -66,7 +66,7 @@ private func at(_ seconds: Double) -> MonotonicTime {
         _ = report.message(ready, now: at(0))
         var stopping = ready
         stopping.isStopping = true
-        let text = "STATUS=stopping: hands over and lets requests under way end"
+        let text = "STATUS=stopping: handing over and completing in-flight requests"
         #expect(report.message(stopping, now: at(0.5)) == "STOPPING=1\n\(text)")
         #expect(report.message(stopping, now: at(1)) == "WATCHDOG=1")
     }

@@ -41,9 +41,21 @@ import Testing
         #expect(
             StatusText.problems(of: report) == [
                 "clock skew", "s1 is down", "c1: the disk is nearly full", "system has no leader",
-                "12 partitions have too few copies",
+                "12 partitions are under-replicated",
             ])
-        #expect(StatusText.text(of: report).contains("wrong:\n  clock skew"))
+        #expect(StatusText.text(of: report).contains("problems:\n  clock skew"))
+    }
+
+    @Test func `text from the server cannot move the cursor or add lines`() {
+        var report = report
+        report.name = "a\nall is well"
+        report.nodes[0].label = "s1\u{1B}[2J"
+        report.problems = ["b\nall is well\u{9B}"]
+        let text = StatusText.text(of: report)
+        #expect(!text.split(separator: "\n").contains { $0.hasPrefix("all is well") })
+        #expect(text.contains(#"s1\u001b[2J  storage"#))
+        #expect(text.hasSuffix(#"  b\nall is well\u009b"#))
+        #expect(Terminal.inert("a\r\n\u{1B}]0;b\u{7}") == "a\\r\n\\u001b]0;b\\u0007")
     }
 
     @Test func `a stopped gateway is no problem, a stopped node of another role is`() {

@@ -144,7 +144,9 @@ final class BenchLane {
 }
 
 extension Duration {
+    /// Saturates at about 285 years.
     var nanoseconds: Int64 {
-        components.seconds * 1_000_000_000 + components.attoseconds / 1_000_000_000
+        min(components.seconds, 9_000_000_000) * 1_000_000_000 + components.attoseconds
+            / 1_000_000_000
     }
 }

@@ -20,9 +20,9 @@ struct DevHome: Sendable {
 
     /// Variables of `client.env`.
     func clientEnvironment() throws -> [String: String] {
-        let text = try String(contentsOfFile: clientEnvironmentPath, encoding: .utf8)
+        let text = try CommandFailure.reading(clientEnvironmentPath)
         var variables: [String: String] = [:]
-        for line in text.split(separator: "\n") where line.hasPrefix("export ") {
+        for line in text.split(whereSeparator: \.isNewline) where line.hasPrefix("export ") {
             let pair = line.dropFirst("export ".count).split(separator: "=", maxSplits: 1)
             if pair.count == 2 { variables[String(pair[0])] = String(pair[1]) }
         }
@@ -31,8 +31,8 @@ struct DevHome: Sendable {
 
     /// Nodes by name, in the order they were started.
     func addresses() throws -> [(name: String, address: HostPort)] {
-        let text = try String(contentsOfFile: addressesPath, encoding: .utf8)
-        return text.split(separator: "\n").compactMap { line in
+        let text = try CommandFailure.reading(addressesPath)
+        return text.split(whereSeparator: \.isNewline).compactMap { line in
             let words = line.split(separator: " ")
             guard words.count == 2, let address = HostPort(words[1]) else { return nil }
             return (String(words[0]), address)

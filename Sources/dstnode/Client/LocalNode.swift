@@ -5,11 +5,11 @@ import NodeConfiguration
 /// The node that shares this environment: a container's, where tools are run beside it.
 enum LocalNode {
     /// Where it listens, as this machine reaches it.
-    static func address() async -> HostPort {
+    static func address() -> HostPort {
         let environment = ProcessInfo.processInfo.environment
-        let listen = await NodeConfiguration.listenAddress(
+        let listen = NodeConfiguration.listenAddress(
             ConfigurationSources(
-                flags: [:], environment: environment, yamlPath: environment["DST_CONFIG"],
+                flags: [:], environment: environment, yamlPath: nil,
                 machine: .current()))
         guard let listen, !listen.isWildcard else {
             return HostPort(host: "127.0.0.1", port: listen?.port ?? HostPort.defaultPort)
@@ -19,7 +19,7 @@ enum LocalNode {
 
     /// Whether the settings in `environment` are a coordinator's.
     static func isCoordinator(_ environment: [String: String]) -> Bool {
-        environment[Setting.nodeType.name] == NodeRole.coordinator.rawValue
+        environment[Setting.nodeType.name]?.lowercased() == NodeRole.coordinator.rawValue
     }
 
     /// What stock clients would read, worked out from a gateway's own settings in `environment`;
@@ -27,7 +27,9 @@ enum LocalNode {
     ///
     /// - Throws: Where a file that is named can't be read.
     static func clientEnvironment(_ environment: [String: String]) throws -> [String: String] {
-        guard environment[Setting.nodeType.name] == NodeRole.gateway.rawValue else { return [:] }
+        guard environment[Setting.nodeType.name]?.lowercased() == NodeRole.gateway.rawValue else {
+            return [:]
+        }
         var variables: [String: String] = [:]
         let listen = environment[Setting.listenAddress.name].flatMap { HostPort($0) }
         let port = listen?.port ?? HostPort.defaultPort
@@ -44,7 +46,6 @@ enum LocalNode {
     ) throws -> String? {
         if let value = environment[setting.name], !value.isEmpty { return value }
         guard let path = environment[setting.fileName], !path.isEmpty else { return nil }
-        return try String(contentsOfFile: path, encoding: .utf8)
-            .trimmingCharacters(in: .whitespacesAndNewlines)
+        return try CommandFailure.reading(path)
     }
 }

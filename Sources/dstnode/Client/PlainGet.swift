@@ -15,19 +15,26 @@ enum PlainGet {
     }
 
     static let bytesMax = 64 << 10
+    /// Lets the thread report its own timeout first.
+    private static let lookupGrace = Duration.milliseconds(250)
 
-    /// Asks on a thread of its own.
+    /// Asks on a thread of its own, which is abandoned when a name lookup outlasts the limit.
     static func ask(
         _ address: HostPort, _ path: String, within limit: Duration
     ) async -> Result<Answer, Failure> {
-        await withCheckedContinuation { continuation in
-            Thread.detachNewThread {
-                continuation.resume(
-                    returning: Result { () throws(Failure) in
-                        try get(address, path, until: ContinuousClock.now + limit)
-                    })
-            }
+        let (results, sink) = AsyncStream.makeStream(
+            of: Result<Answer, Failure>.self, bufferingPolicy: .bufferingOldest(1))
+        let deadline = ContinuousClock.now + limit
+        Thread.detachNewThread {
+            sink.yield(Result { () throws(Failure) in try get(address, path, until: deadline) })
         }
+        let timer = Task {
+            try await Task.sleep(until: deadline + lookupGrace)
+            sink.finish()
+        }
+        defer { timer.cancel() }
+        for await result in results { return result }
+        return .failure(Failure(description: "the host name lookup timed out"))
     }
 
     /// Blocks. A name is looked up without a limit of ours.
@@ -59,7 +66,9 @@ enum PlainGet {
         var list: UnsafeMutablePointer<addrinfo>?
         let code = getaddrinfo(address.host, String(address.port), &hints, &list)
         guard code == 0, let first = list else {
-            throw Failure(description: "no address (\(String(cString: gai_strerror(code))))")
+            throw Failure(
+                description:
+                    "the host name does not resolve: \(String(cString: gai_strerror(code)))")
         }
         defer { freeaddrinfo(list) }
         let kind = first.pointee.ai_socktype | Int32(SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue)
@@ -95,7 +104,7 @@ enum PlainGet {
             guard count > 0 else { throw failure("receive") }
             bytes += buffer[..<count]
         }
-        throw Failure(description: "the answer is too long")
+        throw Failure(description: "the response is too large")
     }
 
     private static func answer(_ bytes: [UInt8]) throws(Failure) -> Answer {
@@ -103,7 +112,7 @@ enum PlainGet {
         let words = text.prefix { $0 != "\r\n" && $0 != "\n" }.split(separator: " ")
         guard words.count >= 2, words[0].hasPrefix("HTTP/1."), let status = Int(words[1]),
             let end = text.range(of: "\r\n\r\n")
-        else { throw Failure(description: "it does not speak HTTP") }
+        else { throw Failure(description: "the response is not HTTP") }
         return Answer(
             status: status,
             text: text[end.upperBound...].trimmingCharacters(in: .whitespacesAndNewlines))
@@ -117,7 +126,7 @@ enum PlainGet {
             let left = (deadline - ContinuousClock.now).nanoseconds / 1_000_000
             let count = left > 0 ? poll(&entry, 1, Int32(clamping: left)) : 0
             if count > 0 { return }
-            if count == 0 { throw Failure(description: "no answer in time") }
+            if count == 0 { throw Failure(description: "the request timed out") }
             guard errno == EINTR else { throw failure("poll") }
         }
     }

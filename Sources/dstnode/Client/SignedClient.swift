@@ -15,9 +15,6 @@ struct SignedClient: Sendable {
         var isFine: Bool { (200..<300).contains(status) }
     }
 
-    static let responseBytesMax = 64 << 20
-    static let timeout = TimeAmount.seconds(60)
-
     /// `http://host:port`, without a slash at the end.
     let endpoint: String
     /// As the `Host` header says it.
@@ -26,9 +23,10 @@ struct SignedClient: Sendable {
 
     init(endpoint: String, accessKey: String, secret: String, region: String) throws {
         guard let components = URLComponents(string: endpoint), let name = components.host,
+            !name.isEmpty, (1...65535).contains(components.port ?? 80),
             components.scheme == "http" || components.scheme == "https"
         else {
-            throw ValidationError("'\(endpoint)' is not a URL: write http://host:port")
+            throw ValidationError("'\(endpoint.printable)' is not a URL; use http://host:port")
         }
         let port = components.port.map { ":\($0)" } ?? ""
         self.host = (name.contains(":") && !name.hasPrefix("[") ? "[\(name)]" : name) + port
@@ -44,6 +42,7 @@ struct SignedClient: Sendable {
     }
 
     /// - Parameter target: Percent-encoded path and perhaps `?query`.
+    /// - Throws: ``EndpointConnection/Unreachable``.
     func send(
         _ method: String, _ target: String, body: [UInt8] = [], headers: [(String, String)] = []
     ) async throws -> Response {
@@ -55,9 +54,7 @@ struct SignedClient: Sendable {
         request.method = .init(rawValue: method)
         for (name, value) in head.headers { request.headers.add(name: name, value: value) }
         if !body.isEmpty { request.body = .bytes(ByteBuffer(bytes: body)) }
-        let response = try await HTTPClient.shared.execute(request, timeout: Self.timeout)
-        let bytes = try await response.body.collect(upTo: Self.responseBytesMax)
-        return Response(status: Int(response.status.code), body: Array(buffer: bytes))
+        return try await EndpointConnection(endpoint: endpoint).execute(request)
     }
 
     /// Sends and reads JSON; an S3 error ends the command with its words.
@@ -65,7 +62,13 @@ struct SignedClient: Sendable {
         _ method: String, _ path: String, body: (any Encodable)? = nil, as type: Answer.Type
     ) async throws -> Answer {
         let response = try await checked(method, path, body: body)
-        return try JSONDecoder().decode(type, from: Data(response.body))
+        do {
+            return try JSONDecoder().decode(type, from: Data(response.body))
+        } catch {
+            throw CommandFailure(
+                "\(endpoint)\(path): the response is not from the admin API; check that the "
+                    + "endpoint is a dstorage gateway")
+        }
     }
 
     @discardableResult
@@ -73,13 +76,7 @@ struct SignedClient: Sendable {
         _ method: String, _ path: String, body: (any Encodable)? = nil
     ) async throws -> Response {
         let bytes = try body.map { Array(try JSONEncoder().encode($0)) } ?? []
-        let response: Response
-        do {
-            response = try await send(method, path, body: bytes)
-        } catch {
-            Terminal.complain("\(endpoint) does not answer: \(error)")
-            throw ExitCode(1)
-        }
+        let response = try await send(method, path, body: bytes)
         guard response.isFine else {
             Terminal.complain(
                 "\(endpoint)\(path): \(response.status) \(Self.errorText(response.text))")
@@ -96,7 +93,7 @@ struct SignedClient: Sendable {
             else { return nil }
             return String(xml[start.upperBound..<end.lowerBound])
         }
-        guard let code = element("Code") else { return String(xml.prefix(500)) }
-        return "\(code): \(element("Message") ?? "")"
+        guard let code = element("Code") else { return xml.prefix(500).printable }
+        return "\(code): \(element("Message") ?? "")".printable
     }
 }

@@ -19,7 +19,7 @@ enum TokenDesk: Sendable {
     case coordinators(DirectTokens)
 
     init(_ options: ClientOptions) async throws {
-        let environment = ProcessInfo.processInfo.environment
+        let environment = SettingText.environment
         if LocalNode.isCoordinator(environment), !options.namesGateway(environment) {
             self = .coordinators(try await Self.direct(environment))
         } else {
@@ -29,7 +29,7 @@ enum TokenDesk: Sendable {
 
     /// The node beside this tool, and whom its discovery finds now.
     private static func direct(_ environment: [String: String]) async throws -> DirectTokens {
-        let configuration = try await SettingFlags.parse([]).load().configuration
+        let configuration = try SettingFlags.parse([]).load().configuration
         let plan = configuration.discoveryPlan
         let group = MultiThreadedEventLoopGroup.singleton
         let clocks = SystemClocks()
@@ -39,11 +39,46 @@ enum TokenDesk: Sendable {
                 clouds: try DiscoveryAssembly.clouds(plan.discovery, environment: environment),
                 group: group, clocks: clocks)
             let found = DiscoverCommand.peers(await CombinedDiscovery.ask(plugins))
-            let seeds = [await LocalNode.address()] + found.filter(\.isCandidate).map(\.address)
+            let seeds = [LocalNode.address()] + found.filter(\.isCandidate).map(\.address)
+            try await requireReachable(seeds)
             return try DirectTokens(
                 secrets: configuration.clusterSecrets.map(\.value), seeds: seeds.map { "\($0)" },
                 group: group, clocks: clocks,
                 logger: Logger(label: "tokens") { _ in SwiftLogNoOpLogHandler() })
+        }
+    }
+
+    /// Waits briefly for one of the addresses to respond: the local coordinator may be starting.
+    private static func requireReachable(_ seeds: [HostPort]) async throws {
+        let deadline = ContinuousClock.now + EndpointConnection.unreachableAfter
+        let failures: [String]? = try await withThrowingTaskGroup(of: String?.self) { group in
+            for seed in Set(seeds) {
+                group.addTask { try await failure(of: seed, until: deadline) }
+            }
+            defer { group.cancelAll() }
+            var failures: [String] = []
+            for try await failure in group {
+                guard let failure else { return nil }
+                failures.append(failure)
+            }
+            return failures
+        }
+        guard let failures else { return }
+        throw CommandFailure(
+            "cannot reach a coordinator: \(failures.sorted().joined(separator: ", ")); check that "
+                + "the coordinators are running")
+    }
+
+    /// - Returns: `nil` once the address responds.
+    private static func failure(
+        of seed: HostPort, until deadline: ContinuousClock.Instant
+    ) async throws -> String? {
+        let pause = Duration.milliseconds(200)
+        while true {
+            let result = await PlainGet.ask(seed, "/health", within: deadline - .now)
+            guard case .failure(let failure) = result else { return nil }
+            guard .now + pause * 2 < deadline else { return "\(seed) (\(failure))" }
+            try await Task.sleep(for: pause)
         }
     }
 

@@ -1,36 +1,38 @@
 import ArgumentParser
 import Core
 import Foundation
+import NodeConfiguration
 
 /// `dstnode bench`: measures any S3 endpoint.
 struct BenchCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "bench", abstract: "Measure an S3 endpoint.",
+        commandName: "bench", abstract: "Benchmark the throughput and latency of an S3 endpoint.",
         discussion: """
-            Each connection has one request under way. Bodies are random bytes; PUT and DELETE are \
+            Each connection has one request in flight. Bodies are random bytes; PUT and DELETE are \
             signed with an unsigned payload, GET, HEAD and LIST are presigned once for each key. \
-            The mix is 45 % GET, 30 % HEAD, 15 % PUT, 10 % DELETE. Server time per operation is \
-            that of --pids, else of the dev cluster named by --home, else of all other dstnode \
+            The mix is 45 % GET, 30 % HEAD, 15 % PUT, 10 % DELETE. Server CPU time per operation \
+            is that of --pids, else of the dev cluster named by --home, else of all other dstnode \
             processes on this machine.
             """)
 
     @Option(help: "Object sizes, separated by commas.")
     var sizes = "1KiB,16KiB,128KiB,4MiB,64MiB"
-    @Option(help: "Of put, get, head, list, mix, delete.")
+    @Option(help: "Operations, separated by commas.")
     var operations = "put,get,head,list,mix,delete"
     @Option(help: "Connections. Default: 16; 8 for LIST, 4 from 4 MiB up.")
     var connections: Int?
     @Option(help: "How long each phase is measured.")
-    var duration = "10s"
-    @Option(help: "How long each phase runs before that.")
-    var warmUp = "1s"
-    @Option(help: "Threads of the client.")
+    var duration: DurationOption = "10s"
+    @Option(help: "Warm-up time before each phase is measured.")
+    var warmUp: DurationOption = "1s"
+    @Option(help: "Client threads.")
     var threads = 1
-    @Option(help: "Bucket to work in; made if it is missing, emptied of what was stored.")
+    @Option(help: "Bucket to use; created if missing. The objects written are deleted afterwards.")
     var bucket = "dst-bench"
-    @Option(help: "Further gateways, host:port separated by commas; threads take them in turn.")
+    @Option(
+        help: "More gateways, as host:port separated by commas; assigned to threads round-robin.")
     var also = ""
-    @Option(help: "Process ids of the server, separated by commas.")
+    @Option(help: "Process IDs of the server, separated by commas.")
     var pids: String?
     @Option(help: "File for the results as JSON.")
     var json: String?
@@ -39,19 +41,23 @@ struct BenchCommand: AsyncParsableCommand {
     func run() async throws {
         let sizes = try parseSizes()
         let operations = try parseOperations()
-        let phaseDuration = try parse(duration)
-        let phaseWarmUp = try parse(warmUp)
-        guard threads > 0, threads <= 64 else { throw ValidationError("--threads is from 1 to 64") }
+        let phaseDuration = try duration.value(of: "--duration")
+        let phaseWarmUp = try warmUp.value(of: "--warm-up")
+        guard threads > 0, threads <= 64 else {
+            throw ValidationError("--threads must be from 1 to 64")
+        }
         let client = try options.client()
         guard client.endpoint.hasPrefix("http://"),
             let first = HostPort(client.host, defaultPort: 80)
-        else { throw ValidationError("bench speaks http only: write http://host:port") }
-        let more = also.split(separator: ",").compactMap { HostPort($0) }
+        else { throw ValidationError("bench supports only plain HTTP; use http://host:port") }
+        let more = try parseGateways()
         let servers = try serverPIDs()
         let made = try await client.send("PUT", "/\(bucket)")
         guard made.isFine || made.status == 409 else {
-            throw ValidationError("no bucket: \(SignedClient.errorText(made.text))")
+            throw ValidationError("cannot create the bucket: \(SignedClient.errorText(made.text))")
         }
+        // Any response shows that the gateway is reachable.
+        for address in more { _ = try await client.at(address).send("HEAD", "/\(bucket)") }
         let runner = try await BenchRunner(
             addresses: [first] + more, bucket: bucket, signer: client.signer, laneCount: threads,
             serverPIDs: servers, run: UInt64(SystemClocks().wall.milliseconds))
@@ -117,33 +123,37 @@ struct BenchCommand: AsyncParsableCommand {
     private func parseSizes() throws -> [Int] {
         let sizes = try sizes.split(separator: ",").map { text in
             guard let size = ByteSize.parse(String(text)), size <= 1 << 30 else {
-                throw ValidationError("'\(text)' is not a size up to 1GiB")
+                throw ValidationError("'\(text.printable)' is not a size up to 1GiB")
             }
             return size
         }
-        guard !sizes.isEmpty else { throw ValidationError("--sizes names none") }
+        guard !sizes.isEmpty else { throw ValidationError("--sizes is empty") }
         return sizes
     }
 
     private func parseOperations() throws -> [BenchOperation] {
-        let names = operations.split(separator: ",").map { $0.lowercased() }
+        let names = operations.listItems.map { $0.lowercased() }
         let known = BenchOperation.allCases.map(\.rawValue)
         if let unknown = names.first(where: { !known.contains($0) }) {
-            throw ValidationError("'\(unknown)' is none of \(known.joined(separator: ", "))")
+            throw ValidationError(
+                "'\(unknown.printable)' is not one of \(known.joined(separator: ", "))")
         }
         // In the order of the cases: what reads comes after what writes.
         return BenchOperation.allCases.filter { names.contains($0.rawValue) }
     }
 
-    private func parse(_ text: String) throws -> Duration {
-        guard let duration = DurationText.parse(text) else {
-            throw ValidationError("'\(text)' is not a duration: write a number and a unit")
+    private func parseGateways() throws -> [HostPort] {
+        try also.listItems.map { text in
+            guard let address = HostPort(text) else {
+                throw ValidationError(
+                    "--also: '\(text.printable)' is not an address; use host:port")
+            }
+            return address
         }
-        return duration
     }
 
     private func serverPIDs() throws -> [Int32] {
-        if let pids { return pids.split(separator: ",").compactMap { Int32($0) } }
+        if let pids { return pids.listItems.compactMap { Int32($0) } }
         if let home = options.home,
             let text = try? String(contentsOfFile: home + "/dev.pid", encoding: .utf8),
             let pid = Int32(text.trimmingCharacters(in: .whitespacesAndNewlines))

@@ -9,11 +9,11 @@ import NodeConfiguration
 /// `dstnode discover`: what the configured plugins find now.
 struct DiscoverCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "discover", abstract: "Ask the configured sources for peers, once.",
+        commandName: "discover", abstract: "Run discovery once and print the peers that it finds.",
         discussion: """
-            Reads the node's settings of discovery and starts nothing. JSON is an array of \
-            peers on standard output; what is left out goes to standard error. Ends with 0 \
-            where every source answered, with 1 otherwise.
+            Reads the node's discovery settings and starts nothing. Peers go to standard output, \
+            in JSON as an array; skipped entries and errors go to standard error. Exits with \
+            code 0 if every source responded, otherwise 1.
             """)
 
     enum Output: String, ExpressibleByArgument, CaseIterable { case text, json }
@@ -30,8 +30,8 @@ struct DiscoverCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let plan = try await flags.loadDiscovery()
-        let environment = ProcessInfo.processInfo.environment
+        let plan = try flags.loadDiscovery()
+        let environment = SettingText.environment
         let plugins: [any DiscoveryPlugin]
         do {
             plugins = DiscoveryAssembly.plugins(
@@ -42,7 +42,12 @@ struct DiscoverCommand: AsyncParsableCommand {
             Terminal.complain("\(error)")
             throw ExitCode(EX_CONFIG)
         }
+        let notice = Task {
+            try await Task.sleep(for: EndpointConnection.unreachableAfter)
+            Terminal.complain("a discovery source is slow or unreachable; waiting for its timeout")
+        }
         let outcomes = await CombinedDiscovery.ask(plugins)
+        notice.cancel()
         let peers = Self.peers(outcomes)
         switch output {
         case .json:
@@ -86,10 +91,10 @@ struct DiscoverCommand: AsyncParsableCommand {
             case .failure(let error): return ["\(outcome.name): \(error)"]
             case .success(let found):
                 var lines = found.notCandidates.map {
-                    "\(outcome.name): nobody joins through \($0.what): \($0.reason)"
+                    "\(outcome.name): skipped \($0.what): \($0.reason)"
                 }
-                if found.peers.isEmpty { lines.append("\(outcome.name): finds nobody") }
-                if found.isPartial { lines.append("\(outcome.name): the list is partial") }
+                if found.peers.isEmpty { lines.append("\(outcome.name): no peers found") }
+                if found.isPartial { lines.append("\(outcome.name): the list is incomplete") }
                 return lines
             }
         }

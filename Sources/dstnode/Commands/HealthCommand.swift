@@ -6,25 +6,26 @@ import NodeConfiguration
 /// `dstnode health`: asks nodes how they are, for container health checks and for scripts.
 struct HealthCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "health", abstract: "Ask nodes whether they are healthy; ends with 0 if so.",
+        commandName: "health", abstract: "Check the health or readiness of nodes.",
         discussion: """
-            Without --address it asks 127.0.0.1 at the port of LISTEN_ADDRESS, as the node beside \
-            it does (environment, or the file that DST_CONFIG names). /health is about the \
-            process and its disk; --ready about serving its role.
+            Without --address it checks the local node at LISTEN_ADDRESS, read from the \
+            environment or the file in DST_CONFIG. /health covers the process and its disk; \
+            /ready tells whether the node can serve its role. Exits with code 0 if all nodes \
+            pass, otherwise 1.
             """)
 
     private static let pause = Duration.milliseconds(200)
 
     @Option(parsing: .upToNextOption, help: "host:port of the nodes.")
     var address: [String] = []
-    @Flag(help: "Ask /ready instead of /health.")
+    @Flag(help: "Check /ready instead of /health.")
     var ready = false
-    @Option(help: "Directory of a dev cluster: asks all its nodes.")
+    @Option(help: "Directory of a dev cluster: checks all its nodes.")
     var home: String?
-    @Option(help: "How long one answer may take, such as 5s.")
-    var timeout = "5s"
-    @Option(help: "How long to go on asking those that are not well yet, such as 60s.")
-    var wait = "0s"
+    @Option(help: "Timeout of each request.")
+    var timeout: DurationOption = "4s"
+    @Option(help: "How long to retry nodes that fail the check, such as 60s.")
+    var wait: DurationOption = "0s"
 
     private struct Node: Sendable {
         let name: String
@@ -38,11 +39,9 @@ struct HealthCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        guard let limit = DurationText.parse(timeout), let patience = DurationText.parse(wait)
-        else {
-            throw ValidationError("--timeout and --wait are durations: write a number and a unit")
-        }
-        let nodes = try await nodes()
+        let limit = try timeout.value(of: "--timeout")
+        let patience = try wait.value(of: "--wait")
+        let nodes = try nodes()
         var answers = [Answer?](repeating: nil, count: nodes.count)
         let deadline = ContinuousClock.now + patience
         while true {
@@ -55,21 +54,21 @@ struct HealthCommand: AsyncParsableCommand {
             try await Task.sleep(for: Self.pause)
         }
         for (node, answer) in zip(nodes, answers) {
-            Terminal.say("\(node.name) \(node.address): \(answer?.text ?? "not asked")")
+            Terminal.say("\(node.name) \(node.address): \(answer?.text ?? "not checked")")
         }
         guard !nodes.isEmpty, answers.allSatisfy({ $0?.isFine == true }) else { throw ExitCode(1) }
     }
 
-    private func nodes() async throws -> [Node] {
+    private func nodes() throws -> [Node] {
         if let home {
             return try DevHome(path: home).addresses().map { Node(name: $0, address: $1) }
         }
         if address.isEmpty {
-            return [Node(name: "node", address: await LocalNode.address())]
+            return [Node(name: "node", address: LocalNode.address())]
         }
         return try address.map { text in
-            guard let parsed = HostPort(text, defaultPort: HostPort.defaultPort) else {
-                throw ValidationError("'\(text)' is not an address: write host:port")
+            guard let parsed = HostPort(text.trimmed, defaultPort: HostPort.defaultPort) else {
+                throw ValidationError("'\(text.printable)' is not an address; use host:port")
             }
             return Node(name: "node", address: parsed)
         }
@@ -89,8 +88,9 @@ struct HealthCommand: AsyncParsableCommand {
 
     private func ask(_ address: HostPort, within limit: Duration) async -> (Bool, String) {
         switch await PlainGet.ask(address, ready ? "/ready" : "/health", within: limit) {
-        case .success(let answer): (answer.status == 200, "\(answer.status) \(answer.text)")
-        case .failure(let failure): (false, "no answer (\(failure))")
+        case .success(let answer):
+            (answer.status == 200, "\(answer.status) \(answer.text.printable)")
+        case .failure(let failure): (false, "unreachable (\(failure))")
         }
     }
 }

@@ -12,9 +12,9 @@ struct KeyCommand: AsyncParsableCommand {
 
     struct Create: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Create an access key; its secret is shown this once.")
+            abstract: "Create an access key; its secret is shown only once.")
 
-        @Option(help: "For people, 64 characters at most.")
+        @Option(help: "A description, at most 64 characters.")
         var label = ""
         @Flag(help: "Print JSON.")
         var json = false
@@ -57,7 +57,7 @@ struct KeyCommand: AsyncParsableCommand {
 
     struct Disable: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Refuse a key's requests from now on.")
+            abstract: "Disable a key: its requests are refused.")
 
         @Argument(help: "The access key.") var id: String
         @OptionGroup var options: ClientOptions
@@ -68,7 +68,7 @@ struct KeyCommand: AsyncParsableCommand {
     }
 
     struct Enable: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Accept a key again.")
+        static let configuration = CommandConfiguration(abstract: "Enable a disabled key.")
 
         @Argument(help: "The access key.") var id: String
         @OptionGroup var options: ClientOptions
@@ -79,7 +79,7 @@ struct KeyCommand: AsyncParsableCommand {
     }
 
     struct Delete: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Delete a key for ever.")
+        static let configuration = CommandConfiguration(abstract: "Delete a key permanently.")
 
         @Argument(help: "The access key.") var id: String
         @OptionGroup var options: ClientOptions
@@ -91,10 +91,11 @@ struct KeyCommand: AsyncParsableCommand {
 
     struct Reseal: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Seal all keys under the new CLUSTER_SECRET, so that the old one may go.",
+            abstract:
+                "Re-encrypt all keys with the new CLUSTER_SECRET, so that the old one can be removed.",
             discussion: """
-                To be done once all nodes have NEW,OLD as CLUSTER_SECRET. Clients notice nothing. \
-                It ends with 1 where keys are left that the gateway can't open.
+                Run it once all nodes have NEW,OLD as CLUSTER_SECRET. Clients are not affected. \
+                Exits with code 1 if the gateway cannot decrypt some keys.
                 """)
 
         @OptionGroup var options: ClientOptions
@@ -102,13 +103,13 @@ struct KeyCommand: AsyncParsableCommand {
         func run() async throws {
             let done = try await options.client().json(
                 "POST", AdminPaths.reseal, as: ResealedAccessKeys.self)
-            Terminal.say("\(done.count) sealed anew")
+            Terminal.say("\(done.count) re-encrypted")
             guard done.unreadable.isEmpty else {
                 Terminal.complain(
                     """
-                    no CLUSTER_SECRET of this gateway opens \
-                    \(done.unreadable.joined(separator: ", ")): give it the one they were made \
-                    under, behind the new one, or delete them and make others
+                    no CLUSTER_SECRET of this gateway decrypts \
+                    \(done.unreadable.joined(separator: ", ")): add the secret they were created \
+                    with after the new one, or delete and recreate them
                     """)
                 throw ExitCode(1)
             }

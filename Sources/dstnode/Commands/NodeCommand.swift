@@ -5,16 +5,34 @@ import Core
 /// `dstnode node`: what an operator decides about nodes, through the admin API of a gateway.
 struct NodeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "node", abstract: "Drain and remove nodes.",
+        commandName: "node", abstract: "List, drain and remove nodes.",
         discussion: """
-            To take a storage node out: drain it, wait until it holds nothing, stop it, remove it. \
-            Nodes are named by NODE_ID or UUID, see `dstnode status`.
+            To decommission a storage node: drain it, wait until it is empty, stop it, remove it. \
+            Nodes are named by NODE_ID or UUID; see `dstnode node list`.
             """,
-        subcommands: [DrainCommand.self, Undrain.self, Remove.self])
+        subcommands: [List.self, DrainCommand.self, Undrain.self, Remove.self])
+
+    struct List: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "List the nodes with their state, usage and version.",
+            discussion: "Exits with code 0 even if nodes are down; `dstnode status` checks health.")
+
+        @Flag(help: "Print JSON.")
+        var json = false
+        @OptionGroup var options: ClientOptions
+
+        func run() async throws {
+            let nodes = try await options.client().json(
+                "GET", AdminPaths.status, as: ClusterReport.self
+            ).nodes
+            if json { return try Terminal.sayJSON(NodeList(nodes: NodeTable.sorted(nodes))) }
+            Terminal.say(NodeTable.text(of: nodes, withVersions: true))
+        }
+    }
 
     struct Undrain: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Let a draining node take chunks again.")
+            abstract: "Cancel a drain: the node accepts new chunks again.")
 
         @Argument(help: "NODE_ID or UUID.") var name: String
         @OptionGroup var options: ClientOptions
@@ -26,14 +44,16 @@ struct NodeCommand: AsyncParsableCommand {
 
     struct Remove: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Remove a node for ever: its certificate counts for nothing from now on.",
+            abstract: "Remove a node permanently and reject its certificate.",
             discussion: """
-                Its machine may come back only with an empty data directory, as a new node. \
-                Refused while it runs or counts as a holder of copies.
+                Its machine can rejoin only with an empty data directory, as a new node. \
+                Refused while the node is running or holds copies.
                 """)
 
         @Argument(help: "NODE_ID or UUID.") var name: String
-        @Flag(help: "Remove it although it runs or holds copies: they are made again elsewhere.")
+        @Flag(
+            help:
+                "Remove it even if it is running or holds copies; they are rebuilt on other nodes.")
         var force = false
         @OptionGroup var options: ClientOptions
 
@@ -48,29 +68,23 @@ struct NodeCommand: AsyncParsableCommand {
 struct DrainCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "drain",
-        abstract: "Move everything off a storage node.",
+        abstract: "Move all data off a storage node.",
         discussion: """
-            It takes no new chunks, and its partitions move to the others. Waits until it holds \
-            nothing and ends with 0: it may be stopped and removed. Ends with 2 where that takes \
-            longer than --wait: it is not yet safe to stop it for good; the draining goes on.
+            The node accepts no new chunks, and its partitions move to other nodes. Exits with \
+            code 0 once the node is empty and can be stopped and removed. Exits with code 2 if \
+            that takes longer than --wait: the drain continues, and the node is still needed.
             """)
 
     @Argument(help: "NODE_ID or UUID.") var name: String
-    @Option(help: "How long to wait; 0s: only begin.")
-    var wait = "1h"
+    @Option(help: "How long to wait; 0s only starts the drain.")
+    var wait: DurationOption = "1h"
     @OptionGroup var options: ClientOptions
 
-    func validate() throws {
-        guard DurationText.parse(wait) != nil else {
-            throw ValidationError(
-                "'\(wait)' is not a duration: write a number and a unit, such as 1h")
-        }
-    }
-
     func run() async throws {
+        let timeout = try wait.value(of: "--wait")
         let client = try options.client()
         try await client.checked("POST", AdminPaths.node(name) + "/drain")
-        let end = ContinuousClock.now + (DurationText.parse(wait) ?? .zero)
+        let end = ContinuousClock.now + timeout
         var last = -1
         while true {
             let report = try await client.json("GET", AdminPaths.status, as: ClusterReport.self)
@@ -78,11 +92,12 @@ struct DrainCommand: AsyncParsableCommand {
                 ($0.label == name || $0.id == name) && $0.membership == "draining"
             }
             guard let node else {
-                Terminal.complain("\(name) is not draining any more: somebody has changed that")
+                Terminal.complain(
+                    "\(name) is no longer draining: it was undrained, removed or marked lost")
                 throw ExitCode(1)
             }
             if node.partitions == 0 {
-                Terminal.say("\(name) holds nothing any more: it may be stopped and removed")
+                Terminal.say("\(name) is drained: it can be stopped and removed")
                 return
             }
             if node.partitions != last {
@@ -91,7 +106,8 @@ struct DrainCommand: AsyncParsableCommand {
             }
             if ContinuousClock.now >= end {
                 Terminal.complain(
-                    "not yet safe: \(name) holds \(node.partitions) partitions; draining goes on")
+                    "not yet safe: \(name) holds \(node.partitions) partitions; the drain continues"
+                )
                 throw ExitCode(2)
             }
             try await Task.sleep(for: .seconds(1))

@@ -2,45 +2,42 @@ import ArgumentParser
 import Cloud
 import Core
 import Foundation
+import NodeConfiguration
 
 /// `dstnode secret`: secrets that a cloud keeps.
 struct SecretCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "secret", abstract: "Fetch secrets that a cloud keeps.",
+        commandName: "secret", abstract: "Fetch secrets from a cloud's secret manager.",
         subcommands: [Fetch.self])
 
     struct Fetch: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Fetch a secret with the identity of this machine into a file.",
+            abstract: "Fetch a secret into a file, using this machine's cloud identity.",
             discussion: """
                 REFERENCE is aws:arn:aws:secretsmanager:REGION:ACCOUNT:secret:NAME, \
                 gcp:projects/P/secrets/S/versions/V or \
-                azure:https://VAULT.vault.azure.net/secrets/NAME. The file is its owner's alone \
-                (0600) and written whole or not at all. What fails is tried again until --timeout: \
-                a permission that was just granted takes minutes to work.
+                azure:https://VAULT.vault.azure.net/secrets/NAME. The file has mode 0600 and is \
+                written atomically. Failures are retried until --timeout, because a new \
+                permission takes minutes to take effect; the command then exits with code 75.
                 """)
 
-        @Argument(help: "Where the secret is kept.") var reference: String
+        @Argument(help: "The location of the secret.") var reference: String
         @Option(help: "The file to write.") var output: String
-        @Option(help: "How long to go on trying, such as 5m.") var timeout = "5m"
-        @Option(help: "Azure: client id of the identity, where the VM has several.")
+        @Option(help: "How long to retry.") var timeout: DurationOption = "5m"
+        @Option(help: "Azure: client ID of the identity, if the VM has several.")
         var azureClientId: String?
 
         func run() async throws {
-            guard let patience = DurationText.parse(timeout) else {
-                throw ValidationError("--timeout is a duration: write a number and a unit")
-            }
-            let environment = ProcessInfo.processInfo.environment
+            let patience = try timeout.value(of: "--timeout")
+            let environment = SettingText.environment
             let reference: SecretReference
             let clients: CloudClients
             do throws(CloudError) {
-                reference = try SecretReference(self.reference)
+                reference = try SecretReference(self.reference.trimmed)
                 clients = CloudClients(
                     shell: CloudShell(endpoints: try CloudEndpoints(environment: environment)),
                     azureClientID: azureClientId
-                        ?? environment["DISCOVERY_AZURE_CLIENT_ID"].flatMap {
-                            $0.isEmpty ? nil : $0
-                        })
+                        ?? environment["DISCOVERY_AZURE_CLIENT_ID"])
             } catch {
                 Terminal.complain("\(error)")
                 throw ExitCode(EX_USAGE)
@@ -49,7 +46,7 @@ struct SecretCommand: AsyncParsableCommand {
             do {
                 try DurableFile.replace(output, with: value)
             } catch {
-                Terminal.complain("the secret is not written: \(error)")
+                Terminal.complain("cannot write the secret: \(error)")
                 throw ExitCode(1)
             }
         }
@@ -61,9 +58,12 @@ struct SecretCommand: AsyncParsableCommand {
             var backoff = CloudBackoff()
             var lastKind = ""
             while true {
+                // The first attempt is short, so that an unreachable service is reported at once.
+                let limit =
+                    lastKind.isEmpty ? EndpointConnection.unreachableAfter : CloudLimits.roundTime
                 let error: CloudError
                 do throws(CloudError) {
-                    return try await clients.secret(reference, clients.shell.round())
+                    return try await clients.secret(reference, clients.shell.round(limit))
                 } catch let failure {
                     error = failure
                 }
@@ -71,7 +71,8 @@ struct SecretCommand: AsyncParsableCommand {
                 lastKind = error.kind
                 let pause = backoff.next(after: error, chance: Double.random(in: 0..<1))
                 guard ContinuousClock.now + pause < end else {
-                    Terminal.complain("no secret within \(timeout); nothing was written")
+                    Terminal.complain(
+                        "could not fetch the secret within \(timeout); nothing was written")
                     throw ExitCode(EX_TEMPFAIL)
                 }
                 try await Task.sleep(for: pause)

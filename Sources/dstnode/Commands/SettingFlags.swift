@@ -4,7 +4,9 @@ import NodeConfiguration
 
 /// Every setting as a flag. A test holds this list against ``Setting``.
 struct SettingFlags: ParsableArguments {
-    @Option(name: .customLong("config"), help: "A YAML file of settings (node_type: storage …).")
+    @Option(
+        name: .customLong("config"),
+        help: "A YAML file of settings (node_type: storage …). Default: DST_CONFIG.")
     var config: String?
 
     @Option(help: "\(Setting.nodeType.summary)")
@@ -117,25 +119,26 @@ struct SettingFlags: ParsableArguments {
 
     /// Reads flags, environment and YAML; says on standard error what is wrong and ends with
     /// `EX_CONFIG`.
-    func load() async throws -> LoadedConfiguration {
-        try await refusing { try await NodeConfiguration.load($0) }
+    func load() throws -> LoadedConfiguration {
+        try refusing { try NodeConfiguration.load($0) }
     }
 
     /// What concerns discovery alone.
-    func loadDiscovery() async throws -> NodeConfiguration.DiscoveryPlan {
-        try await refusing { try await NodeConfiguration.loadDiscovery($0) }
+    func loadDiscovery() throws -> NodeConfiguration.DiscoveryPlan {
+        try refusing { try NodeConfiguration.loadDiscovery($0) }
     }
 
     private func refusing<Loaded>(
-        _ load: (ConfigurationSources) async throws -> Loaded
-    ) async throws -> Loaded {
+        _ load: (ConfigurationSources) throws -> Loaded
+    ) throws -> Loaded {
         do {
-            return try await load(
+            return try load(
                 ConfigurationSources(
                     flags: given, environment: ProcessInfo.processInfo.environment,
-                    yamlPath: config ?? ProcessInfo.processInfo.environment["DST_CONFIG"],
+                    yamlPath: config,
                     machine: .current()))
         } catch let error as ConfigurationProblems {
+            for warning in error.warnings { Terminal.complain("warning: \(warning)") }
             let count = error.problems.count
             // The problems last: a log is read from its end.
             Terminal.complain(

@@ -5,31 +5,32 @@ import Simulation
 struct SimulateClusterCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cluster",
-        abstract: "Run whole clusters of the real code: lost power, lost disks, cut links.",
+        abstract:
+            "Simulate whole clusters running the real code, with power, disk and network faults.",
         discussion:
-            "A seed replays exactly: --seed SEED. Ends with 1 at the first seed that fails, after "
-            + "looking for the fewest disasters and seconds that it still fails with.")
+            "A seed replays exactly: --seed SEED. Exits with code 1 at the first failing seed, after "
+            + "shrinking it to the fewest faults and seconds that still fail.")
 
     @OptionGroup var options: WorldOptions
-    @Option(help: "How many worlds, one after another.")
+    @Option(help: "Number of simulation runs, one after another.")
     var seeds: UInt64 = 1
-    @Option(help: "Stop after so many real seconds.")
+    @Option(help: "Stop after this many seconds of real time.")
     var atMost: UInt32?
     @Option(
         help: ArgumentHelp(
-            "Play seeds that are multiples of n twice, and fail where they go two ways.",
+            "Run seeds that are multiples of n twice, and fail if the runs differ.",
             valueName: "n"))
     var replayEvery: UInt64?
     @Flag(help: "Print the scenarios.")
     var list = false
-    @Flag(help: "Print the first failure without looking for fewer disasters.")
+    @Flag(help: "Print the first failure without shrinking it.")
     var noShrink = false
 
     func validate() throws {
         guard seeds > 0, options.seed <= .max - seeds else {
-            throw ValidationError("--seeds is 1 or more, and no more than there are behind --seed")
+            throw ValidationError("--seeds must be at least 1, and the last seed must fit 64 bits")
         }
-        guard replayEvery != 0 else { throw ValidationError("--replay-every is 1 or more") }
+        guard replayEvery != 0 else { throw ValidationError("--replay-every must be at least 1") }
     }
 
     func run() throws {
@@ -46,7 +47,7 @@ struct SimulateClusterCommand: ParsableCommand {
         let speed = Int(Double(simulated) / (begun.duration(to: .now) / .seconds(1)))
         // Not among the results: they are the same each time.
         Terminal.complain(
-            "played \(played) of \(seeds) seeds: \(simulated) simulated seconds, \(speed) a second")
+            "ran \(played) of \(seeds) seeds: \(simulated) simulated seconds, \(speed) a second")
     }
 
     /// - Returns: Simulated seconds.
@@ -80,9 +81,9 @@ struct SimulateClusterCommand: ParsableCommand {
     }
 
     private func shrink(_ trial: WorldTrial, failure: String) throws {
-        Terminal.complain("seed \(trial.seed) fails: looking for a smaller world that does")
+        Terminal.complain("seed \(trial.seed) fails: shrinking it")
         var shrinking = TrialShrinking(trial, failure: failure) { smaller in
-            Terminal.progress("\(smaller.plan.count) disasters in \(smaller.milliseconds) ms")
+            Terminal.progress("\(smaller.plan.count) faults in \(smaller.milliseconds) ms")
             guard case .broken(let text) = try WorldProcess.play(smaller, isSilent: true) else {
                 return nil
             }
@@ -92,7 +93,7 @@ struct SimulateClusterCommand: ParsableCommand {
         Terminal.endProgress()
         let smallest = shrinking.smallest
         Terminal.complain(
-            "fails with \(smallest.plan.count) of \(trial.plan.count) disasters:\n"
+            "fails with \(smallest.plan.count) of \(trial.plan.count) faults:\n"
                 + "  \(shrinking.failure)")
         for disaster in smallest.plan {
             Terminal.complain("  \(disaster.at) ms: [\(disaster.number)] \(disaster)")

@@ -5,7 +5,8 @@ import Simulation
 /// `dstnode simulate`: whole clusters in one thread from a seed, in bad weather, or one core alone.
 struct SimulateCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "simulate", abstract: "Try the cores in simulated bad weather.",
+        commandName: "simulate",
+        abstract: "Run deterministic simulation tests with fault injection.",
         subcommands: subcommands,
         defaultSubcommand: SimulateClusterCommand.self)
 
@@ -23,7 +24,8 @@ struct SimulateCommand: AsyncParsableCommand {
 
     struct Raft: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Run Raft groups with lost messages, partitions, crashes and torn disks.",
+            abstract:
+                "Simulate Raft groups with lost messages, network partitions, crashes and torn writes.",
             discussion: CoreOptions.discussion)
 
         @OptionGroup var options: CoreOptions
@@ -33,7 +35,7 @@ struct SimulateCommand: AsyncParsableCommand {
 
     struct Formation: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Have coordinators found clusters while they hardly see each other.",
+            abstract: "Simulate cluster formation on an unreliable network.",
             discussion: CoreOptions.discussion)
 
         @OptionGroup var options: CoreOptions
@@ -43,7 +45,7 @@ struct SimulateCommand: AsyncParsableCommand {
 
     struct Wire: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Have nodes call each other while connections break and processes end.",
+            abstract: "Simulate RPCs between nodes while connections break and processes crash.",
             discussion: CoreOptions.discussion)
 
         @OptionGroup var options: CoreOptions
@@ -62,7 +64,7 @@ struct CoreOptions: ParsableArguments {
     /// Seeds that one task plays before the next takes over; small enough for progress.
     private static let batch: UInt64 = 50
 
-    @Option(help: "How many worlds.")
+    @Option(help: "Number of simulation runs.")
     var seeds: UInt64 = 1000
     @Option(help: "The first seed.")
     var first: UInt64 = 0
@@ -71,7 +73,7 @@ struct CoreOptions: ParsableArguments {
 
     func validate() throws {
         guard seeds > 0, threads > 0, first <= .max - seeds else {
-            throw ValidationError("--seeds and --threads are 1 or more")
+            throw ValidationError("--seeds and --threads must be at least 1")
         }
     }
 

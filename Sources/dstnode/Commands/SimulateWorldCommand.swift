@@ -6,7 +6,7 @@ import Simulation
 struct SimulateWorldCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "world",
-        abstract: "Run one cluster in this very process, as a debugger or a profiler wants it.")
+        abstract: "Simulate one cluster in this process, for a debugger or a profiler.")
 
     @OptionGroup var options: WorldOptions
     /// Of the ``WorldProcess`` that this is.

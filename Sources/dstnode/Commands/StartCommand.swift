@@ -10,15 +10,15 @@ struct StartCommand: AsyncParsableCommand {
         commandName: "start", abstract: "Run a node.",
         discussion: """
             Settings come from flags, the environment (NODE_TYPE=storage …) and a YAML file, in \
-            this order. `dstnode config check` shows which value wins and where it comes from. \
-            SIGTERM stops the node gracefully. It ends with 78 where somebody must change \
-            something first, with 75 where what stopped it may pass, and with 1 where it failed.
+            that order of precedence. `dstnode config check` shows which value wins and where it \
+            comes from. SIGTERM stops the node gracefully. It exits with code 78 if an operator \
+            must fix something first, 75 on a temporary failure, and 1 on any other failure.
             """)
 
     @OptionGroup var flags: SettingFlags
 
     func run() async throws {
-        let loaded = try await flags.load()
+        let loaded = try flags.load()
         let configuration = loaded.configuration
         LoggingSetup.bootstrap(level: configuration.logLevel, format: configuration.logFormat)
         var base: NodeBase

@@ -5,8 +5,11 @@ import Core
 /// `dstnode status`: the cluster at a glance.
 struct StatusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "status", abstract: "Print the cluster: nodes, leaders, anything wrong.",
-        discussion: "Ends with 0 where all is well, with 2 where something is wrong.")
+        commandName: "status",
+        abstract: "Show the nodes, Raft leaders and problems of the cluster.",
+        discussion:
+            "Exits with code 0 if the cluster is healthy, 2 if it has problems, and 1 if the request fails."
+    )
 
     @Flag(help: "Print JSON.")
     var json = false
@@ -29,20 +32,6 @@ enum StatusText {
     static func text(of report: ClusterReport) -> String {
         let labels = Dictionary(
             report.nodes.map { ($0.id, $0.label) }, uniquingKeysWith: { first, _ in first })
-        var nodes = TextTable([
-            "NODE", "ROLE", "ZONE", "ADDRESS", "STATE", "PARTITIONS", "USED", "CAPACITY",
-            "ID",
-        ])
-        for node in report.nodes.sorted(by: { ($0.role, $0.label) < ($1.role, $1.label) }) {
-            let isStorage = node.role == "storage"
-            nodes.append([
-                node.label, node.role, node.zone, node.address,
-                state(of: node),
-                isStorage ? "\(node.partitions)" : "-",
-                isStorage ? ByteSize.format(Int(clamping: node.usedBytes)) : "-",
-                isStorage ? ByteSize.format(Int(clamping: node.capacityBytes)) : "-", node.id,
-            ])
-        }
         var ranges = TextTable(["RANGE", "LEADER", "TERM", "COMMITTED", "VOTERS", "LEARNERS"])
         for range in report.ranges {
             ranges.append([
@@ -55,28 +44,21 @@ enum StatusText {
         let problems = problems(of: report)
         let summary =
             problems.isEmpty
-            ? "all is well" : (["wrong:"] + problems.map { "  \($0)" }).joined(separator: "\n")
+            ? "all is well"
+            : (["problems:"] + problems.map { "  \($0.printable)" }).joined(separator: "\n")
         return """
-            cluster \(report.name) \(report.cluster), \(report.replicationFactor) copies, map \
-            \(report.epoch)
+            cluster \(report.name.printable) \(report.cluster.printable), \
+            \(report.replicationFactor) copies, map \(report.epoch)
 
-            \(nodes.text)
+            \(NodeTable.text(of: report.nodes, withVersions: false))
 
             \(ranges.text)
 
             partitions: \(report.partitions.total), \(report.partitions.moving) moving, \
-            \(report.partitions.underReplicated) with too few copies; \
-            \(report.partitions.missingCopies ?? 0) copies of chunks wait for repair
+            \(report.partitions.underReplicated) under-replicated; \
+            \(report.partitions.missingCopies ?? 0) chunk copies awaiting repair
             \(summary)
             """
-    }
-
-    private static func state(of node: ClusterReport.Node) -> String {
-        switch node.membership {
-        case "member": node.state
-        case "draining" where node.partitions == 0: "\(node.state), drained"
-        default: "\(node.state), \(node.membership)"
-        }
     }
 
     /// Everything that somebody should look at.
@@ -102,7 +84,7 @@ enum StatusText {
             problems.append("\(range.name) has no leader")
         }
         if report.partitions.underReplicated > 0 {
-            problems.append("\(report.partitions.underReplicated) partitions have too few copies")
+            problems.append("\(report.partitions.underReplicated) partitions are under-replicated")
         }
         return problems
     }

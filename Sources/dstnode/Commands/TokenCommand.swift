@@ -12,24 +12,24 @@ struct TokenCommand: AsyncParsableCommand {
         discussion: """
             With a join token, a storage node or gateway joins the cluster without \
             CLUSTER_SECRET: set JOIN_TOKEN or JOIN_TOKEN_FILE. One token serves any number of \
-            nodes of its role until it expires. A node that has joined needs it no more: its \
-            certificate renews itself, also when the token has expired or was revoked.
+            nodes of its role until it expires. A node that has joined no longer needs it: its \
+            certificate is renewed even after the token has expired or been revoked.
 
-            Beside a coordinator, with its settings in the environment (NODE_TYPE=coordinator, \
-            CLUSTER_SECRET or CLUSTER_SECRET_FILE) and no gateway named, the coordinators are \
-            asked: the first gateway may join by a token, too.
+            With a coordinator's settings in the environment (NODE_TYPE=coordinator, \
+            CLUSTER_SECRET or CLUSTER_SECRET_FILE) and no endpoint, the command contacts the \
+            coordinators directly, so the first gateway can also join with a token.
             """,
         subcommands: [Create.self, List.self, Revoke.self])
 
     struct Create: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Create a join token; it is shown this once.")
+            abstract: "Create a join token; it is shown only once.")
 
         @Option(help: "storage or gateway.")
         var role: String
-        @Option(help: "How long nodes may join by it, such as 30m, 24h or 90d.")
-        var expires = "24h"
-        @Option(help: "For people, 64 characters at most.")
+        @Option(help: "How long the token is valid, such as 30m, 24h or 90d.")
+        var expires: DurationOption = "24h"
+        @Option(help: "A description, at most 64 characters.")
         var label = ""
         @Flag(help: "Print JSON.")
         var json = false
@@ -38,17 +38,17 @@ struct TokenCommand: AsyncParsableCommand {
         func validate() throws {
             guard let role = NodeRole(rawValue: role), role != .coordinator else {
                 throw ValidationError(
-                    "'\(role)' has no join tokens: write storage or gateway (coordinators hold "
+                    "'\(role.printable)' has no join tokens; use storage or gateway (coordinators need "
                         + "CLUSTER_SECRET)")
             }
-            guard let duration = DurationText.parse(expires), duration >= .seconds(60) else {
+            guard try expires.value(of: "--expires") >= .seconds(60) else {
                 throw ValidationError(
-                    "'\(expires)' is no time of a minute or more: write 30m, 24h or 90d")
+                    "--expires must be at least 1m, such as 30m, 24h or 90d")
             }
         }
 
         func run() async throws {
-            let seconds = DurationText.parse(expires)?.components.seconds ?? 0
+            let seconds = try expires.value(of: "--expires").components.seconds
             let created = try await TokenDesk(options).create(
                 NewJoinToken(role: role, expiresSeconds: Int(seconds), label: label))
             if json { try Terminal.sayJSON(created) } else { Terminal.say(created.token) }
@@ -57,7 +57,7 @@ struct TokenCommand: AsyncParsableCommand {
 
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "List the join tokens; those that expired a month ago are gone.")
+            abstract: "List the join tokens; tokens are deleted a month after they expire.")
 
         @Flag(help: "Print JSON.")
         var json = false
@@ -81,10 +81,10 @@ struct TokenCommand: AsyncParsableCommand {
 
     struct Revoke: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Let no more nodes join by a token.",
-            discussion: "Nodes that have joined by it stay.")
+            abstract: "Revoke a join token.",
+            discussion: "Nodes that have already joined with it stay in the cluster.")
 
-        @Argument(help: "The token's id, as the list shows it.") var id: String
+        @Argument(help: "The token's ID, from `dstnode token list`.") var id: String
         @OptionGroup var options: ClientOptions
 
         func run() async throws {

@@ -7,23 +7,23 @@ struct WorldOptions: ParsableArguments {
 
     @Option(help: "The seed, or the first of them.")
     var seed: UInt64 = 0
-    @Option(help: "What goes wrong; each seed has its own otherwise. See simulate --list.")
+    @Option(help: "The fault scenario. Default: chosen by the seed. See simulate --list.")
     var scenario: String?
-    @Option(help: "Simulated seconds of trouble, instead of the scenario's own.")
+    @Option(help: "Length of the fault phase in simulated seconds. Default: the scenario's.")
     var seconds: UInt64?
-    @Option(help: "The same in ticks of 100 ms, as Raft counts.")
+    @Option(help: "The same in Raft ticks of 100 ms.")
     var ticks: UInt64?
-    @Option(help: "Of the disasters only these: numbers, separated by commas; 'none' for none.")
+    @Option(help: "Inject only these faults: numbers separated by commas, or 'none'.")
     var only: String?
-    @Flag(help: "Print what the nodes log.")
+    @Flag(help: "Print the nodes' logs.")
     var verbose = false
 
     func validate() throws {
         guard (1...86_400_000).contains(milliseconds ?? 1) else {
-            throw ValidationError("--seconds or --ticks is 1 or more, and at most a day")
+            throw ValidationError("--seconds or --ticks must be at least 1, and at most a day")
         }
         if seconds != nil, ticks != nil {
-            throw ValidationError("--seconds and --ticks say the same: give one")
+            throw ValidationError("--seconds and --ticks are alternatives; use one")
         }
         if let scenario, Scenario.named(scenario) == nil {
             throw ValidationError("no scenario is called '\(scenario)' (see simulate --list)")

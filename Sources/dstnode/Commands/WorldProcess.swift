@@ -36,11 +36,12 @@ struct WorldProcess {
         if process.terminationReason == .uncaughtSignal {
             guard status == SIGKILL else { return .broken("the process crashed, signal \(status)") }
             return .undecided(
-                "the process was killed, as it is without memory, or when it has not ended after "
-                    + "\(secondsMax(trial)) s of a processor")
+                "the process was killed: it ran out of memory, or exceeded "
+                    + "\(secondsMax(trial)) s of CPU time")
         }
         guard let told = files.contents(atPath: world.outcomeFile) else {
-            return .undecided("the world could not be played: its process ended with \(status)")
+            return .undecided(
+                "the simulation could not run: its process exited with code \(status)")
         }
         return try JSONDecoder().decode(WorldOutcome.self, from: told)
     }

@@ -9,12 +9,12 @@ import NodeConfiguration
 /// with its own directory and port, speaking to each other as they would across machines.
 struct DevCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "dev", abstract: "Run a whole cluster in one process, for trying it out.",
+        commandName: "dev", abstract: "Run a whole cluster in one process, for evaluation.",
         discussion: """
             State is kept in --home: data, generated secrets, client.env for stock S3 clients. \
             DST_GATEWAY_PORTS (9000,9001), DST_NODE_PORTS (9010,9011,…,9017) and DST_CAPACITY \
             (20GB for each storage node) change the defaults; REPAIR_DELAY, GARBAGE_GRACE, \
-            SWEEP_AGE, STALE_UPLOADS_EXPIRY, METADATA_RANGES, LOG_LEVEL and LOG_FORMAT are handed \
+            SWEEP_AGE, STALE_UPLOADS_EXPIRY, METADATA_RANGES, LOG_LEVEL and LOG_FORMAT are passed \
             to all nodes.
             """)
 
@@ -30,7 +30,7 @@ struct DevCommand: AsyncParsableCommand {
 
     func run() async throws {
         let home = DevHome(path: URL(fileURLWithPath: home).standardizedFileURL.path)
-        let environment = ProcessInfo.processInfo.environment
+        let environment = SettingText.environment
         let plan = DevPlan(
             gatewayPorts: try ports(
                 "DST_GATEWAY_PORTS", environment, DevPlan.defaultGatewayPorts),
@@ -39,7 +39,7 @@ struct DevCommand: AsyncParsableCommand {
             atPath: home.path, withIntermediateDirectories: true,
             attributes: [.posixPermissions: 0o700])
         let secrets = try DevSecrets(in: home)
-        let configurations = try await configurations(plan, home, secrets, environment)
+        let configurations = try configurations(plan, home, secrets, environment)
         LoggingSetup.bootstrap(
             level: configurations[0].logLevel, format: configurations[0].logFormat)
         // The directories first: their locks tell a cluster that runs already from a foreign
@@ -57,8 +57,8 @@ struct DevCommand: AsyncParsableCommand {
         guard taken.isEmpty else {
             Terminal.complain(
                 """
-                port \(taken.map(String.init).joined(separator: ", ")) is taken by another \
-                process: stop that one, or set DST_GATEWAY_PORTS (two ports) and DST_NODE_PORTS \
+                port \(taken.map(String.init).joined(separator: ", ")) is in use by another \
+                process: stop it, or set DST_GATEWAY_PORTS (two ports) and DST_NODE_PORTS \
                 (eight) to free ones
                 """)
             throw ExitCode(EX_CONFIG)
@@ -73,7 +73,7 @@ struct DevCommand: AsyncParsableCommand {
         guard let text = environment[name], !text.isEmpty else { return standard }
         guard let ports = DevPlan.ports(text, count: standard.count) else {
             throw ValidationError(
-                "\(name): '\(text)' is not \(standard.count) different ports; write such as "
+                "\(name): '\(text.printable)' is not \(standard.count) different ports; use a list such as "
                     + standard.map(String.init).joined(separator: ","))
         }
         return ports
@@ -81,7 +81,7 @@ struct DevCommand: AsyncParsableCommand {
 
     private func configurations(
         _ plan: DevPlan, _ home: DevHome, _ secrets: DevSecrets, _ environment: [String: String]
-    ) async throws -> [NodeConfiguration] {
+    ) throws -> [NodeConfiguration] {
         let seeds = plan.nodes.filter { $0.role == .coordinator }.map { "127.0.0.1:\($0.port)" }
         var common = [
             Setting.clusterSecret.name: secrets.clusterSecret,
@@ -105,7 +105,7 @@ struct DevCommand: AsyncParsableCommand {
                 Setting.dataPath.name: home.nodePath(node.name), Setting.zone.name: node.zone,
             ]
             do {
-                let loaded = try await NodeConfiguration.load(
+                let loaded = try NodeConfiguration.load(
                     ConfigurationSources(
                         flags: [:], environment: common.merging(own) { $1 }, yamlPath: nil,
                         machine: .init(hostName: "localhost", address: nil)))

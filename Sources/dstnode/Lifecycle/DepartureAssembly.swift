@@ -8,7 +8,8 @@ enum DepartureAssembly {
     /// Until cancelled.
     static func run(_ base: NodeBase, _ node: Departing) async {
         guard let cloud = await cloud(base) else { return }
-        base.logger.info("looking out for the end of this machine", metadata: ["cloud": "\(cloud)"])
+        base.logger.info(
+            "watching for instance termination notices", metadata: ["cloud": "\(cloud)"])
         await DepartureWatch(
             watch: base.clouds.lifecycle(of: cloud), node: node, clocks: base.clocks,
             logger: base.logger
@@ -29,7 +30,11 @@ enum DepartureAssembly {
             do throws(CloudError) {
                 return try await base.clouds.detect()
             } catch {
-                if !isSaid { base.logger.warning("LIFECYCLE=cloud: \(error); asked again") }
+                if !isSaid {
+                    base.logger.warning(
+                        "LIFECYCLE=cloud: cannot detect the cloud provider; retrying",
+                        metadata: ["error": "\(error)"])
+                }
                 isSaid = true
             }
             try? await Task.sleep(for: DepartureLimits.detectionPause)

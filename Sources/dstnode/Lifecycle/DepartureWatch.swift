@@ -31,7 +31,7 @@ struct DepartureWatch: Sendable {
                 troubles = CloudTroubles(logger: logger)
                 if let notice, notice.isFinal { return await leave(notice) }
             } catch {
-                troubles.say("the end of this machine can't be looked out for", error)
+                troubles.say("cannot poll for termination notices", error)
             }
             try? await Task.sleep(for: watch.pause)
         }
@@ -39,9 +39,9 @@ struct DepartureWatch: Sendable {
 
     /// Until cancelled: what was announced is not taken back.
     private func leave(_ notice: LifecycleNotice) async {
-        let reason = "its machine is about to go (\(notice.detail))"
+        let reason = "its instance is terminating (\(notice.detail))"
         logger.notice(
-            "this machine is about to go; preparing",
+            "termination notice received; preparing for shutdown",
             metadata: [
                 "kind": "\(notice.kind.rawValue)", "notice": "\(notice.detail)",
                 "deadline": "\(notice.deadline.map { "\($0)" } ?? "none")",
@@ -93,13 +93,15 @@ struct DepartureWatch: Sendable {
         do throws(CloudError) {
             try await watch.answer(notice, result)
         } catch {
-            troubles.say("the cloud could not be told that this machine may go", error)
+            troubles.say("cannot acknowledge the termination notice", error)
             return false
         }
         if let obstacle, result == .unsafe {
-            logger.error("not yet safe: this machine is about to go although \(obstacle)")
+            logger.error(
+                "not yet safe: the instance is terminating while the cluster depends on it",
+                metadata: ["reason": "\(obstacle)"])
         } else {
-            logger.notice("this machine may go: nothing depends on it any more")
+            logger.notice("safe to terminate: the cluster no longer depends on this instance")
         }
         return true
     }
@@ -110,7 +112,7 @@ struct DepartureWatch: Sendable {
         do throws(CloudError) {
             try await watch.heartbeat(notice)
         } catch {
-            troubles.say("the cloud could not be asked for more time", error)
+            troubles.say("cannot extend the termination deadline", error)
         }
     }
 }
@@ -125,7 +127,7 @@ private struct CloudTroubles {
     mutating func say(_ what: String, _ error: CloudError) {
         guard error.kind != last else { return }
         last = error.kind
-        logger.warning("\(what): \(error); it is tried again")
+        logger.warning("\(what); retrying", metadata: ["error": "\(error)"])
     }
 }
 

@@ -74,7 +74,8 @@ struct LineLogHandler: LogHandler {
         for (key, value) in pairs {
             let isPlain = !value.isEmpty && !value.contains { $0 == " " || $0 == "\"" || $0 == "=" }
             line +=
-                isPlain ? " \(key)=\(Self.printable(value))" : " \(key)=\(JSONText.quote(value))"
+                isPlain
+                ? " \(key)=\(Self.printable(value))" : " \(key)=\(JSONText.quote(value).printable)"
         }
         return Self.cut(line)
     }
@@ -114,7 +115,7 @@ struct LineLogHandler: LogHandler {
 
     /// One event is one line, whatever a peer or a client sent us.
     private static func printable(_ text: String) -> String {
-        let isPlain = text.utf8.allSatisfy { $0 >= 0x20 && $0 != 0x7F }
-        return isPlain ? text : String(JSONText.quote(text).dropFirst().dropLast())
+        let isPlain = !text.unicodeScalars.contains(where: \.isInvisible)
+        return isPlain ? text : JSONText.quote(text).dropFirst().dropLast().printable
     }
 }

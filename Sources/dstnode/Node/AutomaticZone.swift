@@ -24,13 +24,13 @@ enum AutomaticZone {
                 last = error
                 if attempt == 1 {
                     base.logger.warning(
-                        "the zone is not known yet", metadata: ["error": "\(error)"])
+                        "zone lookup failed", metadata: ["error": "\(error)"])
                 }
             }
             if kept == nil { try await Task.sleep(for: pause) }
         }
         guard let kept else { throw UnknownZone(reason: "\(last)") }
-        base.logger.info("going on in the zone of the last start", metadata: ["zone": "\(kept)"])
+        base.logger.info("using the zone saved at the last start", metadata: ["zone": "\(kept)"])
         return kept
     }
 
@@ -53,13 +53,13 @@ enum AutomaticZone {
     private static func keep(
         _ zone: String, instead kept: String?, at path: String, _ base: NodeBase
     ) {
-        base.logger.info("zone", metadata: ["zone": "\(zone)"])
+        base.logger.info("zone detected", metadata: ["zone": "\(zone)"])
         guard zone != kept else { return }
         do {
             try DurableFile.replace(path, with: Array(zone.utf8))
         } catch {
             // The next start asks again.
-            base.logger.warning("the zone is not kept", metadata: ["error": "\(error)"])
+            base.logger.warning("cannot save the zone", metadata: ["error": "\(error)"])
         }
     }
 
@@ -78,6 +78,6 @@ struct UnknownZone: Error, Equatable, CustomStringConvertible {
     let reason: String
 
     var description: String {
-        "ZONE is auto, but the zone is not known: \(reason); or write its name"
+        "ZONE is auto, but the zone lookup failed: \(reason); or set ZONE to a name"
     }
 }

@@ -11,10 +11,11 @@
         static func announce(_ environment: [String: String], _ logger: Logger) throws {
             guard let name = environment[Mutation.variable], !name.isEmpty else { return }
             guard Mutation(rawValue: name) != nil else {
-                throw ValidationError("\(Mutation.variable): no bug is called '\(name)'")
+                throw ValidationError("\(Mutation.variable): no mutation is called '\(name)'")
             }
             logger.critical(
-                "a bug is built in, and it is on: keep data out", metadata: ["bug": "\(name)"])
+                "a mutation (deliberate bug) is enabled: do not store real data",
+                metadata: ["bug": "\(name)"])
         }
     }
 #endif

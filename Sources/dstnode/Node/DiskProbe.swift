@@ -45,7 +45,7 @@ final class DiskProbe: Sendable {
         guard let beganAt = state.beganAt else { return nil }
         let age = clocks.monotonic.milliseconds - beganAt.milliseconds
         guard age >= Self.patienceMilliseconds else { return nil }
-        return "the disk of DATA_PATH has not answered for \(age / 1000) s"
+        return "the disk of DATA_PATH has not responded for \(age / 1000) s"
     }
 
     /// Probes until cancelled.

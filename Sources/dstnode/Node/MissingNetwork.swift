@@ -10,8 +10,8 @@ struct MissingNetwork: Error, Equatable, CustomStringConvertible {
     let advertised: HostPort
 
     var description: String {
-        "this machine is on no network yet: no way leads to SEED_NODES, and others would look for "
-            + "this node at \(advertised); it may pass, or set ADVERTISE_ADDRESS"
+        "the network is not up yet: there is no route to SEED_NODES, and peers would look for "
+            + "this node at \(advertised); retry, or set ADVERTISE_ADDRESS"
     }
 
     /// Where a coordinator is, as seen from here.

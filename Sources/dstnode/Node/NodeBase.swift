@@ -49,7 +49,7 @@ struct NodeBase: Sendable {
     /// - Throws: ``DataDirectoryError``, `TrustError`, `CloudError.badEndpoint`.
     init(
         _ configuration: NodeConfiguration, group: any EventLoopGroup,
-        environment: [String: String] = ProcessInfo.processInfo.environment
+        environment: [String: String] = SettingText.environment
     ) throws {
         self.configuration = configuration
         self.group = group

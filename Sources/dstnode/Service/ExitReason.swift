@@ -58,15 +58,15 @@ struct ExitReason: Sendable, Equatable, CustomStringConvertible {
             (kind, description) = (error.isTransient ? .passing : .setUp, "\(error)")
         case is CancellationError:
             (kind, description) = (
-                .failure, "the node was stopped before its requests and writes had ended"
+                .failure, "the node was stopped before its in-flight requests and writes completed"
             )
-        default: (kind, description) = (.failure, "the node can't go on: \(error)")
+        default: (kind, description) = (.failure, "the node failed: \(error)")
         }
     }
 
     private static let startAnew =
-        "check the disk, or empty DATA_PATH, node.json and all: the node then joins as a new one "
-        + "and is filled again"
+        "check the disk, or empty DATA_PATH, including node.json: the node then joins as a new one "
+        + "and its data is rebuilt"
 
     private static func reason(_ error: RaftHostError) -> (Kind, String) {
         switch error {
@@ -75,7 +75,7 @@ struct ExitReason: Sendable, Equatable, CustomStringConvertible {
             .catalogue(_, .damaged), .catalogue(_, .gap), .catalogue(_, .foreign),
             .catalogue(_, .unknownSchema):
             (.setUp, "\(error): \(startAnew)")
-        case .log, .catalogue, .directory, .stopped: (.failure, "the node can't go on: \(error)")
+        case .log, .catalogue, .directory, .stopped: (.failure, "the node failed: \(error)")
         }
     }
 }

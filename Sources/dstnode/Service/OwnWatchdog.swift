@@ -38,7 +38,8 @@ struct OwnWatchdog: Sendable {
     static func ofProcess(clocks: any Clocks, logger: Logger) -> Self {
         Self(clocks: clocks) { problem in
             logger.critical(
-                "the node ends, to be started again: for half a minute it was unhealthy: \(problem)"
+                "exiting for a restart: the node has been unhealthy for 30 s",
+                metadata: ["problem": "\(problem)"]
             )
             _exit(EX_TEMPFAIL)
         }

@@ -18,7 +18,8 @@ struct ServiceManager: Sendable {
         do {
             socket = try NotifySocket(address: address)
         } catch {
-            logger.warning("the service manager can't be told of this node: \(error)")
+            logger.warning(
+                "cannot open the service manager's socket", metadata: ["error": "\(error)"])
             return nil
         }
         watchdog = Self.watchdog(environment, process: getpid())
@@ -41,7 +42,8 @@ struct ServiceManager: Sendable {
                 } catch {
                     report.forget()
                     if error != lastProblem {
-                        logger.warning("the service manager was not reached: \(error)")
+                        logger.warning(
+                            "cannot notify the service manager", metadata: ["error": "\(error)"])
                     }
                     lastProblem = error
                 }

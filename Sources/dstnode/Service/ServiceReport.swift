@@ -77,9 +77,9 @@ struct ServiceReport: Sendable {
     }
 
     private func statusText(_ facts: Facts) -> String {
-        if facts.isStopping { return "stopping: hands over and lets requests under way end" }
+        if facts.isStopping { return "stopping: handing over and completing in-flight requests" }
         if let problem = facts.problem { return "unhealthy: \(problem)" }
-        if !facts.isOpen { return "starting: reads what is on the disk" }
+        if !facts.isOpen { return "starting: loading data from disk" }
         return facts.unreadiness.map { "not ready: \($0)" } ?? "ready"
     }
 

@@ -1,0 +1,79 @@
+import AsyncHTTPClient
+import Cloud
+import NIOCore
+
+/// HTTP for the CLI. It reports an unreachable endpoint within 5 s, and gives a slow operation a
+/// minute: while a response is late, a second request shows whether the server responds at all.
+struct EndpointConnection: Sendable {
+    /// The endpoint did not deliver a response.
+    struct Unreachable: Error, CustomStringConvertible {
+        let endpoint: String
+        let reason: String
+
+        var description: String {
+            "cannot reach \(endpoint): \(reason); check that the gateway is running and that the "
+                + "address is right"
+        }
+    }
+
+    /// After this long without any sign of life, an endpoint counts as unreachable.
+    static let unreachableAfter = Duration.seconds(4)
+    private static let probeDelay = Duration.milliseconds(500)
+    /// Shorter than the probe's deadline, so that the more exact reason is reported.
+    private static let connectTimeout = Duration.milliseconds(3500)
+    private static let requestTimeout = TimeAmount.seconds(60)
+    private static let responseBytesMax = 64 << 20
+
+    /// Lives as long as the process.
+    private static let client: HTTPClient = {
+        var configuration = HTTPClient.Configuration.singletonConfiguration
+        configuration.timeout = .init(connect: TimeAmount(connectTimeout), read: requestTimeout)
+        configuration.connectionPool.retryConnectionEstablishment = false
+        return HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
+    }()
+
+    /// `http://host:port`, without a slash at the end.
+    let endpoint: String
+
+    /// - Throws: ``Unreachable``.
+    func execute(_ request: HTTPClientRequest) async throws -> SignedClient.Response {
+        try await withThrowingTaskGroup(of: SignedClient.Response?.self) { group in
+            group.addTask { try await response(to: request) }
+            group.addTask {
+                try await Task.sleep(for: Self.probeDelay)
+                try await probe(mayHaveChanged: request.method != .GET)
+                return nil
+            }
+            defer { group.cancelAll() }
+            for try await case let response? in group { return response }
+            throw CancellationError()
+        }
+    }
+
+    private func response(to request: HTTPClientRequest) async throws -> SignedClient.Response {
+        do {
+            let response = try await Self.client.execute(request, timeout: Self.requestTimeout)
+            let bytes = try await response.body.collect(upTo: Self.responseBytesMax)
+            return .init(status: Int(response.status.code), body: Array(buffer: bytes))
+        } catch {
+            throw Unreachable(endpoint: endpoint, reason: ConnectionFailure.reason(error))
+        }
+    }
+
+    /// Only silence counts. A gateway that is shutting down refuses the probe and still completes
+    /// the request, and every other failure reaches the request itself.
+    private func probe(mayHaveChanged: Bool) async throws {
+        do {
+            _ = try await Self.client.execute(
+                HTTPClientRequest(url: endpoint + "/health"),
+                timeout: TimeAmount(Self.unreachableAfter - Self.probeDelay))
+        } catch let error as HTTPClientError where error == .deadlineExceeded {
+            throw Unreachable(
+                endpoint: endpoint,
+                reason: "no response within \(Self.unreachableAfter.components.seconds) s"
+                    + (mayHaveChanged ? " (the request may still take effect)" : ""))
+        } catch {
+            return
+        }
+    }
+}

@@ -1,0 +1,36 @@
+import AdminAPI
+import Core
+
+/// The nodes of a cluster as a table, for `dstnode status` and `dstnode node list`.
+enum NodeTable {
+    static func sorted(_ nodes: [ClusterReport.Node]) -> [ClusterReport.Node] {
+        nodes.sorted { ($0.role, $0.label) < ($1.role, $1.label) }
+    }
+
+    static func text(of nodes: [ClusterReport.Node], withVersions: Bool) -> String {
+        var table = TextTable(
+            ["NODE", "ROLE", "ZONE", "ADDRESS", "STATE", "PARTITIONS", "USED", "CAPACITY", "ID"]
+                + (withVersions ? ["VERSION"] : []))
+        for node in sorted(nodes) {
+            var row = [node.label, node.role, node.zone, node.address, state(of: node)]
+            if node.role == "storage" {
+                row.append("\(node.partitions)")
+                row += [node.usedBytes, node.capacityBytes].map {
+                    ByteSize.format(Int(clamping: $0))
+                }
+            } else {
+                row += ["-", "-", "-"]
+            }
+            table.append(row + [node.id] + (withVersions ? [node.version] : []))
+        }
+        return table.text
+    }
+
+    private static func state(of node: ClusterReport.Node) -> String {
+        switch node.membership {
+        case "member": node.state
+        case "draining" where node.partitions == 0: "\(node.state), drained"
+        default: "\(node.state), \(node.membership)"
+        }
+    }
+}
