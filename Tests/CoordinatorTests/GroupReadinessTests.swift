@@ -49,6 +49,14 @@ import Testing
         #expect(!awaits(1, voters: [2, 3, 4, 5, 6], learners: [1]))
     }
 
+    @Test func `two coordinators that start together both await promotion`() {
+        // The fourth is registered, but has not been probed or added as a learner yet.
+        let fifth = readiness(me: 5, up: [1, 2, 3, 5])
+        #expect(fifth.awaitsPromotion(in: group(voters: [1, 2, 3], learners: [5])))
+        let alone = readiness(me: 5, up: [1, 2, 3, 5], lost: [4])
+        #expect(!alone.awaitsPromotion(in: group(voters: [1, 2, 3], learners: [5])))
+    }
+
     @Test func `a replacement is ready once it votes`() {
         // It has heard the leader, and nothing else.
         #expect(problem(voters: [], up: [1, 2, 4], lost: [3]) != nil)

@@ -28,8 +28,18 @@ struct GroupReadiness {
     }
 
     /// Whether this coordinator is a learner that the leader is expected to promote.
+    ///
+    /// Coordinators that start together count each other, also before the first probe and before
+    /// they are learners. Otherwise both would be ready as standbys, moments before their promotion.
     func awaitsPromotion(in group: ConsensusState) -> Bool {
-        !group.voters.contains(me) && plan(group).preferredVoters.contains(me)
+        guard !group.voters.contains(me) else { return false }
+        var plan = plan(group)
+        for (node, coordinator) in coordinators
+        where !group.voters.contains(node) && [.healthy, .silent].contains(coordinator.health) {
+            plan.coordinators[node]?.health = .healthy
+            plan.learners[node] = true
+        }
+        return plan.preferredVoters.contains(me)
     }
 
     /// Only the leader knows which learners have caught up: assume that all have.
