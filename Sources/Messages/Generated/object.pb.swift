@@ -328,7 +328,7 @@ package nonisolated struct ProtoPart: Sendable {
   /// of its first byte in the object; set when the upload is completed
   package var offset: UInt64 = 0
 
-  /// CRC-64/NVME of a part whose upload names no algorithm; empty in parts that release 1 wrote.
+  /// CRC-64/NVME of a part whose upload names no algorithm; empty if release 0.1.0 wrote it.
   package var defaultCrc: Data = Data()
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
