@@ -77,7 +77,9 @@ extension WriteConditions {
     var proto: ProtoPrecondition {
         var proto = ProtoPrecondition()
         // Empty stands for no condition there; no object has an empty ETag, nor one of quotes.
-        proto.ifMatch = ifMatch.map { $0.isEmpty ? "\"\"" : $0 } ?? ""
+        // Nor one so long that it could push a command over its limit.
+        let sizes = 1...ObjectStoreLimits.etagBytesMax
+        proto.ifMatch = ifMatch.map { sizes.contains($0.utf8.count) ? $0 : "\"\"" } ?? ""
         proto.ifNoneMatchAny = ifNoneMatchAny
         return proto
     }

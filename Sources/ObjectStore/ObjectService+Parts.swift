@@ -30,7 +30,7 @@ extension ObjectService {
             upload: id, checksum: request.checksum, checksumType: type)
     }
 
-    /// Uploads of one key are listed by id, and S3 lists them by age: so an id begins with the time.
+    /// Uploads of one key are listed by id and S3 lists them by age, so an id begins with the time:
     /// 48 bits of milliseconds, 16 that order the ids of one millisecond, 64 random ones.
     private func nextUploadID() -> UploadID {
         let now = UInt64(clamping: clocks.wall.milliseconds) << 16

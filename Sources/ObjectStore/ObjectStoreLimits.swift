@@ -22,6 +22,8 @@ package enum ObjectStoreLimits {
     package static let headAttemptsMax = 8
     /// Keys in one deleteMany; entries in one page of a list.
     package static let pageEntriesMax = 1000
+    /// An MD5 in hex and a part count need 38.
+    static let etagBytesMax = 64
     /// Conditional deletes of one request that are in flight at once.
     static let deletesInFlightMax = 128
     /// Parts that a completion looks at in one go.

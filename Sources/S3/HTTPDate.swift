@@ -40,7 +40,7 @@ package enum HTTPDate {
         guard scanner.one(of: weekdays) != nil, scanner.skip(", "), let day = scanner.number(2),
             scanner.skip(" "), let month = scanner.one(of: months), scanner.skip(" "),
             let year = scanner.number(4), scanner.skip(" "), let time = time(&scanner),
-            scanner.skip(" GMT") || scanner.skip(" +0000") || scanner.skip(" UTC"),
+            scanner.one(of: [" GMT", " +0000", " -0000", " UTC"]) != nil,
             scanner.isAtEnd
         else { return nil }
         return civil(year, month, day, time)

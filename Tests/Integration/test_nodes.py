@@ -99,14 +99,14 @@ class TooFew(NodeCase):
             ("s1", "add one first"),
             ("c1", "holds no chunks"),
             ("g1", "holds no chunks"),
-            ("nobody", "No node has the label"),
+            ("nobody", "No node has the name"),
         ):
             answer = self.dstnode("drain", name, "--wait", "0s")
             self.assertNotEqual(answer.returncode, 0, name)
             self.assertIn(reason, answer.stderr)
 
     def test_who_holds_copies_is_not_removed(self):
-        """a stopped node that still counts as a holder is removed by force only"""
+        """a stopped node that is still a replica node is removed by force only"""
         node = self.cluster.node("s3")
         self.assertEqual(node.terminate(), 0)
         wait_until("s3 is stopped", lambda: self.report("s3")["state"] == "stopped")

@@ -118,7 +118,7 @@ class Operations(S3Case):
         keys = [f"{number:03}" for number in range(150)]
         entries = [{"Key": key, "ETag": self.put(key, key.encode())["ETag"]} for key in keys]
         entries[1] = {"Key": "001", "Size": 4}
-        entries[140]["ETag"] = '"other"'
+        entries[140]["ETag"] = "x" * 2 * MIB
         result = self.s3.delete_objects(Bucket=self.name, Delete={"Objects": entries})
         self.assertEqual(
             [(error["Key"], error["Code"]) for error in result["Errors"]],

@@ -23,7 +23,7 @@ import Testing
         var wrapped = KeyRing(current: first).wrap(pattern(32), random: World.seeded(1))
         #expect(throws: ObjectStoreError.self) { try KeyRing(current: second).unwrap(wrapped) }
         wrapped.sealed[3] ^= 1
-        #expect(throws: ObjectStoreError.damaged("a wrapped data key does not open")) {
+        #expect(throws: ObjectStoreError.damaged("a wrapped data key cannot be decrypted")) {
             try KeyRing(current: first).unwrap(wrapped)
         }
     }
@@ -80,7 +80,7 @@ import Testing
         var plain = [UInt8](repeating: 0, count: OwnerRecord.fixedBytes) + Array("key".utf8)
         plain[52] = 0x80
         let record = header + cipher.seal(plain, nonce: nonce, authenticating: header)
-        #expect(throws: ObjectStoreError.damaged("an owner record does not open")) {
+        #expect(throws: ObjectStoreError.damaged("an owner record cannot be decrypted")) {
             try OwnerRecord(opening: record, by: ring)
         }
     }

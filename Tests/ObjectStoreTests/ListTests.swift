@@ -183,7 +183,8 @@ import Testing
         let start = world.clocks.monotonic.milliseconds
         await #expect(
             throws: ObjectStoreError.slowDown(
-                "bucket b has more uploads under way than one deletion aborts; the next goes on")
+                "bucket b has more uploads in progress than one request aborts; delete it again to continue"
+            )
         ) { try await world.service.deleteBucket("b") }
         #expect(world.clocks.monotonic.milliseconds == start + ObjectStoreLimits.fence)
         try await world.service.deleteBucket("b")

@@ -21,6 +21,14 @@ import Testing
         return task
     }
 
+    @Test func `a brief reservation uses the small requests' share and can shrink`() async throws {
+        let large = try await budget.reserve(7 * Self.large)
+        let brief = try await budget.reserve(2 * Self.small, isBrief: true)
+        brief.shrink(to: 10)
+        brief.shrink(to: 20)
+        #expect(budget.usedBytes == large.bytes + 10 && brief.bytes == 10)
+    }
+
     @Test func `large requests leave a share to small ones`() async throws {
         var held: [MemoryBudget.Reservation] = []
         for _ in 0..<7 { held.append(try await budget.reserve(Self.large)) }

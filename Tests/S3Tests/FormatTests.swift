@@ -10,7 +10,7 @@ import Testing
         #expect(HTTPDate.format(moment) == "Sun, 06 Nov 1994 08:49:37 GMT")
         for text in [
             "Sun, 06 Nov 1994 08:49:37 GMT", "Sunday, 06-Nov-94 08:49:37 GMT",
-            "Sun Nov  6 08:49:37 1994",
+            "Sun Nov  6 08:49:37 1994", "Sun, 06 Nov 1994 08:49:37 -0000",
         ] { #expect(HTTPDate.parse(text) == moment, "\(text)") }
         for text in [
             "", "Sun, 31 Feb 1994 08:49:37 GMT", "Sun, 06 Nov 1994 25:49:37 GMT", "yesterday",

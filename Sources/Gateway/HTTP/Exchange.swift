@@ -239,8 +239,8 @@ final class Exchange: @unchecked Sendable {
         try? await channel.setOption(.autoRead, value: false).get()
     }
 
-    /// Discards the rest of the body, because closing with unread bytes resets the connection, and a
-    /// client that reads only after it has sent everything would lose the response. Closes the
+    /// Discards the rest of the body, because closing with unread bytes resets the connection, and
+    /// a client that reads only after it has sent everything would lose the response. Closes the
     /// connection of a client that is too slow, or takes too long in all.
     func drain() async {
         guard hasUnreadBody else { return }
