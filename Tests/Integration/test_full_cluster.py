@@ -1,6 +1,7 @@
 """A full cluster tells clients and operators that it is full."""
 
 from botocore.exceptions import ClientError
+
 from cluster import Cluster, wait_until
 from content import MIB
 from s3_case import S3Case

@@ -112,7 +112,7 @@ class TooFew(NodeCase):
         wait_until("s3 is stopped", lambda: self.report("s3")["state"] == "stopped")
         answer = self.dstnode("node", "remove", "s3")
         self.assertNotEqual(answer.returncode, 0)
-        self.assertIn("still counts as a holder", answer.stderr)
+        self.assertIn("is still a replica node", answer.stderr)
         node.start()
         self.cluster.wait_ready([node])
 

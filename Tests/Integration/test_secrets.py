@@ -1,4 +1,4 @@
-"""Secrets are replaced while the cluster serves, in the steps of docs/DEPLOYING.md."""
+"""Secrets are replaced while the cluster serves, in the steps of docs/operate/secrets.md."""
 
 import json
 import secrets
