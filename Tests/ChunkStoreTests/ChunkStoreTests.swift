@@ -371,7 +371,7 @@ import Testing
                 Issue.record("\(file) of version 9 was opened")
             } catch let error as ChunkStoreError {
                 guard case .unusable(let reason) = error else { throw error }
-                #expect(reason.contains("format 9"))
+                #expect(reason.contains("format version 9"))
             }
         }
     }

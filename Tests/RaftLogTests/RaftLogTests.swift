@@ -220,7 +220,7 @@ struct RaftLogTests {
             #expect(file == name)
             #expect(offset < second)
             #expect(offset > second - 128)
-            #expect(what == "a bad record in front of good ones")
+            #expect(what == "corrupt record followed by valid records")
         }
     }
 
