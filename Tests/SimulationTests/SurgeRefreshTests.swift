@@ -2,7 +2,7 @@ import Testing
 
 @testable import Simulation
 
-/// The run fails unless each batch becomes ready and the new coordinators end up as the only voters.
+/// The run fails unless each batch becomes ready and only the new coordinators vote in the end.
 @Suite(.serialized) struct SurgeRefreshTests {
     @Test(arguments: [
         SurgeRefresh(batchSize: 1, shutdown: .graceful, pauseMilliseconds: 2_000),

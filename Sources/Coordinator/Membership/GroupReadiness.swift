@@ -30,7 +30,7 @@ struct GroupReadiness {
     /// Whether this coordinator is a learner that the leader is expected to promote.
     ///
     /// Coordinators that start together count each other, also before the first probe and before
-    /// they are learners. Otherwise both would be ready as standbys, moments before their promotion.
+    /// they are learners. Otherwise both would be ready as standbys just before their promotion.
     func awaitsPromotion(in group: ConsensusState) -> Bool {
         guard !group.voters.contains(me) else { return false }
         var plan = plan(group)
