@@ -129,4 +129,20 @@ import Testing
                 1_003: .clockJump("storage-1", milliseconds: jump),
             ])
     }
+
+    /// The stalled follower still answers heartbeats, so the leader stays, and the commit that
+    /// would record the new address needs the node that moved. One case spares the leader.
+    @Test(arguments: [(1, 2), (2, 3), (3, 1)])
+    func `a coordinator at a new address is reached while another's disk stalls`(
+        moved: Int, stalled: Int
+    ) throws {
+        var scenario = try #require(Scenario.named("standstill"))
+        scenario.settings.moveOneIn = 1
+        try play(
+            scenario, seconds: 45,
+            [
+                1_000: .kill("coordinator-\(moved)", down: 5_000),
+                6_001: .stuckDisk("coordinator-\(stalled)", lasts: 35_000),
+            ])
+    }
 }

@@ -158,6 +158,10 @@ actor NodeKeeper {
             return "node \(node.id) was removed from the cluster; a node with an empty data "
                 + "directory may join instead"
         }
+        if node.role == .coordinator, let known, known.address != node.address {
+            // The commit that records the address may need this very node for its quorum.
+            mirror.addresses.set(node.address, of: node.id)
+        }
         guard !isLeaving, !registering.contains(node.id) else { return nil }
         registering.insert(node.id)
         var isRefused = false

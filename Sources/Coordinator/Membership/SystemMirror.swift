@@ -10,7 +10,7 @@ import Synchronization
 /// Whoever leads the system range is at most as far behind as its own apply.
 final class SystemMirror: Sendable {
     private let consensus: any Consensus
-    private let addresses: AddressBook
+    let addresses: AddressBook
     private let clocks: any Clocks
     private let told: @Sendable () -> ClusterState
     private let shared = Mutex(ClusterState())

@@ -16,6 +16,8 @@ package final class ClusterWorld: @unchecked Sendable {
         package var founderCount = 3
         /// Further coordinators, which only an instance refresh starts.
         package var spareCoordinatorCount = 0
+        /// One restart in this many is at a new address.
+        package var moveOneIn = 4
         package var storageCount = 5
         package var gatewayCount = 2
         package var rangeCount = 4

@@ -99,7 +99,8 @@ final class SimulatedNode: @unchecked Sendable {
     func start() throws {
         precondition(process == nil, "\(name) runs")
         let mayMove = role != .coordinator || watch.isFormed
-        if generation > 0, mayMove, Int.random(in: 0..<4, using: &time.random) == 0 {
+        if generation > 0, mayMove, Int.random(in: 0..<settings.moveOneIn, using: &time.random) == 0
+        {
             address = "\(name)-\(generation):9000"
             if role == .coordinator { network.coordinator(name, isAt: address) }
         }
