@@ -58,6 +58,11 @@ class InstanceRefresh(ClusterCase):
         self.kill(*old)
         self.wait_for_voters("third-1", "third-2", "third-3")
 
+        def is_removed():
+            return self.cluster.dstnode("node", "remove", "second-1").returncode == 0
+
+        wait_until("a stopped coordinator is removed without force", is_removed, pause=0.5)
+
         # Any one of the three may fail.
         self.kill(self.cluster.node("third-1"))
         s3.put_object(Bucket=bucket, Key="after", Body=b"after")

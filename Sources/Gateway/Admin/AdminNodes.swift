@@ -77,7 +77,8 @@ struct AdminNodes: Sendable {
             let others = members.filter {
                 $0.id != node.id && cluster.liveness[$0.id]?.state == .up
             }
-            guard others.count > members.count / 2 else {
+            // Three are a group of their own, however many a refresh has left stopped.
+            guard others.count >= min(3, members.count / 2 + 1) else {
                 throw Self.refused(
                     "Without \(node.label) there are \(others.count) coordinators up: start another "
                         + "first, or use force.")
