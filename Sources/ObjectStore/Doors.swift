@@ -182,7 +182,7 @@ package struct ChunkFetchReply: Sendable {
     }
 }
 
-package enum ChunkFetchFailure: Error, Hashable, Sendable {
+package enum ChunkFetchFailure: Error, Hashable, Sendable, CustomStringConvertible {
     /// The node has no such chunk. It should: another copy is read, and this reported.
     case notFound
     /// The node says that its copy is corrupt. The same.
@@ -191,6 +191,15 @@ package enum ChunkFetchFailure: Error, Hashable, Sendable {
     case deleted
     /// No (complete) answer in time. Another copy is read.
     case unreachable(String)
+
+    package var description: String {
+        switch self {
+        case .notFound: "no copy"
+        case .corrupt: "corrupt"
+        case .deleted: "deleted"
+        case .unreachable(let reason): "unreachable (\(reason))"
+        }
+    }
 }
 
 /// A fetch under way.

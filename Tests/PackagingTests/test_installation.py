@@ -112,7 +112,7 @@ class Installation(unittest.TestCase):
             "CLUSTER_SECRET: is not set", "openssl rand -hex 32", "/etc/dstnode/cluster-secret"
         )
         self.machine.run("echo hunter2 > /etc/dstnode/cluster-secret")
-        self.assert_refused("CLUSTER_SECRET: has 7 characters, not 64 hex digits")
+        self.assert_refused("CLUSTER_SECRET: has 7 characters, and character 1 is not a hex digit")
         self.configure(CAPACITY_GB="lots")
         self.assert_refused("environment CAPACITY_GB: 'lots' is not a size")
         self.configure(NODE_TYPE="storrage")

@@ -158,7 +158,7 @@ struct RepairWorker: Sendable {
             } catch {
                 if Mutation.isOn(.repairForgetsFailure) { outcome.good.append(job) }
                 logger.debug(
-                    "a missing copy could not be made yet",
+                    "repair of a missing copy failed; retrying",
                     metadata: [
                         "chunk": "\(job.chunk)", "node": "\(error.node)",
                         "error": "\(error.reason)",
