@@ -103,6 +103,8 @@ package struct ClusterReport: Codable, Sendable, Equatable {
     package var partitions: Partitions
     /// Anything wrong that is not one node's; empty where all is well.
     package var problems: [String]
+    /// `nil` if the gateway cannot tell.
+    package var backup: BackupStatus?
 
     package init(
         cluster: String, name: String, epoch: UInt64, replicationFactor: UInt32, nodes: [Node],

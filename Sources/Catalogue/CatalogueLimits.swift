@@ -2,6 +2,8 @@ import Core
 
 /// Bounds of the catalogue's stores.
 package enum CatalogueLimits {
+    /// Timelines are times in milliseconds; revisions continue from them and must not overflow.
+    package static let timelineMax: UInt64 = 1 << 52
     /// A command is known again for this long by the proposers' clocks; an older one is refused…
     package static let ledgerMilliseconds: Int64 = 10 * 60 * 1000
     /// …or for this many commands of the range, whichever is less.

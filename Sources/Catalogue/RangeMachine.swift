@@ -23,6 +23,7 @@ struct RangeMachine: StoreMachine {
     func execute(_ payload: [UInt8], in writer: StoreWriter) throws(SQLiteError) -> [UInt8] {
         guard let command = try? ProtoRangeCommand(serializedBytes: payload),
             command.id.count == CommandID.byteCount, let kind = command.kind,
+            CommandVersions.needed(by: kind) <= writer.rules,
             (0...CatalogueLimits.timeMillisecondsMax).contains(command.timeMs)
         else { return RangeResult(.invalidCommand, "the command cannot be decoded").bytes }
         if let broken = RangeLimits.broken(by: kind) {
@@ -61,7 +62,7 @@ struct RangeMachine: StoreMachine {
         case .replaceHead(let command): return try change.replaceHead(command)
         case .raiseSweepFence(let command): return change.raiseSweepFence(command)
         case .raiseRules(let command):
-            writer.raiseRules(to: command.version)
+            try writer.raiseRules(to: command.version, adding: RangeSchema.additions)
             return .done
         }
     }

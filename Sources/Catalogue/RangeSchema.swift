@@ -61,6 +61,9 @@ enum RangeSchema {
         "CREATE INDEX open_fences ON fences (bucket) WHERE is_confirmed = 0",
     ]
 
+    /// Schema changes by the feature version that introduces them.
+    static let additions: [Int: [String]] = [:]
+
     /// Bucket ids in an order-preserving form: SQLite's integers are signed.
     static func column(_ bucket: UInt64) -> Int64 { Int64(bitPattern: bucket ^ 1 << 63) }
 

@@ -29,6 +29,7 @@ struct Registers {
         case deletionCount = 35
         case deletionsFrom = 36
         case rangesRevision = 37
+        case timeline = 38
     }
 
     private static let count = 64

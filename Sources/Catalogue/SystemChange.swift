@@ -28,10 +28,19 @@ struct SystemChange {
         case .changePartitions(let command): return try changePartitions(command)
         case .putJoinToken(let command): return try putJoinToken(command.token)
         case .revokeJoinToken(let command): return try revokeJoinToken(command.id)
-        case .raiseRules(let command):
-            writer.raiseRules(to: command.version)
-            return result(.none)
+        case .raiseRules(let command): return try raiseRules(to: command.version)
+        case .setHold(let command): return try setHold(command)
+        case .releaseHold(let command): return try releaseHold(command)
+        case .beginTimeline(let command): return try beginTimeline(command)
         }
+    }
+
+    private func raiseRules(to version: UInt32) throws(SQLiteError) -> [UInt8] {
+        let isNews = version > writer.rules && version >= FeatureVersion.recovery
+        try writer.raiseRules(to: version, adding: SystemSchema.additions)
+        // A new revision carries the version to every node.
+        if isNews { _ = nextRevision() }
+        return result(.none)
     }
 
     func result(
@@ -208,10 +217,12 @@ struct SystemChange {
         writer.registers[.deletionCount] += 1
         if writer.registers[.deletionCount] <= CatalogueLimits.deletionsMax { return }
         let oldest = try connection.statement("SELECT min(revision) FROM deletions")
-        if try oldest.step() { writer.registers[.deletionsFrom] = oldest.integer(0) }
+        let revision = try oldest.step() ? oldest.integer(0) : 0
         oldest.reset()
+        // A new timeline has moved it past all deletions of the one before.
+        writer.registers[.deletionsFrom] = max(writer.registers[.deletionsFrom], revision)
         try connection.statement("DELETE FROM deletions WHERE revision = ?1")
-            .bind(1, writer.registers[.deletionsFrom]).run()
+            .bind(1, revision).run()
         writer.registers[.deletionCount] -= 1
     }
 }

@@ -21,6 +21,7 @@ struct SystemMachine: StoreMachine {
         let change = SystemChange(writer: writer, time: 0)
         guard let command = try? ProtoSystemCommand(serializedBytes: payload),
             command.id.count == CommandID.byteCount, let kind = command.kind,
+            CommandVersions.needed(by: kind) <= writer.rules,
             (0...CatalogueLimits.timeMillisecondsMax).contains(command.timeMs)
         else { return change.result(.invalidCommand, "the command cannot be decoded") }
         if let broken = SystemLimits.broken(by: kind) {
@@ -70,7 +71,9 @@ enum SystemLimits {
         case .deleteAccessKey(let command): return text(command.id)
         case .changePartitions(let command): return partitions(command)
         case .putJoinToken(let command): return joinToken(command.token)
-        case .revokeJoinToken, .raiseRules: return nil
+        case .revokeJoinToken, .raiseRules, .releaseHold: return nil
+        case .setHold(let command): return text(command.reason)
+        case .beginTimeline(let command): return timeline(command)
         }
     }
 
@@ -90,6 +93,18 @@ enum SystemLimits {
         case .unknown, .UNRECOGNIZED: return "an unknown role"
         }
         return text(node.label, node.address, node.zone, node.version)
+    }
+
+    private static func timeline(_ command: ProtoBeginTimeline) -> String? {
+        if !(1...CatalogueLimits.timelineMax).contains(command.timeline) {
+            return "the timeline is out of range"
+        }
+        if command.remove.count > Limits.nodeCountMax { return "too many coordinators" }
+        if command.hasSoleCoordinator {
+            if command.soleCoordinator.role != .coordinator { return "the node is no coordinator" }
+            if let broken = node(command.soleCoordinator) { return broken }
+        }
+        return text(command.reason)
     }
 
     private static func joinToken(_ token: ProtoJoinToken) -> String? {

@@ -92,6 +92,11 @@ struct SystemReader {
         changes.revision = UInt64(revision)
         changes.isFull = isFull
         changes.epoch = UInt64(try Registers.read(.epoch, on: connection))
+        changes.timeline = UInt64(try Registers.read(.timeline, on: connection))
+        changes.featureVersion = UInt32(max(1, try Registers.read(.rules, on: connection)))
+        if changes.featureVersion >= FeatureVersion.recovery {
+            changes.hold = try StoredHold.read(on: connection)
+        }
         // Every node asks every second, and no row is newer than the range.
         if from == revision, !isFull { return changes }
         if try Registers.read(.rangesRevision, on: connection) > from {

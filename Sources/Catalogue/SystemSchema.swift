@@ -1,3 +1,5 @@
+import Core
+
 /// Tables of the system range. Every row carries the revision that last changed it.
 enum SystemSchema {
     /// Not in the change feed: nodes need no tokens, and coordinators ask for one at a time.
@@ -47,6 +49,14 @@ enum SystemSchema {
         )
         """,
         joinTokens,
+    ]
+
+    /// Schema changes by the feature version that introduces them.
+    static let additions: [Int: [String]] = [
+        FeatureVersion.recovery: [
+            // At most one row. value: Hold.
+            "CREATE TABLE hold (row INTEGER PRIMARY KEY, value BLOB NOT NULL)"
+        ]
     ]
 }
 

@@ -11,12 +11,15 @@ package final class CatalogueClient: Sendable {
     private let pool: WirePool
     private let clocks: any Clocks
     private let coordinators: @Sendable () -> [NodeID]
+    private let mark: HighWaterMark?
     private let hints = LeaderHints()
 
     /// - Parameter coordinators: The nodes to ask, in any order; asked again at each try.
     package init(
-        pool: WirePool, clocks: any Clocks, coordinators: @escaping @Sendable () -> [NodeID]
+        pool: WirePool, clocks: any Clocks, mark: HighWaterMark? = nil,
+        coordinators: @escaping @Sendable () -> [NodeID]
     ) {
+        self.mark = mark
         self.clocks = clocks
         self.pool = pool
         self.coordinators = coordinators
@@ -44,6 +47,7 @@ package final class CatalogueClient: Sendable {
         do {
             bytes = try .with {
                 $0.range = range.rawValue
+                $0.seenIndex = mark?.index(of: range) ?? 0
                 $0.command = try command.serializedData()
             }
         } catch {
@@ -62,6 +66,7 @@ package final class CatalogueClient: Sendable {
         do {
             request = try .with {
                 $0.range = range.rawValue
+                $0.seenIndex = mark?.index(of: range) ?? 0
                 $0.query = try query.serializedData()
             }
         } catch {
@@ -76,10 +81,18 @@ package final class CatalogueClient: Sendable {
     package func sweep(
         _ request: ProtoSweepRequest, deadline: NIODeadline
     ) async throws(CatalogueClientError) -> ProtoSweepReply {
-        try await ask(
-            .sweep, request, RangeID(rawValue: request.range), deadline: deadline,
-            isIdempotent: true
-        ).0
+        let range = RangeID(rawValue: request.range)
+        var request = request
+        request.seenIndex = mark?.index(of: range) ?? 0
+        return try await call(.sweep, request, leaderOf: range, deadline: deadline)
+    }
+
+    /// Sends an idempotent request to the leader of a range.
+    package func call<Reply: CatalogueReply>(
+        _ method: Method, _ request: some SwiftProtobuf.Message, leaderOf range: RangeID,
+        deadline: NIODeadline
+    ) async throws(CatalogueClientError) -> Reply {
+        try await ask(method, request, range, deadline: deadline, isIdempotent: true).0
     }
 
     private func decode<Value: SwiftProtobuf.Message>(
@@ -222,7 +235,7 @@ package struct LeaderSearch: Equatable {
 }
 
 /// What every answer of the catalogue says besides the answer.
-protocol CatalogueReply: SwiftProtobuf.Message {
+package protocol CatalogueReply: SwiftProtobuf.Message {
     var status: ProtoCatalogueStatus { get }
     /// NodeID; empty where it is not known.
     var leader: Data { get }
@@ -230,6 +243,7 @@ protocol CatalogueReply: SwiftProtobuf.Message {
 
 extension ProtoProposeReply: CatalogueReply {}
 extension ProtoQueryReply: CatalogueReply {}
+extension ProtoControlReply: CatalogueReply {}
 extension ProtoSweepReply: CatalogueReply {}
 extension ProtoHeartbeatReply: CatalogueReply {}
 extension ProtoWatchReply: CatalogueReply {}

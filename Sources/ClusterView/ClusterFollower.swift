@@ -35,14 +35,22 @@ package final class ClusterFollower: Sendable {
     package let clocks: any Clocks
     private let logger: Logger
     private let shared = Mutex(Shared())
+    private let featureVersion: Int
+    /// `nil` on coordinators, which have the catalogue itself.
+    package let mark: HighWaterMark?
 
     /// - Parameters:
     ///   - seeds: Where to look for coordinators while none is known or none answers; addresses.
     ///   - addresses: Learns where nodes are; the pool asks it.
+    ///   - featureVersion: The newest that this binary supports: another's, in simulations.
     package init(
         pool: WirePool, addresses: AddressBook, clocks: any Clocks, logger: Logger,
-        seeds: @escaping @Sendable () async -> [String]
+        seeds: @escaping @Sendable () async -> [String], mark: HighWaterMark? = nil,
+        featureVersion: Int = FeatureVersion.current
     ) {
+        self.mark = mark
+        self.featureVersion = featureVersion
+        if let mark { pool.incarnation.raise(to: mark.value.incarnation) }
         self.pool = pool
         self.addresses = addresses
         self.clocks = clocks
@@ -84,7 +92,8 @@ package final class ClusterFollower: Sendable {
 
     /// A client of the catalogue that asks the coordinators this follower knows.
     package func client() -> CatalogueClient {
-        CatalogueClient(pool: pool, clocks: clocks, coordinators: { [self] in coordinators })
+        CatalogueClient(
+            pool: pool, clocks: clocks, mark: mark, coordinators: { [self] in coordinators })
     }
 
     /// Waits until the state fulfils `predicate`.
@@ -218,6 +227,8 @@ package final class ClusterFollower: Sendable {
                 $0.livenessVersion = shared.livenessVersion
                 $0.leaderTerm = shared.leaderTerm
                 $0.waitMs = ClusterViewLimits.watchWaitMilliseconds
+                $0.featureVersion = UInt32(featureVersion)
+                if let mark { $0.seen = mark.value }
             }
         }
         do {
@@ -226,6 +237,8 @@ package final class ClusterFollower: Sendable {
                 as: ProtoWatchReply.self)
             switch reply.status {
             case .done:
+                if let refusal = mark?.advance(by: reply, at: askedAt) { return .failed(refusal) }
+                if mark != nil { pool.incarnation.raise(to: reply.mark.incarnation) }
                 shared.withLock { $0.leader = node }
                 take(reply, askedAt: askedAt)
                 return .heard
@@ -288,7 +301,7 @@ package final class ClusterFollower: Sendable {
     /// Coordinators to ask, those first that were found last. Those that are gone by now are left
     /// out for as long as an election takes, and come behind all others then: nobody answers there,
     /// and each costs seconds.
-    var coordinators: [NodeID] {
+    package var coordinators: [NodeID] {
         let nodes = shared.withLock { $0.state }.nodes(of: .coordinator)
         let gone = Set(nodes.filter { $0.membership == .lost || $0.membership == .left }.map(\.id))
         let isAsked = nodes.isEmpty || !Mutation.isOn(.newcomersNotAsked)

@@ -14,12 +14,14 @@ package struct ClusterState: Sendable {
         package let capacityBytes: UInt64
         package let membership: ProtoMembership
         package let version: String
-        /// Of a coordinator: the newest version of the catalogue's rules that its program knows.
+        /// The newest feature version that its binary supports.
         package let rules: Int
         /// Given up while it drained: it goes on with that when it is back.
         package let wasDraining: Bool
         /// When the node first registered, in milliseconds since 1970.
         package let joinedMilliseconds: Int64
+        /// Of a coordinator: since when all nodes have supported the next feature version, or 0.
+        package let upgradeReadyMilliseconds: Int64
 
         /// Not drained, not given up, not removed.
         package var isMember: Bool { membership == .member }
@@ -59,6 +61,11 @@ package struct ClusterState: Sendable {
     /// The last applied change of the system range that this state knows of.
     package private(set) var revision: UInt64 = 0
     package private(set) var epoch = Epoch(rawValue: 0)
+    /// The active feature version; 0 while it is unknown, or the leader runs release 0.1.0.
+    package private(set) var featureVersion = 0
+    /// 0 until the catalogue first goes on from an older state; higher each time that it does.
+    package private(set) var timeline: UInt64 = 0
+    package private(set) var hold = ProtoHold()
     package private(set) var replicationFactor = 0
     package private(set) var repairDelayMilliseconds: Int64 = 0
     package private(set) var nodes: [NodeID: Node] = [:]
@@ -160,6 +167,9 @@ package struct ClusterState: Sendable {
         if !changes.clusterName.isEmpty { clusterName = changes.clusterName }
         epoch = max(epoch, Epoch(rawValue: changes.epoch))
         revision = changes.revision
+        featureVersion = Int(changes.featureVersion)
+        timeline = changes.timeline
+        hold = changes.hold
         return true
     }
 
@@ -223,8 +233,9 @@ extension ClusterState.Node {
             id: id, label: message.label, role: role, address: message.address,
             zone: message.zone, capacityBytes: message.capacityBytes,
             membership: message.membership, version: message.version,
-            rules: max(1, Int(message.rules)), wasDraining: message.wasDraining,
-            joinedMilliseconds: message.joinedMs)
+            rules: max(role == .coordinator ? 1 : FeatureVersion.firstRelease, Int(message.rules)),
+            wasDraining: message.wasDraining, joinedMilliseconds: message.joinedMs,
+            upgradeReadyMilliseconds: message.upgradeReadyMs)
     }
 }
 

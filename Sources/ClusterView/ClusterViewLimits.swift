@@ -7,6 +7,8 @@ package enum ClusterViewLimits {
     static let watchDeadline = TimeAmount.milliseconds(2_500)
     /// A view older than this is stale: gateways refuse requests, storage nodes writes.
     package static let staleAfterMilliseconds: UInt64 = 5_000
+    /// The least time between two writes of the high-water mark.
+    static let markSaveMilliseconds: UInt64 = 1_500
     static let heartbeatPause = Duration.seconds(1)
     static let heartbeatDeadline = TimeAmount.milliseconds(2_000)
     /// How long a node that stops looks for a leader to say goodbye to, and between two tries.

@@ -100,7 +100,7 @@ package final class Heartbeats: Sendable {
             $0.isBack = report.isBack
             $0.wantsDrain = wantsDrain.load(ordering: .relaxed)
             $0.epoch = follower.state.epoch.rawValue
-            $0.problems = report.problems
+            $0.problems = report.problems + (follower.mark?.problem.map { [$0] } ?? [])
         }
     }
 

@@ -28,6 +28,8 @@ package final class Coordinator: Service {
         /// What the program knows of the catalogue's rules; the groups' stores are opened with the
         /// same.
         package var rules = CatalogueRules.current
+        /// UPGRADE_FINALIZE_AFTER. `nil`: only an operator finalizes an upgrade.
+        package var upgradeFinalizeMilliseconds: Int64?
 
         package init(
             me: FormationProposal.Member, version: String, directory: String,
@@ -116,9 +118,10 @@ package final class Coordinator: Service {
             seeds: {
                 let found = await seeds()
                 return found.contains(own) ? found : found + [own]
-            })
+            }, featureVersion: configuration.rules.newest)
         probes = CoordinatorProbes(me: configuration.me.node, pool: base.pool, follower: follower)
-        base.server.setRoutes(FormationService.routes(to: formation))
+        adoptIncarnation(of: formation.formedAtStart)
+        base.server.setRoutes(formationRoutes)
     }
 
     /// Whether this coordinator can serve: it belongs to a cluster, hears the system range's
@@ -204,6 +207,7 @@ package final class Coordinator: Service {
         let proposal = try await cancelWhenGracefulShutdown { [formation] in
             try await formation.run()
         }
+        adoptIncarnation(of: proposal)
         try base.clusterIsKnown(proposal.cluster)
         for member in proposal.members { base.addresses.set(member.address, of: member.node) }
         let leadership = LeadershipRelay()
@@ -227,7 +231,14 @@ package final class Coordinator: Service {
             node: .of(configuration), pool: base.pool, follower: follower, logger: base.logger,
             report: { [self] in report })
         self.heartbeats.withLock { $0 = heartbeats }
-        setRoutes(consensus, mirror, keeper, changed, proposal)
+        let context = CoordinatorContext(
+            me: configuration.me.node, directory: configuration.directory, consensus: consensus,
+            mirror: mirror, follower: follower, pool: base.pool, clocks: base.clocks,
+            logger: base.logger)
+        let services = serveRequests(context, proposal, keeper, changed)
+        let supersession = SupersessionCheck(
+            proposal: proposal, follower: follower, pool: base.pool, seeds: base.seeds,
+            clocks: base.clocks)
         let issuer = CertificateIssuer(
             consensus: consensus, mirror: mirror, certificates: base.certificates,
             sealKeys: configuration.sealKeys, cluster: proposal.cluster, clocks: base.clocks,
@@ -241,11 +252,12 @@ package final class Coordinator: Service {
         let duties = Duties(
             configuration: configuration, base: base, consensus: consensus, mirror: mirror,
             keeper: keeper, probes: probes, proposal: proposal, changed: changed,
-            leadership: leadership, obstacles: obstacles, backlog: backlog)
+            leadership: leadership, obstacles: obstacles, backlog: backlog, services: services)
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { try await consensus.run() }
             group.addTask { await self.follower.run() }
             group.addTask { try await heartbeats.run() }
+            group.addTask { try await supersession.run() }
             duties.start(in: &group)
             group.addTask {
                 // Ends the group from here on a graceful stop: what leads is handed over first, so
@@ -275,35 +287,33 @@ package final class Coordinator: Service {
         return report
     }
 
-    private func setRoutes(
-        _ consensus: any RunningConsensus, _ mirror: SystemMirror, _ keeper: NodeKeeper,
-        _ changed: ChangeSignal, _ proposal: FormationProposal
-    ) {
-        var routes = FormationService.routes(to: formation)
-        consensus.addRoutes(to: &routes)
-        let watch = WatchService(
-            consensus: consensus, mirror: mirror, nodes: keeper, changed: changed,
-            clocks: base.clocks)
-        let status = StatusService(
-            me: configuration.me.node, proposal: proposal, consensus: consensus, mirror: mirror,
-            nodes: keeper, obstacles: obstacles, clocks: base.clocks)
-        routes.on(.watch) { call in call.respond { try await watch.answer($0) } }
-        routes.on(.heartbeat) { call in
-            call.respond { try await keeper.heard(try $0.decode(), from: $0.peer) }
-        }
-        let sweep = SweepService(
-            consensus: consensus, clocks: base.clocks, logger: base.logger,
-            ageMilliseconds: configuration.sweepAgeMilliseconds)
-        routes.on(.sweep) { call in
-            call.respond { try await sweep.answer(try $0.decode(), deadline: $0.deadline) }
-        }
-        routes.on(.status) { call in call.respond { _ in try await status.answer() } }
+    private var formationRoutes: WireRoutes {
+        FormationService.routes(to: formation) { [follower] in follower.hasStorageInService }
+    }
+
+    /// Before the node says in any handshake that it belongs to the cluster.
+    private func adoptIncarnation(of proposal: FormationProposal?) {
+        base.pool.incarnation.raise(to: proposal?.incarnation ?? 0)
+        base.server.incarnation.raise(to: proposal?.incarnation ?? 0)
+    }
+
+    private func serveRequests(
+        _ context: CoordinatorContext, _ proposal: FormationProposal, _ keeper: NodeKeeper,
+        _ changed: ChangeSignal
+    ) -> CoordinatorServices {
+        let services = CoordinatorServices(
+            context, configuration: configuration, proposal: proposal, keeper: keeper,
+            changed: changed, obstacles: obstacles)
+        var routes = formationRoutes
+        context.consensus.addRoutes(to: &routes)
+        services.addRoutes(to: &routes)
         base.server.setRoutes(routes)
+        return services
     }
 }
 
 /// A runner of Raft groups with its life.
-package protocol RunningConsensus: Consensus {
+package protocol RunningConsensus: Consensus, LogHistory {
     /// Runs the groups until cancelled.
     ///
     /// - Throws: Where it can't go on, an fsync error above all: the process stops.
@@ -312,6 +322,8 @@ package protocol RunningConsensus: Consensus {
     func addRoutes(to routes: inout WireRoutes)
     /// Hands all leaderships to others; best effort, bounded in time.
     func handOver(_ reason: HandOverReason) async
+    /// This node's replica of a range, for snapshots; `nil` if it has none.
+    func store(of range: RangeID) -> (any CatalogueStore)?
     /// What its disk has left; `nil` where that is not known.
     var room: HostRoom.Left? { get }
     /// Says which coordinators have too little room for more objects, and the bytes left there.

@@ -20,6 +20,7 @@ struct Duties: Sendable {
     let leadership: LeadershipRelay
     let obstacles: MoveObstacles
     let backlog: RepairBacklog
+    let services: CoordinatorServices
 
     static let tickPause = Duration.milliseconds(250)
 
@@ -34,16 +35,15 @@ struct Duties: Sendable {
         let mirrorKeeper = MirrorKeeper(
             mirror: mirror, nodes: keeper, changed: changed, leadership: leadership,
             clocks: base.clocks, logger: base.logger)
-        let rules = RulesKeeper(
-            consensus: consensus, mirror: mirror, rules: configuration.rules, clocks: base.clocks,
-            logger: base.logger)
         let housekeeper = makeHousekeeper()
         group.addTask { try await mirrorKeeper.run() }
         group.addTask { try await tick() }
         group.addTask { try await mover.run() }
         group.addTask { try await voters.run() }
         group.addTask { try await housekeeper.run() }
-        group.addTask { try await rules.run() }
+        group.addTask { try await services.upgrade.run() }
+        group.addTask { try await services.rollback.run() }
+        group.addTask { try await services.backups.run() }
     }
 
     private func makeHousekeeper() -> Housekeeper {
@@ -51,7 +51,7 @@ struct Duties: Sendable {
             mirror.state.nodes(of: .coordinator).map(\.id)
         }
         return Housekeeper(
-            consensus: consensus,
+            consensus: consensus, allowsDeletion: { [mirror] in mirror.allowsDeletion },
             garbage: GarbageWorker(
                 consensus: consensus, mirror: mirror, pool: base.pool, clocks: base.clocks,
                 logger: base.logger, graceMilliseconds: configuration.garbageGraceMilliseconds),

@@ -294,6 +294,10 @@ package enum Mutation: String, CaseIterable, Sendable {
     case rulesRaisedEarly = "rules-raised-early"
     case rulesNotKept = "rules-not-kept"
 
+    // Recovery.
+
+    case rollbackUnnoticed = "rollback-unnoticed"
+
     // Set 8: all modules.
 
     case olderTermUnanswered = "older-term-unanswered"

@@ -41,6 +41,8 @@ package final class Gateway: Service {
 
     /// What every node has, whatever its role.
     package struct Foundation: Sendable {
+        /// The node's data directory.
+        package var directory: String
         package var pool: WirePool
         package var addresses: AddressBook
         package var clocks: any Clocks
@@ -59,12 +61,14 @@ package final class Gateway: Service {
         package var metricsText: @Sendable () -> String
 
         package init(
-            pool: WirePool, addresses: AddressBook, clocks: any Clocks, logger: Logger,
+            directory: String, pool: WirePool, addresses: AddressBook, clocks: any Clocks,
+            logger: Logger,
             seeds: @escaping @Sendable () async -> [String],
             cluster: @escaping @Sendable () -> ClusterID?,
             clusterIsKnown: @escaping @Sendable (ClusterID) throws -> Void,
             metrics: any MetricsFactory, metricsText: @escaping @Sendable () -> String
         ) {
+            self.directory = directory
             self.pool = pool
             self.addresses = addresses
             self.clocks = clocks
@@ -92,7 +96,7 @@ package final class Gateway: Service {
         self.base = base
         let follower = ClusterFollower(
             pool: base.pool, addresses: base.addresses, clocks: base.clocks, logger: base.logger,
-            seeds: base.seeds)
+            seeds: base.seeds, mark: HighWaterMark(directory: base.directory, logger: base.logger))
         self.follower = follower
         let ring = KeyRing(
             current: configuration.encryptionKeys[0],
@@ -111,20 +115,17 @@ package final class Gateway: Service {
             keys.update(state.accessKeys)
         }
         let catalogue = CatalogueOverWire(follower: follower, clocks: base.clocks)
+        let chunks = ChunksOverWire(pool: base.pool, clocks: base.clocks, logger: base.logger)
         let objects = ObjectService(
-            cluster: cluster, catalogue: catalogue,
-            chunks: ChunksOverWire(pool: base.pool, clocks: base.clocks, logger: base.logger),
+            cluster: cluster, catalogue: catalogue, chunks: chunks,
             keys: ring, clocks: base.clocks, memoryBytesMax: configuration.memoryBytesMax)
         self.objects = objects
         let status = GatewayStatus(follower: follower)
         self.status = status
-        let admin = AdminApplication(
-            catalogue: catalogue, keys: keys, clocks: base.clocks, logger: base.logger,
-            cluster: { follower.state },
-            waitUntil: { await follower.wait(atMost: GatewayLimits.adminWait, until: $0) },
-            barrier: { try await follower.waitForGateways(toApply: $0) },
-            report: { await StatusReport.ask(base.pool, follower) },
-            fingerprint: { base.pool.authorityFingerprint })
+        let context = AdminContext(
+            pool: base.pool, follower: follower, catalogue: catalogue, chunks: chunks,
+            objects: objects, ring: ring, clocks: base.clocks, logger: base.logger)
+        let admin = AdminApplication(context, keys: keys, backups: AdminBackups(context))
         let application = S3Application(
             configuration: S3Application.Configuration(
                 region: configuration.region, domain: configuration.domain,

@@ -53,6 +53,7 @@ extension NodeConfiguration {
             garbageGrace: reader.duration(.garbageGrace, in: .seconds(1)...week) ?? week,
             sweepAge: reader.duration(.sweepAge, in: .seconds(1)...year) ?? year,
             staleUploadsExpiry: readStaleUploadsExpiry(&reader),
+            upgradeFinalizeAfter: readFinalizeAfter(&reader),
             logLevel: reader.choice(.logLevel, of: Logger.Level.self, aliases: levelAliases)
                 ?? .info,
             logFormat: reader.choice(.logFormat, of: LogFormat.self) ?? .auto,
@@ -178,6 +179,12 @@ extension NodeConfiguration {
         guard let text = reader.text(.staleUploadsExpiry) else { return nil }
         if text.lowercased() == "off" || DurationText.parse(text) == .zero { return nil }
         return reader.duration(.staleUploadsExpiry, in: .seconds(1)...year)
+    }
+
+    /// - Returns: `nil` for never.
+    private static func readFinalizeAfter(_ reader: inout SettingReader) -> Duration? {
+        guard reader.text(.upgradeFinalizeAfter)?.lowercased() != "off" else { return nil }
+        return reader.duration(.upgradeFinalizeAfter, in: .seconds(1)...year)
     }
 
     private static func readRootKey(_ reader: inout SettingReader) -> RootKey? {

@@ -46,6 +46,8 @@ package struct NodeConfiguration: Sendable, Equatable {
     package var sweepAge: Duration
     /// `nil`: stale uploads are kept.
     package var staleUploadsExpiry: Duration?
+    /// `nil`: only `dstnode upgrade finalize` raises the feature version.
+    package var upgradeFinalizeAfter: Duration?
     package var logLevel: Logger.Level
     package var logFormat: LogFormat
 

@@ -74,6 +74,10 @@ extension Setting {
         case .staleUploadsExpiry:
             "How long an idle, incomplete multipart upload is kept; off keeps it forever. "
                 + "Coordinators."
+        case .upgradeFinalizeAfter:
+            "How long all nodes must run a new release before its features become active and the "
+                + "previous release can no longer be put back; off waits for dstnode upgrade "
+                + "finalize. Coordinators."
         case .logLevel: "trace, debug, info, notice, warning (or warn), error or critical."
         case .logFormat:
             "text, json, or auto: text on a terminal and in the journal, JSON otherwise."

@@ -33,6 +33,7 @@ package enum Setting: String, CaseIterable, Sendable {
     case garbageGrace = "GARBAGE_GRACE"
     case sweepAge = "SWEEP_AGE"
     case staleUploadsExpiry = "STALE_UPLOADS_EXPIRY"
+    case upgradeFinalizeAfter = "UPGRADE_FINALIZE_AFTER"
     case logLevel = "LOG_LEVEL"
     case logFormat = "LOG_FORMAT"
 
@@ -111,6 +112,7 @@ package enum Setting: String, CaseIterable, Sendable {
         case .garbageGrace: "10m"
         case .sweepAge: "24h"
         case .staleUploadsExpiry: "7d"
+        case .upgradeFinalizeAfter: "24h"
         case .logLevel: "info"
         case .logFormat: "auto"
         case .nodeType, .nodeID, .advertiseAddress, .seedNodes, .capacity, .clusterSecret,

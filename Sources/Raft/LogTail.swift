@@ -24,6 +24,8 @@ struct LogTail: Hashable, Sendable {
 
     var last: LogPosition { entries.last?.position ?? start }
 
+    var firstKnownTerm: Term { runs[0].term }
+
     /// Nil beyond the log's end, and before what is known.
     func term(at index: LogIndex) -> Term? {
         guard index <= last.index else { return nil }

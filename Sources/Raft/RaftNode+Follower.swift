@@ -28,6 +28,10 @@ extension RaftNode {
     /// 3.5, with the log in memory running ahead of the disk: the answer waits for it.
     mutating func receive(_ request: RaftMessage.AppendRequest, from node: NodeID) {
         heardOf(request.commit)
+        if request.previous.index <= commit {
+            if contradictsCommitted(request.previous) { return }
+            for entry in request.entries where contradictsCommitted(entry.position) { return }
+        }
         // What is dropped is sent again after a heartbeat.
         if installing != nil || isBehindApplying { return }
         guard request.previous.index >= commit else {
@@ -46,6 +50,16 @@ extension RaftNode {
         take(request.entries)
         learnCommit(min(request.commit, matched))
         answer(.matched(matched), to: node, stamp: request.stamp)
+    }
+
+    /// Whether an entry of the leader's log cannot be reconciled with what is committed here.
+    private mutating func contradictsCommitted(_ position: LogPosition) -> Bool {
+        // Terms grow along a log, so a later entry cannot have an earlier term.
+        let fits =
+            position.index <= commit
+            ? contains(position) : position.term >= log.term(at: commit) ?? .zero
+        if !fits { diverged = position.index }
+        return !fits
     }
 
     private mutating func heardOf(_ commit: LogIndex) {
@@ -110,6 +124,7 @@ extension RaftNode {
     mutating func receive(_ mark: SnapshotMark, from node: NodeID) {
         // Terms grow along a log and end at its leader's: behind a later one nothing could follow.
         guard installing == nil, mark.position.term <= term else { return }
+        if contradictsCommitted(mark.position) { return }
         if mark.position.index <= commit {
             answer(.matched(commit), to: node, stamp: .zero)
         } else if log.term(at: mark.position.index) == mark.position.term {

@@ -45,6 +45,9 @@ package struct RaftNode: Hashable, Sendable {
     /// Not nil: the log ends before this entry, which this node has acknowledged. It is an older
     /// copy, or lost what was synced; votes may be forgotten too. The shell stops for good.
     package internal(set) var forgotten: LogIndex?
+    /// Not nil: the leader's log differs at this entry from what this node has committed. That
+    /// takes a quorum that was restored from older copies. Nothing was discarded; the shell stops.
+    package internal(set) var diverged: LogIndex?
 
     // A leader.
     /// Every member of the group and this node, in no particular order.
@@ -170,6 +173,13 @@ extension RaftNode {
         else { return nil }
         return SnapshotMark(
             position: LogPosition(index: index, term: term), membership: membership)
+    }
+
+    /// Whether the log has this entry. Of entries before its start it only knows that terms grow.
+    package func contains(_ position: LogPosition) -> Bool {
+        guard position.index <= log.last.index else { return false }
+        if let term = log.term(at: position.index) { return term == position.term }
+        return position.term <= log.firstKnownTerm
     }
 
     package var status: RaftStatus {

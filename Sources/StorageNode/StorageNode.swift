@@ -26,6 +26,8 @@ package final class StorageNode: Service {
         package var sweepAge = Duration.seconds(24 * 3600)
         /// `nil` in simulations of what must be right without it.
         package var care: Care? = Care()
+        /// The newest that this binary supports: another's, in simulations.
+        package var featureVersion = FeatureVersion.current
         /// In simulations: what takes the place of the store's files.
         package var simulatedStore: ChunkStore.SimulatedStore?
 
@@ -98,7 +100,10 @@ package final class StorageNode: Service {
         announcement = DepartureNote(directory: configuration.directory)
         follower = ClusterFollower(
             pool: base.pool, addresses: base.addresses, clocks: base.clocks, logger: base.logger,
-            seeds: base.seeds)
+            seeds: base.seeds,
+            mark: HighWaterMark(directory: configuration.directory, logger: base.logger),
+            featureVersion: configuration.featureVersion)
+        base.server.incarnation.raise(to: base.pool.incarnation.value)
     }
 
     /// Whether this node can serve: its store is open, it is part of the cluster and hears the
@@ -229,7 +234,8 @@ package final class StorageNode: Service {
             report: { [self] in report(store) }, heard: { [gate] in gate.heard($0) })
         self.heartbeats.withLock { $0 = heartbeats }
         if departure.withLock({ $0 }) != nil { heartbeats.drain() }
-        follower.observe { [gate, server = base.server] state in
+        follower.observe { [gate, server = base.server, pool = base.pool] state in
+            server.incarnation.raise(to: pool.incarnation.value)
             gate.take(state)
             server.setExpelled(state.expelled)
         }
@@ -339,6 +345,7 @@ extension ProtoNode {
             $0.capacityBytes = UInt64(configuration.capacityBytes)
             $0.membership = .member
             $0.version = configuration.version
+            $0.rules = UInt32(configuration.featureVersion)
         }
     }
 }

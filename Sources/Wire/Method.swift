@@ -11,10 +11,14 @@ package struct Method: RawRepresentable, Hashable, Sendable, CustomStringConvert
     package static let propose = Method(rawValue: 10)
     package static let query = Method(rawValue: 11)
     package static let sweep = Method(rawValue: 12)
+    package static let compare = Method(rawValue: 13)
+    package static let backup = Method(rawValue: 14)
+    package static let unreferenced = Method(rawValue: 15)
     // Cluster.
     package static let watch = Method(rawValue: 20)
     package static let heartbeat = Method(rawValue: 21)
     package static let status = Method(rawValue: 22)
+    package static let control = Method(rawValue: 23)
     // Formation: also before there is a cluster.
     package static let formationProbe = Method(rawValue: 30)
     package static let formationPropose = Method(rawValue: 31)
@@ -28,6 +32,8 @@ package struct Method: RawRepresentable, Hashable, Sendable, CustomStringConvert
     package static let chunkList = Method(rawValue: 53)
     package static let chunkPull = Method(rawValue: 54)
     package static let partitionPull = Method(rawValue: 55)
+    package static let chunkProbe = Method(rawValue: 56)
+    package static let chunkOwners = Method(rawValue: 57)
 
     package var description: String { MethodRule.of(self)?.name ?? "method-\(rawValue)" }
 }
@@ -65,6 +71,12 @@ package struct MethodRule: Sendable {
             .propose: rule("catalogue.propose", .control, [.gateway, .coordinator]),
             .query: rule("catalogue.query", .control, [.gateway, .coordinator]),
             .sweep: rule("catalogue.sweep", .control, [.storage]),
+            .compare: rule("catalogue.compare", .control, [.coordinator]),
+            .backup: rule("catalogue.backup", .bulk, [.gateway]),
+            .unreferenced: rule("catalogue.unreferenced", .control, [.gateway]),
+            .control: rule("cluster.control", .control, [.gateway]),
+            .chunkProbe: rule("chunk.probe", .bulk, [.storage]),
+            .chunkOwners: rule("chunk.owners", .bulk, [.gateway]),
             .watch: rule("cluster.watch", .control, everyone),
             .heartbeat: rule("cluster.heartbeat", .control, everyone),
             .status: rule("cluster.status", .control, [.gateway]),

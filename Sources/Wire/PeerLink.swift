@@ -117,7 +117,7 @@ final class PeerLink: @unchecked Sendable {
         guard !stream.isOver.load(ordering: .relaxed) else { return }
         switch usable(for: stream.method) {
         case .ready(let connection, _):
-            connection.open(stream)
+            start(stream, on: connection)
         case .connecting, .idle:
             guard pending.count < WireLimits.pendingCallsMax else {
                 stream.end(.overloaded)
@@ -133,6 +133,14 @@ final class PeerLink: @unchecked Sendable {
             stream.end(error)
         case .closed:
             stream.end(.unreachable("this node is stopping"))
+        }
+    }
+
+    private func start(_ stream: WireStream, on connection: WireConnection) {
+        if let reason = connection.supersession(by: pool.incarnation, of: stream.method) {
+            stream.end(.refused(reason))
+        } else {
+            connection.open(stream)
         }
     }
 
@@ -152,6 +160,7 @@ final class PeerLink: @unchecked Sendable {
 
     private func transmit(_ method: Method, _ message: ByteBuffer, on connection: WireConnection) {
         guard !connection.isSocketFull,
+            connection.supersession(by: pool.incarnation, of: method) == nil,
             message.readableBytes <= connection.peerMessageBytesMax
         else {
             drop(message)
@@ -293,6 +302,7 @@ extension PeerLink {
         let client = WireConnection.Client(
             expected: expected, identity: pool.certificates.identity, lane: lane,
             cluster: pool.cluster(), logger: pool.logger, logGate: logGate,
+            incarnation: pool.incarnation.value,
             onReady: { self.isReady($0) }, onDraining: { self.isDraining($0) },
             onClosed: { self.closed($0, $1) })
         let connection = WireConnection(
@@ -320,7 +330,7 @@ extension PeerLink {
         pending = []
         for stream in streams {
             stream.connected()
-            connection.open(stream)
+            start(stream, on: connection)
         }
         while let (method, message) = messages.popFirst() {
             transmit(method, message, on: connection)

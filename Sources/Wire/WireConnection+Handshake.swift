@@ -34,6 +34,11 @@ extension WireConnection {
     }
 
     private func writeHello(_ hello: ProtoHello) {
+        var hello = hello
+        switch side {
+        case .client(let client): hello.incarnation = client.incarnation
+        case .server(let server): hello.incarnation = server.incarnation.value
+        }
         ownHello = hello
         Preface.write(into: &out)
         write(.hello, payload: ByteBuffer(message: hello))
@@ -71,6 +76,7 @@ extension WireConnection {
 
     private func isUp(_ hello: ProtoHello, _ identity: PeerIdentity) {
         peer = identity
+        peerIncarnation = hello.incarnation
         sendWindow = Int(hello.connectionWindow)
         peerStreamWindow = Int(hello.streamWindow)
         peerMessageBytesMax = Int(hello.messageBytesMax)

@@ -38,6 +38,7 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
     var ownHello: ProtoHello?
     var peerCluster: ClusterID?
     var ownCluster: ClusterID?
+    var peerIncarnation: UInt64 = 0
     /// Server: its number among those that were let in, from 1; 0 until then.
     var admission: UInt64 = 0
     /// Of the beginning, and of the end of a connection that drains.
@@ -247,6 +248,7 @@ extension WireConnection {
         var cluster: ClusterID?
         var logger: Logger
         var logGate: LogGate
+        var incarnation: UInt64 = 0
         var onReady: @Sendable (WireConnection) -> Void
         /// The server stops: open nothing more here.
         var onDraining: @Sendable (WireConnection) -> Void

@@ -19,6 +19,7 @@ package final class WirePool: Sendable {
         package var bulkConnections = 2
         package var settings = WireSettings()
         package var dialer = WireDialer.tcp
+        let incarnation = Incarnation()
 
         package init(
             certificates: NodeCertificates, group: any EventLoopGroup, logger: Logger,
@@ -53,6 +54,8 @@ package final class WirePool: Sendable {
         precondition(configuration.bulkConnections > 0)
         self.configuration = configuration
     }
+
+    package var incarnation: Incarnation { configuration.incarnation }
 
     /// What deadlines of calls are counted from.
     package var now: NIODeadline { configuration.group.any().now }

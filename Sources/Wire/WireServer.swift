@@ -23,6 +23,7 @@ package final class WireServer: Sendable {
     let cluster: @Sendable () -> ClusterID?
     private let state: Mutex<State>
     package let counters = WireCounters()
+    package let incarnation = Incarnation()
     let logGate = LogGate()
 
     /// - Parameters:
@@ -203,6 +204,9 @@ package final class WireServer: Sendable {
         }
         if isExpelled, !Self.methodsOfExpelled.contains(method) {
             throw WireFailure(.forbidden, Self.expulsion(of: peer))
+        }
+        if let reason = connection.supersession(by: incarnation, of: method) {
+            throw WireFailure(.forbidden, reason)
         }
         if rule.isAllowedBeforeFormation { return }
         guard let theirs = connection.peerCluster else {

@@ -10,7 +10,9 @@ struct Dstnode: AsyncParsableCommand {
         version: NodeBase.version,
         subcommands: [
             StartCommand.self, ConfigCommand.self, StatusCommand.self, KeyCommand.self,
-            TokenCommand.self, NodeCommand.self, DrainCommand.self, DiscoverCommand.self,
+            TokenCommand.self, NodeCommand.self, DrainCommand.self, UpgradeCommand.self,
+            BackupCommand.self, RestoreCommand.self, RecoverCommand.self, HoldCommand.self,
+            SalvageCommand.self, DiscoverCommand.self,
             SecretCommand.self, HealthCommand.self, BenchCommand.self, ProveCommand.self,
             SimulateCommand.self, DevCommand.self, VersionCommand.self,
         ])

@@ -33,14 +33,14 @@ enum CatalogueAccess {
     private static func senders(of kind: ProtoSystemCommand.OneOf_Kind?) -> [NodeRole] {
         switch kind {
         case .createBucket, .putAccessKey, .setAccessKeyEnabled, .deleteAccessKey, .putJoinToken,
-            .revokeJoinToken:
+            .revokeJoinToken, .setHold, .releaseHold:
             [.gateway]
         // The leader of a range finishes a bucket deletion that a gateway began.
         case .deleteBucket: [.gateway, .coordinator]
         // Drain, undrain and remove, for the admin API. Only the leader marks a node lost.
         case .setMembership(let change):
             [.draining, .member, .left].contains(change.membership) ? [.gateway] : []
-        case .initialize, .putNode, .changePartitions, .raiseRules, nil: []
+        case .initialize, .putNode, .changePartitions, .raiseRules, .beginTimeline, nil: []
         }
     }
 
@@ -49,7 +49,9 @@ enum CatalogueAccess {
         case .putObject, .deleteObjects, .replaceHead, .createUpload, .putPart, .completeUpload,
             .abortUpload, .fenceBucket, .confirmFence:
             [.gateway]
-        case .garbageDone, .garbagePartsDone, .repairDone, .raiseSweepFence, .raiseRules, nil: []
+        // The system leader raises the data ranges before its own.
+        case .raiseRules: [.coordinator]
+        case .garbageDone, .garbagePartsDone, .repairDone, .raiseSweepFence, nil: []
         }
     }
 

@@ -18,6 +18,8 @@ final class GroupHandle: Sendable {
     let range: RangeID
     let lane: ApplyLane
     let fence = ReadFence()
+    /// Of the log. A leader's is at least every index that was ever committed.
+    let lastIndex = Atomic<UInt64>(0)
     private let published = Mutex(Published())
 
     init(range: RangeID, lane: ApplyLane) {

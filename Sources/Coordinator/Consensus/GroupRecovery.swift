@@ -15,6 +15,8 @@ package enum RaftHostError: Error, Equatable, Sendable, CustomStringConvertible 
     case directory(String)
     /// The log lacks what this node has acknowledged, and so perhaps votes. As ``logLost(_:)``.
     case forgotten(RangeID, String)
+    /// This node has committed entries that the leader lacks. Its data may be the only copy.
+    case aheadOfLeader(RangeID)
     /// It ran, and cannot go on.
     case stopped(String)
 
@@ -42,6 +44,11 @@ package enum RaftHostError: Error, Equatable, Sendable, CustomStringConvertible 
         case .forgotten(let range, let what):
             "the Raft log of \(range) \(what): an older copy of the disk was restored, or the disk lost "
                 + "synced writes"
+        case .aheadOfLeader(let range):
+            "this coordinator holds a newer catalogue than the leader of \(range): the other "
+                + "coordinators were restored from older copies. Keep this data directory. Stop "
+                + "the others and run `dstnode recover` here. (If this is the node that was "
+                + "restored, run it on the one that was not.)"
         case .stopped(let reason): reason
         }
     }

@@ -129,6 +129,7 @@ final class GroupRunner {
 
     private func publish(now: MonotonicTime, _ effects: inout HostEffects) {
         let (term, isLeader, voters) = look { ($0.term, $0.isLeader, $0.membership.voters) }
+        handle.lastIndex.store(look { $0.lastPosition.index.rawValue }, ordering: .releasing)
         let isCurrent = applied.term == term || Mutation.isOn(.serveBeforeApplied)
         let isServing = isLeader && isCurrent
         let isOpen = isServing && !isHandingOver

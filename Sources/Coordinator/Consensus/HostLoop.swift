@@ -212,6 +212,7 @@ final class HostLoop {
                     let what = "ends at \(last), and this node has acknowledged \(index)"
                     return stop(.forgotten(group.range, what))
                 }
+                if group.node.diverged != nil { return stop(.aheadOfLeader(group.range)) }
             }
         case .log(let report): receive(report, now: now, &effects)
         case .applied(let range, let report):
@@ -220,6 +221,7 @@ final class HostLoop {
                 &effects)
         case .snapshotReceived(let snapshot):
             group(snapshot.range)?.receive(snapshot, now: now)
+            if group(snapshot.range)?.node.diverged != nil { stop(.aheadOfLeader(snapshot.range)) }
         case .snapshotSent(let range, let node, let mark, let isDelivered):
             group(range)?.snapshotSent(to: node, mark: mark, isDelivered: isDelivered, now: now)
         case .damaged(let range, let what):
@@ -271,7 +273,7 @@ final class HostLoop {
         log.retry()
     }
 
-    private func stop(_ error: RaftHostError) {
+    func stop(_ error: RaftHostError) {
         logger.critical("stopping all Raft groups", metadata: ["reason": "\(error)"])
         end()
         fail(error)

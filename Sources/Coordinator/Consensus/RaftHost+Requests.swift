@@ -123,7 +123,7 @@ extension RaftHost: Consensus {
     }
 
     /// Runs `body` on the loop; answers `fallback` once the host has ended.
-    private func onLoop<Value: Sendable>(
+    func onLoop<Value: Sendable>(
         or fallback: Value, _ body: @escaping @Sendable (HostLoop) -> Value
     ) async -> Value {
         await withCheckedContinuation { continuation in

@@ -65,6 +65,7 @@ extension RaftHost: RunningConsensus {
                     if case .done(let result) = outcome { $0.result = Data(result) }
                 })
         }
+        if let refusal = refusal(of: range, seenIndex: request.seenIndex) { return done(refusal) }
         let deadline = call.deadline
         guard isCramped(range), addsObjects(request.command, to: range) else {
             return propose(range, [UInt8](request.command), deadline: deadline, done: done)
@@ -85,13 +86,15 @@ extension RaftHost: RunningConsensus {
             return call.fail(error)
         }
         let range = RangeID(rawValue: request.range)
-        query(range, [UInt8](request.query), deadline: call.deadline) { outcome in
+        let done: ConsensusCompletion = { outcome in
             call.reply(
                 ProtoQueryReply.with {
                     ($0.status, $0.leader) = outcome.statusAndLeader
                     if case .done(let answer) = outcome { $0.answer = Data(answer) }
                 })
         }
+        if let refusal = refusal(of: range, seenIndex: request.seenIndex) { return done(refusal) }
+        query(range, [UInt8](request.query), deadline: call.deadline, done: done)
     }
 }
 

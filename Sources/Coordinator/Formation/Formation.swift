@@ -14,6 +14,8 @@ package actor Formation {
     /// Candidates by address; asked again and again, never an error.
     package typealias Discover = @Sendable () async -> [String]
 
+    /// The cluster that the record named when the process started.
+    nonisolated let formedAtStart: FormationProposal?
     private var core: FormationCore
     private let store: FormationStore
     private let pool: WirePool
@@ -42,8 +44,10 @@ package actor Formation {
         pool: WirePool, clocks: any Clocks, logger: Logger, discover: @escaping Discover
     ) throws(FormationError) {
         store = FormationStore(directory: directory)
+        let record = try store.load()
+        formedAtStart = if case .formed(let proposal) = record.phase { proposal } else { nil }
         core = FormationCore(
-            me: me, record: try store.load(), policy: policy, seed: Randomness.system.next(),
+            me: me, record: record, policy: policy, seed: Randomness.system.next(),
             now: clocks.monotonic.milliseconds)
         self.pool = pool
         self.clocks = clocks
@@ -168,7 +172,12 @@ package actor Formation {
             return await group.reduce(into: []) { $0.append($1) }
         }
         refusals = [:]
+        // The first formed peer is joined: after a restore, that must not be a superseded one.
+        let newest = answers.map { $0.reply?.proposal.incarnation ?? 0 }.max() ?? 0
         for answer in answers {
+            if answer.reply?.phase == .formed, answer.reply?.proposal.incarnation != newest {
+                continue
+            }
             let address = answer.address
             refusals[address] = answer.refusal
             guard let reply = answer.reply, let peer = FormationPeer(reply) else {

@@ -35,6 +35,7 @@ extension FormationProposal {
             $0.settings.repairDelayMs = settings.repairDelayMilliseconds
             $0.rangeCount = UInt32(settings.rangeCount)
             $0.proposer = proposer.data
+            $0.incarnation = incarnation ?? 0
         }
     }
 
@@ -61,6 +62,7 @@ extension FormationProposal {
                 rangeCount: Int(message.rangeCount),
                 repairDelayMilliseconds: message.settings.repairDelayMs),
             proposer: proposer)
+        if message.incarnation > 0 { incarnation = message.incarnation }
     }
 }
 

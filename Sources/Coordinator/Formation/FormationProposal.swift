@@ -42,6 +42,8 @@ package struct FormationProposal: Equatable, Sendable, Codable {
     package var members: [Member]
     package var settings: Settings
     package var proposer: NodeID
+    /// Set by a restore or recovery; coordinators that join take it over. See `Incarnation`.
+    package var incarnation: UInt64?
 
     package init(
         id: CommandID, cluster: ClusterID, members: [Member], settings: Settings, proposer: NodeID

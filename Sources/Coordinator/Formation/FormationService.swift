@@ -3,9 +3,18 @@ import Wire
 
 /// Hands the calls of formation to the actor.
 package enum FormationService {
-    package static func routes(to formation: Formation) -> WireRoutes {
+    /// - Parameter isInService: Whether storage nodes report to this coordinator's cluster.
+    package static func routes(
+        to formation: Formation, isInService: @escaping @Sendable () -> Bool = { false }
+    ) -> WireRoutes {
         var routes = WireRoutes()
-        routes.on(.formationProbe) { call in call.respond { _ in await formation.probed() } }
+        routes.on(.formationProbe) { call in
+            call.respond { _ in
+                var reply = await formation.probed()
+                reply.isInService = isInService()
+                return reply
+            }
+        }
         routes.on(.formationPropose) { call in
             call.respond { try await formation.proposed(try $0.decode()) }
         }

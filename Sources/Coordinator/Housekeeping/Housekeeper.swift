@@ -6,6 +6,8 @@ import Logging
 /// do. They work where this node leads; that of garbage also looks where another one does.
 struct Housekeeper: Sendable {
     let consensus: any Consensus
+    /// Whether the cluster is known not to be on hold.
+    let allowsDeletion: @Sendable () -> Bool
     let garbage: GarbageWorker
     let repairs: RepairWorker
     let fences: FenceWorker
@@ -20,14 +22,18 @@ struct Housekeeper: Sendable {
     func run() async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask {
-                try await work("garbage", from: GarbagePlace(), onlyLed: false, garbage.round)
+                try await work("garbage", from: GarbagePlace(), onlyLed: false) {
+                    allowsDeletion() ? try await garbage.round($0, &$1) : 0
+                }
             }
             group.addTask { try await work("repair", from: RepairPlace(), repairs.round) }
             group.addTask {
                 try await work("fences", from: ()) { range, _ in try await fences.round(range) }
             }
             group.addTask {
-                try await work("stale uploads", from: StaleUploadPlace(), uploads.round)
+                try await work("stale uploads", from: StaleUploadPlace()) {
+                    allowsDeletion() ? try await uploads.round($0, &$1) : 0
+                }
             }
             try await group.waitForAll()
         }

@@ -85,6 +85,7 @@ actor NodeKeeper {
             // The picture is about to be begun anew, and a goodbye is said once: ask again.
             return .with { $0.status = .notLeader }
         }
+        if isNameInDoubt(node) { return .with { $0.status = .notLeader } }
         if let refusal = await register(node, request.node, isLeaving: request.isLeaving) {
             return .with {
                 $0.status = .done
@@ -148,11 +149,7 @@ actor NodeKeeper {
     private func register(
         _ node: ClusterState.Node, _ message: ProtoNode, isLeaving: Bool
     ) async -> String? {
-        let rules = consensus.rules(of: .system)
-        if node.role == .coordinator, node.rules < rules {
-            return "the catalogue uses feature version \(rules), and this binary supports "
-                + "only up to \(node.rules): upgrade dstnode on this node"
-        }
+        if let refusal = refusal(ofVersion: node.rules) { return refusal }
         let known = mirror.state.nodes[node.id]
         if known?.membership == .left {
             return "node \(node.id) was removed from the cluster; a node with an empty data "
@@ -184,6 +181,33 @@ actor NodeKeeper {
         return nil
     }
 
+    /// Why a node whose binary supports this feature version at most may not take part.
+    nonisolated func refusal(ofVersion version: Int) -> String? {
+        let active = consensus.rules(of: .system)
+        guard version < active else { return nil }
+        return "the catalogue uses feature version \(active), and this binary supports "
+            + "only up to \(version): upgrade dstnode on this node"
+    }
+
+    /// Writes the start of an upgrade's waiting period, or 0, into the coordinators' records. The
+    /// previous release keeps the field, and a coordinator that changes its binary clears it.
+    func recordUpgradeReady(since time: Int64) async {
+        for id in mirror.state.nodes(of: .coordinator).map(\.id) {
+            guard let node = mirror.state.nodes[id], node.upgradeReadyMilliseconds != time,
+                node.isMember, registering.insert(id).inserted
+            else { continue }
+            let result = await propose { command in
+                command.putNode.node = .with {
+                    ($0.id, $0.label, $0.role) = (id.data, node.label, .coordinator)
+                    ($0.address, $0.zone, $0.version) = (node.address, node.zone, node.version)
+                    ($0.rules, $0.upgradeReadyMs) = (UInt32(node.rules), time)
+                }
+            }
+            if let result { await mirror.reached(revision: result.revision) }
+            registering.remove(id)
+        }
+    }
+
     private func isSame(_ known: ClusterState.Node, _ said: ClusterState.Node) -> Bool {
         known.label == said.label && known.zone == said.zone
             && (known.address == said.address || Mutation.isOn(.newAddressUnseen))
@@ -211,6 +235,19 @@ actor NodeKeeper {
         case .some(let failure):
             return "the catalogue refuses node \(node.label) \(node.id): "
                 + failure.summary(result?.detail ?? "")
+        }
+    }
+
+    /// Whether the node's name belongs to one that this leader has neither heard nor seen fail, as
+    /// after a restore. The node asks again; a refusal would make it exit.
+    private func isNameInDoubt(_ node: ClusterState.Node) -> Bool {
+        let state = mirror.state
+        guard state.nodes[node.id]?.isMember != true else { return false }
+        return state.nodes.values.contains { holder in
+            guard holder.label == node.label, holder.id != node.id,
+                let entry = liveness.entries[holder.id]
+            else { return false }
+            return !entry.isHeard && entry.state != .down
         }
     }
 

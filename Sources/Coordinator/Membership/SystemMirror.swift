@@ -34,6 +34,12 @@ final class SystemMirror: Sendable {
         return told.revision > own.revision ? told : own
     }
 
+    /// Whether background work may delete anything: the cluster is known not to be on hold.
+    var allowsDeletion: Bool {
+        let state = state
+        return state.cluster != nil && !state.hold.isSet
+    }
+
     /// Waits until the copy is as new as `revision`; bounded, for the caller acts on what it sees.
     func reached(revision: UInt64) async {
         for _ in 0..<200 where own.revision < revision {

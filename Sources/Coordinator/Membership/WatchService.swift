@@ -14,14 +14,19 @@ final class WatchService: Sendable {
     let nodes: NodeKeeper
     let changed: ChangeSignal
     private let clocks: any Clocks
+    /// Checks a caller's mark against the state just read, and returns its next mark.
+    typealias Review =
+        @Sendable (ProtoCatalogueMark, ProtoChanges) async throws -> ProtoCatalogueMark
+    private let review: Review
     private let gateways = Mutex(GatewayRevisions())
     /// Raised by each gateway's watch.
     private let progressed = ChangeSignal()
 
     init(
         consensus: any Consensus, mirror: SystemMirror, nodes: NodeKeeper, changed: ChangeSignal,
-        clocks: any Clocks
+        clocks: any Clocks, review: @escaping Review
     ) {
+        self.review = review
         self.consensus = consensus
         self.mirror = mirror
         self.nodes = nodes
@@ -54,8 +59,16 @@ final class WatchService: Sendable {
         guard answer.failure == .none else {
             throw WireFailure(.internalError, answer.failure.summary(answer.detail))
         }
+        // The heartbeat's refusal alone would let an old gateway serve for a moment at each start.
+        let version = max(FeatureVersion.firstRelease, Int(request.featureVersion))
+        if let refusal = nodes.refusal(ofVersion: version) {
+            throw WireFailure(.forbidden, refusal)
+        }
+        let mark =
+            call.peer.role == .coordinator ? nil : try await review(request.seen, answer.changes)
         return .with { reply in
             reply.status = .done
+            if let mark { reply.mark = mark }
             if answer.changes.revision != request.revision || answer.changes.isFull {
                 reply.changes = answer.changes
             }

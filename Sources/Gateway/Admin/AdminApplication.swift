@@ -24,6 +24,7 @@ final class AdminApplication: Sendable {
     private let fingerprint: @Sendable () -> String?
     /// As this gateway knows it by the watch.
     private let cluster: @Sendable () -> ClusterState
+    private let routes: [any AdminRoute]
     private let clocks: any Clocks
     private let logger: Logger
 
@@ -32,8 +33,9 @@ final class AdminApplication: Sendable {
         cluster: @escaping @Sendable () -> ClusterState, waitUntil: @escaping Wait,
         barrier: @escaping @Sendable (UInt64) async throws -> Void,
         report: @escaping @Sendable () async -> ClusterReport,
-        fingerprint: @escaping @Sendable () -> String?
+        fingerprint: @escaping @Sendable () -> String?, routes: [any AdminRoute] = []
     ) {
+        self.routes = routes
         self.catalogue = catalogue
         self.keys = keys
         self.clocks = clocks
@@ -57,6 +59,9 @@ final class AdminApplication: Sendable {
         let body = try await exchange.collect(
             identity.proof, bytesMax: GatewayLimits.adminBodyBytesMax,
             tooLarge: .entityTooLarge)
+        for route in routes {
+            if let reply = try await route.reply(to: exchange, body: body) { return reply }
+        }
         switch (head.method, head.path) {
         case ("GET", AdminPaths.status): return try Self.json(await report())
         case ("GET", AdminPaths.keys): return try Self.json(list())
@@ -74,7 +79,7 @@ final class AdminApplication: Sendable {
         }
     }
 
-    private static func json(_ value: some Encodable) throws -> Reply {
+    static func json(_ value: some Encodable) throws -> Reply {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
         let bytes = ByteBuffer(bytes: Array(try encoder.encode(value)))

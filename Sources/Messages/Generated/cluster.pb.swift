@@ -146,6 +146,10 @@ package nonisolated struct ProtoProposeRequest: Sendable {
   /// a serialized RangeCommand, or SystemCommand for range 0
   package var command: Data = Data()
 
+  /// The highest index of the range that the caller knows to be committed. A leader that has
+  /// committed less answers NOT_LEADER.
+  package var seenIndex: UInt64 = 0
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -179,6 +183,9 @@ package nonisolated struct ProtoQueryRequest: Sendable {
 
   /// a serialized RangeQuery or SystemQuery
   package var query: Data = Data()
+
+  /// as in ProposeRequest
+  package var seenIndex: UInt64 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -217,6 +224,9 @@ package nonisolated struct ProtoSweepRequest: Sendable {
 
   /// at most 1,000; none: for the fence alone
   package var chunks: [Data] = []
+
+  /// as in ProposeRequest
+  package var seenIndex: UInt64 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -374,6 +384,45 @@ package nonisolated struct ProtoHeartbeatReply: Sendable {
   package init() {}
 }
 
+package nonisolated struct ProtoRangePosition: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var range: UInt32 = 0
+
+  package var term: UInt64 = 0
+
+  package var index: UInt64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+/// The newest state of the catalogue that a storage node or gateway has seen: its high-water mark.
+package nonisolated struct ProtoCatalogueMark: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var incarnation: UInt64 = 0
+
+  package var timeline: UInt64 = 0
+
+  package var featureVersion: UInt32 = 0
+
+  /// committed entries of this timeline
+  package var positions: [ProtoRangePosition] = []
+
+  /// NodeIDs of the coordinators that may have them
+  package var voters: [Data] = []
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
 /// cluster.watch, answered by the system leader at once where there is something new, else within
 /// `wait_ms`.
 package nonisolated struct ProtoWatchRequest: Sendable {
@@ -394,63 +443,197 @@ package nonisolated struct ProtoWatchRequest: Sendable {
   /// Not a watch: the reply, a bare status, comes once no gateway serves by an older revision.
   package var barrier: UInt64 = 0
 
+  /// the newest that the caller supports; 0: release 0.1.0
+  package var featureVersion: UInt32 = 0
+
+  /// absent from coordinators
+  package var seen: ProtoCatalogueMark {
+    get {_seen ?? ProtoCatalogueMark()}
+    set {_seen = newValue}
+  }
+  /// Returns true if `seen` has been explicitly set.
+  package var hasSeen: Bool {self._seen != nil}
+  /// Clears the value of `seen`. Subsequent reads from it will return its default value.
+  package mutating func clearSeen() {self._seen = nil}
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+
+  fileprivate var _seen: ProtoCatalogueMark? = nil
+}
+
+package nonisolated struct ProtoWatchReply: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var status: ProtoCatalogueStatus = .unknown
+
+  package var leader: Data = Data()
+
+  /// absent: nothing new
+  package var changes: ProtoChanges {
+    get {_changes ?? ProtoChanges()}
+    set {_changes = newValue}
+  }
+  /// Returns true if `changes` has been explicitly set.
+  package var hasChanges: Bool {self._changes != nil}
+  /// Clears the value of `changes`. Subsequent reads from it will return its default value.
+  package mutating func clearChanges() {self._changes = nil}
+
+  /// all nodes, where liveness_version is new
+  package var liveness: [ProtoNodeLiveness] = []
+
+  package var livenessVersion: UInt64 = 0
+
+  package var leaderTerm: UInt64 = 0
+
+  /// beside leader: where it is, as far as is known
+  package var leaderAddress: String = String()
+
+  /// the caller's new mark; absent from release 0.1.0
+  package var mark: ProtoCatalogueMark {
+    get {_mark ?? ProtoCatalogueMark()}
+    set {_mark = newValue}
+  }
+  /// Returns true if `mark` has been explicitly set.
+  package var hasMark: Bool {self._mark != nil}
+  /// Clears the value of `mark`. Subsequent reads from it will return its default value.
+  package mutating func clearMark() {self._mark = nil}
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+
+  fileprivate var _changes: ProtoChanges? = nil
+  fileprivate var _mark: ProtoCatalogueMark? = nil
+}
+
+/// catalogue.compare: the system leader asks a coordinator whether its log has these entries.
+package nonisolated struct ProtoCompareRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var positions: [ProtoRangePosition] = []
+
+  /// The receiver has a newer catalogue than the leader, and is to stop before it is overwritten.
+  package var isAheadOfLeader: Bool = false
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 }
 
-package nonisolated struct ProtoWatchReply: @unchecked Sendable {
+package nonisolated struct ProtoCompareReply: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var status: ProtoCatalogueStatus {
-    get {_storage._status}
-    set {_uniqueStorage()._status = newValue}
-  }
+  package var timeline: UInt64 = 0
 
-  package var leader: Data {
-    get {_storage._leader}
-    set {_uniqueStorage()._leader = newValue}
-  }
+  /// ranges whose entry is in the log, or before its start
+  package var present: [UInt32] = []
 
-  /// absent: nothing new
-  package var changes: ProtoChanges {
-    get {_storage._changes ?? ProtoChanges()}
-    set {_uniqueStorage()._changes = newValue}
-  }
-  /// Returns true if `changes` has been explicitly set.
-  package var hasChanges: Bool {_storage._changes != nil}
-  /// Clears the value of `changes`. Subsequent reads from it will return its default value.
-  package mutating func clearChanges() {_uniqueStorage()._changes = nil}
-
-  /// all nodes, where liveness_version is new
-  package var liveness: [ProtoNodeLiveness] {
-    get {_storage._liveness}
-    set {_uniqueStorage()._liveness = newValue}
-  }
-
-  package var livenessVersion: UInt64 {
-    get {_storage._livenessVersion}
-    set {_uniqueStorage()._livenessVersion = newValue}
-  }
-
-  package var leaderTerm: UInt64 {
-    get {_storage._leaderTerm}
-    set {_uniqueStorage()._leaderTerm = newValue}
-  }
-
-  /// beside leader: where it is, as far as is known
-  package var leaderAddress: String {
-    get {_storage._leaderAddress}
-    set {_uniqueStorage()._leaderAddress = newValue}
-  }
+  /// ranges that it leads, confirmed by a quorum, without it
+  package var absentAsLeader: [UInt32] = []
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
+}
 
-  fileprivate var _storage = _StorageClass.defaultInstance
+/// cluster.control: an operator's decision, to the system leader. Release 0.1.0 does not know it.
+package nonisolated struct ProtoControlRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var action: ProtoControlRequest.Action = .unknown
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package nonisolated enum Action: SwiftProtobuf.Enum, Swift.CaseIterable {
+    package typealias RawValue = Int
+    case unknown // = 0
+    case finalizeUpgrade // = 1
+    case acceptRollback // = 2
+    case UNRECOGNIZED(Int)
+
+    package init() {
+      self = .unknown
+    }
+
+    package init?(rawValue: Int) {
+      switch rawValue {
+      case 0: self = .unknown
+      case 1: self = .finalizeUpgrade
+      case 2: self = .acceptRollback
+      default: self = .UNRECOGNIZED(rawValue)
+      }
+    }
+
+    package var rawValue: Int {
+      switch self {
+      case .unknown: return 0
+      case .finalizeUpgrade: return 1
+      case .acceptRollback: return 2
+      case .UNRECOGNIZED(let i): return i
+      }
+    }
+
+    // The compiler won't synthesize support with the UNRECOGNIZED case.
+    package static let allCases: [ProtoControlRequest.Action] = [
+      .unknown,
+      .finalizeUpgrade,
+      .acceptRollback,
+    ]
+
+  }
+
+  package init() {}
+}
+
+package nonisolated struct ProtoControlReply: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var status: ProtoCatalogueStatus = .unknown
+
+  package var leader: Data = Data()
+
+  /// not empty: nothing was done, and why
+  package var refusal: String = String()
+
+  /// of the system range, afterwards
+  package var revision: UInt64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+package nonisolated struct ProtoUpgradeStatus: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var activeVersion: UInt32 = 0
+
+  /// the newest that any node supports
+  package var targetVersion: UInt32 = 0
+
+  /// NodeIDs that do not support it
+  package var blockers: [Data] = []
+
+  /// 0: not scheduled
+  package var finalizeAtMs: Int64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
 }
 
 /// cluster.status: for `dstnode status`; any coordinator, about itself and what it knows.
@@ -497,72 +680,60 @@ package nonisolated struct ProtoGroupStatus: Sendable {
   package init() {}
 }
 
-package nonisolated struct ProtoStatusReply: @unchecked Sendable {
+package nonisolated struct ProtoStatusReply: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var node: Data {
-    get {_storage._node}
-    set {_uniqueStorage()._node = newValue}
-  }
+  package var node: Data = Data()
 
-  package var cluster: Data {
-    get {_storage._cluster}
-    set {_uniqueStorage()._cluster = newValue}
-  }
+  package var cluster: Data = Data()
 
-  package var clusterName: String {
-    get {_storage._clusterName}
-    set {_uniqueStorage()._clusterName = newValue}
-  }
+  package var clusterName: String = String()
 
-  package var isSystemLeader: Bool {
-    get {_storage._isSystemLeader}
-    set {_uniqueStorage()._isSystemLeader = newValue}
-  }
+  package var isSystemLeader: Bool = false
 
-  package var groups: [ProtoGroupStatus] {
-    get {_storage._groups}
-    set {_uniqueStorage()._groups = newValue}
-  }
+  package var groups: [ProtoGroupStatus] = []
 
   /// nodes and partitions; from the system leader only
   package var state: ProtoChanges {
-    get {_storage._state ?? ProtoChanges()}
-    set {_uniqueStorage()._state = newValue}
+    get {_state ?? ProtoChanges()}
+    set {_state = newValue}
   }
   /// Returns true if `state` has been explicitly set.
-  package var hasState: Bool {_storage._state != nil}
+  package var hasState: Bool {self._state != nil}
   /// Clears the value of `state`. Subsequent reads from it will return its default value.
-  package mutating func clearState() {_uniqueStorage()._state = nil}
+  package mutating func clearState() {self._state = nil}
 
   /// from the system leader only
-  package var liveness: [ProtoNodeLiveness] {
-    get {_storage._liveness}
-    set {_uniqueStorage()._liveness = newValue}
-  }
+  package var liveness: [ProtoNodeLiveness] = []
 
-  package var problems: [ProtoNodeProblem] {
-    get {_storage._problems}
-    set {_uniqueStorage()._problems = newValue}
-  }
+  package var problems: [ProtoNodeProblem] = []
 
-  package var partitionsMoving: UInt64 {
-    get {_storage._partitionsMoving}
-    set {_uniqueStorage()._partitionsMoving = newValue}
-  }
+  package var partitionsMoving: UInt64 = 0
 
-  package var underReplicatedPartitions: UInt64 {
-    get {_storage._underReplicatedPartitions}
-    set {_uniqueStorage()._underReplicatedPartitions = newValue}
+  package var underReplicatedPartitions: UInt64 = 0
+
+  /// from the system leader only
+  package var upgrade: ProtoUpgradeStatus {
+    get {_upgrade ?? ProtoUpgradeStatus()}
+    set {_upgrade = newValue}
   }
+  /// Returns true if `upgrade` has been explicitly set.
+  package var hasUpgrade: Bool {self._upgrade != nil}
+  /// Clears the value of `upgrade`. Subsequent reads from it will return its default value.
+  package mutating func clearUpgrade() {self._upgrade = nil}
+
+  /// From the system leader only: the catalogue is older than nodes have seen, and requests are
+  /// refused. Says why, and what to do.
+  package var unresolvedRollback: String = String()
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _storage = _StorageClass.defaultInstance
+  fileprivate var _state: ProtoChanges? = nil
+  fileprivate var _upgrade: ProtoUpgradeStatus? = nil
 }
 
 package nonisolated struct ProtoNodeProblem: Sendable {
@@ -593,7 +764,7 @@ nonisolated extension ProtoNodeState: SwiftProtobuf._ProtoNameProviding {
 
 nonisolated extension ProtoProposeRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ProposeRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{1}command\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{1}command\0\u{3}seen_index\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -603,6 +774,7 @@ nonisolated extension ProtoProposeRequest: SwiftProtobuf.Message, SwiftProtobuf.
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularUInt32Field(value: &self.range) }()
       case 2: try { try decoder.decodeSingularBytesField(value: &self.command) }()
+      case 3: try { try decoder.decodeSingularUInt64Field(value: &self.seenIndex) }()
       default: break
       }
     }
@@ -615,12 +787,16 @@ nonisolated extension ProtoProposeRequest: SwiftProtobuf.Message, SwiftProtobuf.
     if !self.command.isEmpty {
       try visitor.visitSingularBytesField(value: self.command, fieldNumber: 2)
     }
+    if self.seenIndex != 0 {
+      try visitor.visitSingularUInt64Field(value: self.seenIndex, fieldNumber: 3)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoProposeRequest, rhs: ProtoProposeRequest) -> Bool {
     if lhs.range != rhs.range {return false}
     if lhs.command != rhs.command {return false}
+    if lhs.seenIndex != rhs.seenIndex {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -668,7 +844,7 @@ nonisolated extension ProtoProposeReply: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension ProtoQueryRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".QueryRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{1}query\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{1}query\0\u{3}seen_index\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -678,6 +854,7 @@ nonisolated extension ProtoQueryRequest: SwiftProtobuf.Message, SwiftProtobuf._M
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularUInt32Field(value: &self.range) }()
       case 2: try { try decoder.decodeSingularBytesField(value: &self.query) }()
+      case 3: try { try decoder.decodeSingularUInt64Field(value: &self.seenIndex) }()
       default: break
       }
     }
@@ -690,12 +867,16 @@ nonisolated extension ProtoQueryRequest: SwiftProtobuf.Message, SwiftProtobuf._M
     if !self.query.isEmpty {
       try visitor.visitSingularBytesField(value: self.query, fieldNumber: 2)
     }
+    if self.seenIndex != 0 {
+      try visitor.visitSingularUInt64Field(value: self.seenIndex, fieldNumber: 3)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoQueryRequest, rhs: ProtoQueryRequest) -> Bool {
     if lhs.range != rhs.range {return false}
     if lhs.query != rhs.query {return false}
+    if lhs.seenIndex != rhs.seenIndex {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -743,7 +924,7 @@ nonisolated extension ProtoQueryReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoSweepRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SweepRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{3}time_ms\0\u{1}chunks\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{3}time_ms\0\u{1}chunks\0\u{3}seen_index\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -754,6 +935,7 @@ nonisolated extension ProtoSweepRequest: SwiftProtobuf.Message, SwiftProtobuf._M
       case 1: try { try decoder.decodeSingularUInt32Field(value: &self.range) }()
       case 2: try { try decoder.decodeSingularInt64Field(value: &self.timeMs) }()
       case 3: try { try decoder.decodeRepeatedBytesField(value: &self.chunks) }()
+      case 4: try { try decoder.decodeSingularUInt64Field(value: &self.seenIndex) }()
       default: break
       }
     }
@@ -769,6 +951,9 @@ nonisolated extension ProtoSweepRequest: SwiftProtobuf.Message, SwiftProtobuf._M
     if !self.chunks.isEmpty {
       try visitor.visitRepeatedBytesField(value: self.chunks, fieldNumber: 3)
     }
+    if self.seenIndex != 0 {
+      try visitor.visitSingularUInt64Field(value: self.seenIndex, fieldNumber: 4)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -776,6 +961,7 @@ nonisolated extension ProtoSweepRequest: SwiftProtobuf.Message, SwiftProtobuf._M
     if lhs.range != rhs.range {return false}
     if lhs.timeMs != rhs.timeMs {return false}
     if lhs.chunks != rhs.chunks {return false}
+    if lhs.seenIndex != rhs.seenIndex {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1081,9 +1267,99 @@ nonisolated extension ProtoHeartbeatReply: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
+nonisolated extension ProtoRangePosition: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".RangePosition"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{1}term\0\u{1}index\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt32Field(value: &self.range) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.term) }()
+      case 3: try { try decoder.decodeSingularUInt64Field(value: &self.index) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.range != 0 {
+      try visitor.visitSingularUInt32Field(value: self.range, fieldNumber: 1)
+    }
+    if self.term != 0 {
+      try visitor.visitSingularUInt64Field(value: self.term, fieldNumber: 2)
+    }
+    if self.index != 0 {
+      try visitor.visitSingularUInt64Field(value: self.index, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoRangePosition, rhs: ProtoRangePosition) -> Bool {
+    if lhs.range != rhs.range {return false}
+    if lhs.term != rhs.term {return false}
+    if lhs.index != rhs.index {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoCatalogueMark: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".CatalogueMark"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}incarnation\0\u{1}timeline\0\u{3}feature_version\0\u{1}positions\0\u{1}voters\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.incarnation) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.timeline) }()
+      case 3: try { try decoder.decodeSingularUInt32Field(value: &self.featureVersion) }()
+      case 4: try { try decoder.decodeRepeatedMessageField(value: &self.positions) }()
+      case 5: try { try decoder.decodeRepeatedBytesField(value: &self.voters) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.incarnation != 0 {
+      try visitor.visitSingularUInt64Field(value: self.incarnation, fieldNumber: 1)
+    }
+    if self.timeline != 0 {
+      try visitor.visitSingularUInt64Field(value: self.timeline, fieldNumber: 2)
+    }
+    if self.featureVersion != 0 {
+      try visitor.visitSingularUInt32Field(value: self.featureVersion, fieldNumber: 3)
+    }
+    if !self.positions.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.positions, fieldNumber: 4)
+    }
+    if !self.voters.isEmpty {
+      try visitor.visitRepeatedBytesField(value: self.voters, fieldNumber: 5)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoCatalogueMark, rhs: ProtoCatalogueMark) -> Bool {
+    if lhs.incarnation != rhs.incarnation {return false}
+    if lhs.timeline != rhs.timeline {return false}
+    if lhs.featureVersion != rhs.featureVersion {return false}
+    if lhs.positions != rhs.positions {return false}
+    if lhs.voters != rhs.voters {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
 nonisolated extension ProtoWatchRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".WatchRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}revision\0\u{3}liveness_version\0\u{3}wait_ms\0\u{3}leader_term\0\u{1}barrier\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}revision\0\u{3}liveness_version\0\u{3}wait_ms\0\u{3}leader_term\0\u{1}barrier\0\u{3}feature_version\0\u{1}seen\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1096,12 +1372,18 @@ nonisolated extension ProtoWatchRequest: SwiftProtobuf.Message, SwiftProtobuf._M
       case 3: try { try decoder.decodeSingularUInt32Field(value: &self.waitMs) }()
       case 4: try { try decoder.decodeSingularUInt64Field(value: &self.leaderTerm) }()
       case 5: try { try decoder.decodeSingularUInt64Field(value: &self.barrier) }()
+      case 6: try { try decoder.decodeSingularUInt32Field(value: &self.featureVersion) }()
+      case 7: try { try decoder.decodeSingularMessageField(value: &self._seen) }()
       default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
     if self.revision != 0 {
       try visitor.visitSingularUInt64Field(value: self.revision, fieldNumber: 1)
     }
@@ -1117,6 +1399,12 @@ nonisolated extension ProtoWatchRequest: SwiftProtobuf.Message, SwiftProtobuf._M
     if self.barrier != 0 {
       try visitor.visitSingularUInt64Field(value: self.barrier, fieldNumber: 5)
     }
+    if self.featureVersion != 0 {
+      try visitor.visitSingularUInt32Field(value: self.featureVersion, fieldNumber: 6)
+    }
+    try { if let v = self._seen {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1126,6 +1414,8 @@ nonisolated extension ProtoWatchRequest: SwiftProtobuf.Message, SwiftProtobuf._M
     if lhs.waitMs != rhs.waitMs {return false}
     if lhs.leaderTerm != rhs.leaderTerm {return false}
     if lhs.barrier != rhs.barrier {return false}
+    if lhs.featureVersion != rhs.featureVersion {return false}
+    if lhs._seen != rhs._seen {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1133,111 +1423,267 @@ nonisolated extension ProtoWatchRequest: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension ProtoWatchReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".WatchReply"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}leader\0\u{1}changes\0\u{1}liveness\0\u{3}liveness_version\0\u{3}leader_term\0\u{3}leader_address\0")
-
-  fileprivate class _StorageClass {
-    var _status: ProtoCatalogueStatus = .unknown
-    var _leader: Data = Data()
-    var _changes: ProtoChanges? = nil
-    var _liveness: [ProtoNodeLiveness] = []
-    var _livenessVersion: UInt64 = 0
-    var _leaderTerm: UInt64 = 0
-    var _leaderAddress: String = String()
-
-      // This property is used as the initial default value for new instances of the type.
-      // The type itself is protecting the reference to its storage via CoW semantics.
-      // This will force a copy to be made of this reference when the first mutation occurs;
-      // hence, it is safe to mark this as `nonisolated(unsafe)`.
-      static nonisolated(unsafe) let defaultInstance = _StorageClass()
-
-    private init() {}
-
-    init(copying source: _StorageClass) {
-      _status = source._status
-      _leader = source._leader
-      _changes = source._changes
-      _liveness = source._liveness
-      _livenessVersion = source._livenessVersion
-      _leaderTerm = source._leaderTerm
-      _leaderAddress = source._leaderAddress
-    }
-  }
-
-  fileprivate mutating func _uniqueStorage() -> _StorageClass {
-    if !isKnownUniquelyReferenced(&_storage) {
-      _storage = _StorageClass(copying: _storage)
-    }
-    return _storage
-  }
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}leader\0\u{1}changes\0\u{1}liveness\0\u{3}liveness_version\0\u{3}leader_term\0\u{3}leader_address\0\u{1}mark\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    _ = _uniqueStorage()
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      while let fieldNumber = try decoder.nextFieldNumber() {
-        // The use of inline closures is to circumvent an issue where the compiler
-        // allocates stack space for every case branch when no optimizations are
-        // enabled. https://github.com/apple/swift-protobuf/issues/1034
-        switch fieldNumber {
-        case 1: try { try decoder.decodeSingularEnumField(value: &_storage._status) }()
-        case 2: try { try decoder.decodeSingularBytesField(value: &_storage._leader) }()
-        case 3: try { try decoder.decodeSingularMessageField(value: &_storage._changes) }()
-        case 4: try { try decoder.decodeRepeatedMessageField(value: &_storage._liveness) }()
-        case 5: try { try decoder.decodeSingularUInt64Field(value: &_storage._livenessVersion) }()
-        case 6: try { try decoder.decodeSingularUInt64Field(value: &_storage._leaderTerm) }()
-        case 7: try { try decoder.decodeSingularStringField(value: &_storage._leaderAddress) }()
-        default: break
-        }
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularEnumField(value: &self.status) }()
+      case 2: try { try decoder.decodeSingularBytesField(value: &self.leader) }()
+      case 3: try { try decoder.decodeSingularMessageField(value: &self._changes) }()
+      case 4: try { try decoder.decodeRepeatedMessageField(value: &self.liveness) }()
+      case 5: try { try decoder.decodeSingularUInt64Field(value: &self.livenessVersion) }()
+      case 6: try { try decoder.decodeSingularUInt64Field(value: &self.leaderTerm) }()
+      case 7: try { try decoder.decodeSingularStringField(value: &self.leaderAddress) }()
+      case 8: try { try decoder.decodeSingularMessageField(value: &self._mark) }()
+      default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every if/case branch local when no optimizations
-      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-      // https://github.com/apple/swift-protobuf/issues/1182
-      if _storage._status != .unknown {
-        try visitor.visitSingularEnumField(value: _storage._status, fieldNumber: 1)
-      }
-      if !_storage._leader.isEmpty {
-        try visitor.visitSingularBytesField(value: _storage._leader, fieldNumber: 2)
-      }
-      try { if let v = _storage._changes {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
-      } }()
-      if !_storage._liveness.isEmpty {
-        try visitor.visitRepeatedMessageField(value: _storage._liveness, fieldNumber: 4)
-      }
-      if _storage._livenessVersion != 0 {
-        try visitor.visitSingularUInt64Field(value: _storage._livenessVersion, fieldNumber: 5)
-      }
-      if _storage._leaderTerm != 0 {
-        try visitor.visitSingularUInt64Field(value: _storage._leaderTerm, fieldNumber: 6)
-      }
-      if !_storage._leaderAddress.isEmpty {
-        try visitor.visitSingularStringField(value: _storage._leaderAddress, fieldNumber: 7)
-      }
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if self.status != .unknown {
+      try visitor.visitSingularEnumField(value: self.status, fieldNumber: 1)
     }
+    if !self.leader.isEmpty {
+      try visitor.visitSingularBytesField(value: self.leader, fieldNumber: 2)
+    }
+    try { if let v = self._changes {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+    } }()
+    if !self.liveness.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.liveness, fieldNumber: 4)
+    }
+    if self.livenessVersion != 0 {
+      try visitor.visitSingularUInt64Field(value: self.livenessVersion, fieldNumber: 5)
+    }
+    if self.leaderTerm != 0 {
+      try visitor.visitSingularUInt64Field(value: self.leaderTerm, fieldNumber: 6)
+    }
+    if !self.leaderAddress.isEmpty {
+      try visitor.visitSingularStringField(value: self.leaderAddress, fieldNumber: 7)
+    }
+    try { if let v = self._mark {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoWatchReply, rhs: ProtoWatchReply) -> Bool {
-    if lhs._storage !== rhs._storage {
-      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
-        let _storage = _args.0
-        let rhs_storage = _args.1
-        if _storage._status != rhs_storage._status {return false}
-        if _storage._leader != rhs_storage._leader {return false}
-        if _storage._changes != rhs_storage._changes {return false}
-        if _storage._liveness != rhs_storage._liveness {return false}
-        if _storage._livenessVersion != rhs_storage._livenessVersion {return false}
-        if _storage._leaderTerm != rhs_storage._leaderTerm {return false}
-        if _storage._leaderAddress != rhs_storage._leaderAddress {return false}
-        return true
+    if lhs.status != rhs.status {return false}
+    if lhs.leader != rhs.leader {return false}
+    if lhs._changes != rhs._changes {return false}
+    if lhs.liveness != rhs.liveness {return false}
+    if lhs.livenessVersion != rhs.livenessVersion {return false}
+    if lhs.leaderTerm != rhs.leaderTerm {return false}
+    if lhs.leaderAddress != rhs.leaderAddress {return false}
+    if lhs._mark != rhs._mark {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoCompareRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".CompareRequest"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}positions\0\u{3}is_ahead_of_leader\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedMessageField(value: &self.positions) }()
+      case 2: try { try decoder.decodeSingularBoolField(value: &self.isAheadOfLeader) }()
+      default: break
       }
-      if !storagesAreEqual {return false}
     }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.positions.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.positions, fieldNumber: 1)
+    }
+    if self.isAheadOfLeader != false {
+      try visitor.visitSingularBoolField(value: self.isAheadOfLeader, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoCompareRequest, rhs: ProtoCompareRequest) -> Bool {
+    if lhs.positions != rhs.positions {return false}
+    if lhs.isAheadOfLeader != rhs.isAheadOfLeader {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoCompareReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".CompareReply"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}timeline\0\u{1}present\0\u{3}absent_as_leader\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.timeline) }()
+      case 2: try { try decoder.decodeRepeatedUInt32Field(value: &self.present) }()
+      case 3: try { try decoder.decodeRepeatedUInt32Field(value: &self.absentAsLeader) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.timeline != 0 {
+      try visitor.visitSingularUInt64Field(value: self.timeline, fieldNumber: 1)
+    }
+    if !self.present.isEmpty {
+      try visitor.visitPackedUInt32Field(value: self.present, fieldNumber: 2)
+    }
+    if !self.absentAsLeader.isEmpty {
+      try visitor.visitPackedUInt32Field(value: self.absentAsLeader, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoCompareReply, rhs: ProtoCompareReply) -> Bool {
+    if lhs.timeline != rhs.timeline {return false}
+    if lhs.present != rhs.present {return false}
+    if lhs.absentAsLeader != rhs.absentAsLeader {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoControlRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".ControlRequest"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}action\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularEnumField(value: &self.action) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.action != .unknown {
+      try visitor.visitSingularEnumField(value: self.action, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoControlRequest, rhs: ProtoControlRequest) -> Bool {
+    if lhs.action != rhs.action {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoControlRequest.Action: SwiftProtobuf._ProtoNameProviding {
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0ACTION_UNKNOWN\0\u{1}ACTION_FINALIZE_UPGRADE\0\u{1}ACTION_ACCEPT_ROLLBACK\0")
+}
+
+nonisolated extension ProtoControlReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".ControlReply"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}leader\0\u{1}refusal\0\u{1}revision\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularEnumField(value: &self.status) }()
+      case 2: try { try decoder.decodeSingularBytesField(value: &self.leader) }()
+      case 3: try { try decoder.decodeSingularStringField(value: &self.refusal) }()
+      case 4: try { try decoder.decodeSingularUInt64Field(value: &self.revision) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.status != .unknown {
+      try visitor.visitSingularEnumField(value: self.status, fieldNumber: 1)
+    }
+    if !self.leader.isEmpty {
+      try visitor.visitSingularBytesField(value: self.leader, fieldNumber: 2)
+    }
+    if !self.refusal.isEmpty {
+      try visitor.visitSingularStringField(value: self.refusal, fieldNumber: 3)
+    }
+    if self.revision != 0 {
+      try visitor.visitSingularUInt64Field(value: self.revision, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoControlReply, rhs: ProtoControlReply) -> Bool {
+    if lhs.status != rhs.status {return false}
+    if lhs.leader != rhs.leader {return false}
+    if lhs.refusal != rhs.refusal {return false}
+    if lhs.revision != rhs.revision {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoUpgradeStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".UpgradeStatus"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}active_version\0\u{3}target_version\0\u{1}blockers\0\u{3}finalize_at_ms\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt32Field(value: &self.activeVersion) }()
+      case 2: try { try decoder.decodeSingularUInt32Field(value: &self.targetVersion) }()
+      case 3: try { try decoder.decodeRepeatedBytesField(value: &self.blockers) }()
+      case 4: try { try decoder.decodeSingularInt64Field(value: &self.finalizeAtMs) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.activeVersion != 0 {
+      try visitor.visitSingularUInt32Field(value: self.activeVersion, fieldNumber: 1)
+    }
+    if self.targetVersion != 0 {
+      try visitor.visitSingularUInt32Field(value: self.targetVersion, fieldNumber: 2)
+    }
+    if !self.blockers.isEmpty {
+      try visitor.visitRepeatedBytesField(value: self.blockers, fieldNumber: 3)
+    }
+    if self.finalizeAtMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.finalizeAtMs, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoUpgradeStatus, rhs: ProtoUpgradeStatus) -> Bool {
+    if lhs.activeVersion != rhs.activeVersion {return false}
+    if lhs.targetVersion != rhs.targetVersion {return false}
+    if lhs.blockers != rhs.blockers {return false}
+    if lhs.finalizeAtMs != rhs.finalizeAtMs {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1339,132 +1785,88 @@ nonisolated extension ProtoGroupStatus: SwiftProtobuf.Message, SwiftProtobuf._Me
 
 nonisolated extension ProtoStatusReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".StatusReply"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}cluster\0\u{3}cluster_name\0\u{3}is_system_leader\0\u{1}groups\0\u{1}state\0\u{1}liveness\0\u{1}problems\0\u{3}partitions_moving\0\u{3}under_replicated_partitions\0")
-
-  fileprivate class _StorageClass {
-    var _node: Data = Data()
-    var _cluster: Data = Data()
-    var _clusterName: String = String()
-    var _isSystemLeader: Bool = false
-    var _groups: [ProtoGroupStatus] = []
-    var _state: ProtoChanges? = nil
-    var _liveness: [ProtoNodeLiveness] = []
-    var _problems: [ProtoNodeProblem] = []
-    var _partitionsMoving: UInt64 = 0
-    var _underReplicatedPartitions: UInt64 = 0
-
-      // This property is used as the initial default value for new instances of the type.
-      // The type itself is protecting the reference to its storage via CoW semantics.
-      // This will force a copy to be made of this reference when the first mutation occurs;
-      // hence, it is safe to mark this as `nonisolated(unsafe)`.
-      static nonisolated(unsafe) let defaultInstance = _StorageClass()
-
-    private init() {}
-
-    init(copying source: _StorageClass) {
-      _node = source._node
-      _cluster = source._cluster
-      _clusterName = source._clusterName
-      _isSystemLeader = source._isSystemLeader
-      _groups = source._groups
-      _state = source._state
-      _liveness = source._liveness
-      _problems = source._problems
-      _partitionsMoving = source._partitionsMoving
-      _underReplicatedPartitions = source._underReplicatedPartitions
-    }
-  }
-
-  fileprivate mutating func _uniqueStorage() -> _StorageClass {
-    if !isKnownUniquelyReferenced(&_storage) {
-      _storage = _StorageClass(copying: _storage)
-    }
-    return _storage
-  }
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}cluster\0\u{3}cluster_name\0\u{3}is_system_leader\0\u{1}groups\0\u{1}state\0\u{1}liveness\0\u{1}problems\0\u{3}partitions_moving\0\u{3}under_replicated_partitions\0\u{1}upgrade\0\u{3}unresolved_rollback\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    _ = _uniqueStorage()
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      while let fieldNumber = try decoder.nextFieldNumber() {
-        // The use of inline closures is to circumvent an issue where the compiler
-        // allocates stack space for every case branch when no optimizations are
-        // enabled. https://github.com/apple/swift-protobuf/issues/1034
-        switch fieldNumber {
-        case 1: try { try decoder.decodeSingularBytesField(value: &_storage._node) }()
-        case 2: try { try decoder.decodeSingularBytesField(value: &_storage._cluster) }()
-        case 3: try { try decoder.decodeSingularStringField(value: &_storage._clusterName) }()
-        case 4: try { try decoder.decodeSingularBoolField(value: &_storage._isSystemLeader) }()
-        case 5: try { try decoder.decodeRepeatedMessageField(value: &_storage._groups) }()
-        case 6: try { try decoder.decodeSingularMessageField(value: &_storage._state) }()
-        case 7: try { try decoder.decodeRepeatedMessageField(value: &_storage._liveness) }()
-        case 8: try { try decoder.decodeRepeatedMessageField(value: &_storage._problems) }()
-        case 9: try { try decoder.decodeSingularUInt64Field(value: &_storage._partitionsMoving) }()
-        case 10: try { try decoder.decodeSingularUInt64Field(value: &_storage._underReplicatedPartitions) }()
-        default: break
-        }
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularBytesField(value: &self.node) }()
+      case 2: try { try decoder.decodeSingularBytesField(value: &self.cluster) }()
+      case 3: try { try decoder.decodeSingularStringField(value: &self.clusterName) }()
+      case 4: try { try decoder.decodeSingularBoolField(value: &self.isSystemLeader) }()
+      case 5: try { try decoder.decodeRepeatedMessageField(value: &self.groups) }()
+      case 6: try { try decoder.decodeSingularMessageField(value: &self._state) }()
+      case 7: try { try decoder.decodeRepeatedMessageField(value: &self.liveness) }()
+      case 8: try { try decoder.decodeRepeatedMessageField(value: &self.problems) }()
+      case 9: try { try decoder.decodeSingularUInt64Field(value: &self.partitionsMoving) }()
+      case 10: try { try decoder.decodeSingularUInt64Field(value: &self.underReplicatedPartitions) }()
+      case 11: try { try decoder.decodeSingularMessageField(value: &self._upgrade) }()
+      case 12: try { try decoder.decodeSingularStringField(value: &self.unresolvedRollback) }()
+      default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every if/case branch local when no optimizations
-      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-      // https://github.com/apple/swift-protobuf/issues/1182
-      if !_storage._node.isEmpty {
-        try visitor.visitSingularBytesField(value: _storage._node, fieldNumber: 1)
-      }
-      if !_storage._cluster.isEmpty {
-        try visitor.visitSingularBytesField(value: _storage._cluster, fieldNumber: 2)
-      }
-      if !_storage._clusterName.isEmpty {
-        try visitor.visitSingularStringField(value: _storage._clusterName, fieldNumber: 3)
-      }
-      if _storage._isSystemLeader != false {
-        try visitor.visitSingularBoolField(value: _storage._isSystemLeader, fieldNumber: 4)
-      }
-      if !_storage._groups.isEmpty {
-        try visitor.visitRepeatedMessageField(value: _storage._groups, fieldNumber: 5)
-      }
-      try { if let v = _storage._state {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
-      } }()
-      if !_storage._liveness.isEmpty {
-        try visitor.visitRepeatedMessageField(value: _storage._liveness, fieldNumber: 7)
-      }
-      if !_storage._problems.isEmpty {
-        try visitor.visitRepeatedMessageField(value: _storage._problems, fieldNumber: 8)
-      }
-      if _storage._partitionsMoving != 0 {
-        try visitor.visitSingularUInt64Field(value: _storage._partitionsMoving, fieldNumber: 9)
-      }
-      if _storage._underReplicatedPartitions != 0 {
-        try visitor.visitSingularUInt64Field(value: _storage._underReplicatedPartitions, fieldNumber: 10)
-      }
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if !self.node.isEmpty {
+      try visitor.visitSingularBytesField(value: self.node, fieldNumber: 1)
+    }
+    if !self.cluster.isEmpty {
+      try visitor.visitSingularBytesField(value: self.cluster, fieldNumber: 2)
+    }
+    if !self.clusterName.isEmpty {
+      try visitor.visitSingularStringField(value: self.clusterName, fieldNumber: 3)
+    }
+    if self.isSystemLeader != false {
+      try visitor.visitSingularBoolField(value: self.isSystemLeader, fieldNumber: 4)
+    }
+    if !self.groups.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.groups, fieldNumber: 5)
+    }
+    try { if let v = self._state {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
+    } }()
+    if !self.liveness.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.liveness, fieldNumber: 7)
+    }
+    if !self.problems.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.problems, fieldNumber: 8)
+    }
+    if self.partitionsMoving != 0 {
+      try visitor.visitSingularUInt64Field(value: self.partitionsMoving, fieldNumber: 9)
+    }
+    if self.underReplicatedPartitions != 0 {
+      try visitor.visitSingularUInt64Field(value: self.underReplicatedPartitions, fieldNumber: 10)
+    }
+    try { if let v = self._upgrade {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
+    } }()
+    if !self.unresolvedRollback.isEmpty {
+      try visitor.visitSingularStringField(value: self.unresolvedRollback, fieldNumber: 12)
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoStatusReply, rhs: ProtoStatusReply) -> Bool {
-    if lhs._storage !== rhs._storage {
-      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
-        let _storage = _args.0
-        let rhs_storage = _args.1
-        if _storage._node != rhs_storage._node {return false}
-        if _storage._cluster != rhs_storage._cluster {return false}
-        if _storage._clusterName != rhs_storage._clusterName {return false}
-        if _storage._isSystemLeader != rhs_storage._isSystemLeader {return false}
-        if _storage._groups != rhs_storage._groups {return false}
-        if _storage._state != rhs_storage._state {return false}
-        if _storage._liveness != rhs_storage._liveness {return false}
-        if _storage._problems != rhs_storage._problems {return false}
-        if _storage._partitionsMoving != rhs_storage._partitionsMoving {return false}
-        if _storage._underReplicatedPartitions != rhs_storage._underReplicatedPartitions {return false}
-        return true
-      }
-      if !storagesAreEqual {return false}
-    }
+    if lhs.node != rhs.node {return false}
+    if lhs.cluster != rhs.cluster {return false}
+    if lhs.clusterName != rhs.clusterName {return false}
+    if lhs.isSystemLeader != rhs.isSystemLeader {return false}
+    if lhs.groups != rhs.groups {return false}
+    if lhs._state != rhs._state {return false}
+    if lhs.liveness != rhs.liveness {return false}
+    if lhs.problems != rhs.problems {return false}
+    if lhs.partitionsMoving != rhs.partitionsMoving {return false}
+    if lhs.underReplicatedPartitions != rhs.underReplicatedPartitions {return false}
+    if lhs._upgrade != rhs._upgrade {return false}
+    if lhs.unresolvedRollback != rhs.unresolvedRollback {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -129,6 +129,9 @@ package nonisolated struct ProtoFormationProposal: Sendable {
   /// NodeID
   package var proposer: Data = Data()
 
+  /// 0 unless the cluster was restored or recovered
+  package var incarnation: UInt64 = 0
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -210,6 +213,12 @@ package nonisolated struct ProtoProbeReply: @unchecked Sendable {
   package var joinsOnly: Bool {
     get {_storage._joinsOnly}
     set {_uniqueStorage()._joinsOnly = newValue}
+  }
+
+  /// storage nodes report to this coordinator's incarnation
+  package var isInService: Bool {
+    get {_storage._isInService}
+    set {_uniqueStorage()._isInService = newValue}
   }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -383,7 +392,7 @@ nonisolated extension ProtoFormationMember: SwiftProtobuf.Message, SwiftProtobuf
 
 nonisolated extension ProtoFormationProposal: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".FormationProposal"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}cluster\0\u{3}cluster_name\0\u{1}members\0\u{1}settings\0\u{3}range_count\0\u{1}proposer\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}cluster\0\u{3}cluster_name\0\u{1}members\0\u{1}settings\0\u{3}range_count\0\u{1}proposer\0\u{1}incarnation\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -398,6 +407,7 @@ nonisolated extension ProtoFormationProposal: SwiftProtobuf.Message, SwiftProtob
       case 5: try { try decoder.decodeSingularMessageField(value: &self._settings) }()
       case 6: try { try decoder.decodeSingularUInt32Field(value: &self.rangeCount) }()
       case 7: try { try decoder.decodeSingularBytesField(value: &self.proposer) }()
+      case 8: try { try decoder.decodeSingularUInt64Field(value: &self.incarnation) }()
       default: break
       }
     }
@@ -429,6 +439,9 @@ nonisolated extension ProtoFormationProposal: SwiftProtobuf.Message, SwiftProtob
     if !self.proposer.isEmpty {
       try visitor.visitSingularBytesField(value: self.proposer, fieldNumber: 7)
     }
+    if self.incarnation != 0 {
+      try visitor.visitSingularUInt64Field(value: self.incarnation, fieldNumber: 8)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -440,6 +453,7 @@ nonisolated extension ProtoFormationProposal: SwiftProtobuf.Message, SwiftProtob
     if lhs._settings != rhs._settings {return false}
     if lhs.rangeCount != rhs.rangeCount {return false}
     if lhs.proposer != rhs.proposer {return false}
+    if lhs.incarnation != rhs.incarnation {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -486,7 +500,7 @@ nonisolated extension ProtoProbeRequest: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension ProtoProbeReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ProbeReply"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}phase\0\u{1}self\0\u{1}sees\0\u{1}proposal\0\u{1}withdrawn\0\u{3}cluster_name\0\u{3}joins_only\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}phase\0\u{1}self\0\u{1}sees\0\u{1}proposal\0\u{1}withdrawn\0\u{3}cluster_name\0\u{3}joins_only\0\u{3}is_in_service\0")
 
   fileprivate class _StorageClass {
     var _phase: ProtoFormationPhase = .unknown
@@ -496,6 +510,7 @@ nonisolated extension ProtoProbeReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
     var _withdrawn: [Data] = []
     var _clusterName: String = String()
     var _joinsOnly: Bool = false
+    var _isInService: Bool = false
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -513,6 +528,7 @@ nonisolated extension ProtoProbeReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
       _withdrawn = source._withdrawn
       _clusterName = source._clusterName
       _joinsOnly = source._joinsOnly
+      _isInService = source._isInService
     }
   }
 
@@ -538,6 +554,7 @@ nonisolated extension ProtoProbeReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
         case 5: try { try decoder.decodeRepeatedBytesField(value: &_storage._withdrawn) }()
         case 6: try { try decoder.decodeSingularStringField(value: &_storage._clusterName) }()
         case 7: try { try decoder.decodeSingularBoolField(value: &_storage._joinsOnly) }()
+        case 8: try { try decoder.decodeSingularBoolField(value: &_storage._isInService) }()
         default: break
         }
       }
@@ -571,6 +588,9 @@ nonisolated extension ProtoProbeReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
       if _storage._joinsOnly != false {
         try visitor.visitSingularBoolField(value: _storage._joinsOnly, fieldNumber: 7)
       }
+      if _storage._isInService != false {
+        try visitor.visitSingularBoolField(value: _storage._isInService, fieldNumber: 8)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -587,6 +607,7 @@ nonisolated extension ProtoProbeReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
         if _storage._withdrawn != rhs_storage._withdrawn {return false}
         if _storage._clusterName != rhs_storage._clusterName {return false}
         if _storage._joinsOnly != rhs_storage._joinsOnly {return false}
+        if _storage._isInService != rhs_storage._isInService {return false}
         return true
       }
       if !storagesAreEqual {return false}

@@ -122,6 +122,54 @@ package nonisolated enum ProtoMembership: SwiftProtobuf.Enum, Swift.CaseIterable
 
 }
 
+package nonisolated enum ProtoHoldCause: SwiftProtobuf.Enum, Swift.CaseIterable {
+  package typealias RawValue = Int
+  case `operator` // = 0
+
+  /// the coordinators' directories were replaced with older copies
+  case rollback // = 1
+
+  /// dstnode restore
+  case restore // = 2
+
+  /// dstnode recover
+  case recover // = 3
+  case UNRECOGNIZED(Int)
+
+  package init() {
+    self = .operator
+  }
+
+  package init?(rawValue: Int) {
+    switch rawValue {
+    case 0: self = .operator
+    case 1: self = .rollback
+    case 2: self = .restore
+    case 3: self = .recover
+    default: self = .UNRECOGNIZED(rawValue)
+    }
+  }
+
+  package var rawValue: Int {
+    switch self {
+    case .operator: return 0
+    case .rollback: return 1
+    case .restore: return 2
+    case .recover: return 3
+    case .UNRECOGNIZED(let i): return i
+    }
+  }
+
+  // The compiler won't synthesize support with the UNRECOGNIZED case.
+  package static let allCases: [ProtoHoldCause] = [
+    .operator,
+    .rollback,
+    .restore,
+    .recover,
+  ]
+
+}
+
 package nonisolated struct ProtoNode: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -150,11 +198,15 @@ package nonisolated struct ProtoNode: Sendable {
   /// of the program
   package var version: String = String()
 
-  /// Coordinators: the newest version of the catalogue's rules that the program knows; 0: 1.
+  /// The newest feature version that the binary supports. 0: a coordinator that has not reported
+  /// yet (1), or another role of release 0.1.0 (2).
   package var rules: UInt32 = 0
 
   /// Lost nodes: it drained, and goes on with that when it is back. Since version 2 of the rules.
   package var wasDraining: Bool = false
+
+  /// Coordinators: since when all nodes have supported the next feature version; 0: they do not.
+  package var upgradeReadyMs: Int64 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -482,112 +534,226 @@ package nonisolated struct ProtoChangePartitions: Sendable {
   package init() {}
 }
 
-package nonisolated struct ProtoSystemCommand: Sendable {
+/// While it is set, background work deletes nothing. Since feature version 3, like its commands.
+package nonisolated struct ProtoHold: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var isSet: Bool = false
+
+  package var cause: ProtoHoldCause = .operator
+
+  package var reason: String = String()
+
+  package var setMs: Int64 = 0
+
+  /// The last release. It accepts the loss of unreferenced chunks born before it, so the sweep
+  /// brake does not count them.
+  package var releasedMs: Int64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+package nonisolated struct ProtoSetHold: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var reason: String = String()
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+/// PRECONDITION_FAILED unless the cluster is on this timeline.
+package nonisolated struct ProtoReleaseHold: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var timeline: UInt64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+/// The catalogue goes on from an older state: sets the hold, and moves revision and epoch to
+/// `timeline` or beyond, so that every follower reloads. No effect unless `timeline` is higher.
+package nonisolated struct ProtoBeginTimeline: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var timeline: UInt64 = 0
+
+  package var cause: ProtoHoldCause = .operator
+
+  package var reason: String = String()
+
+  /// NodeIDs of coordinators to mark as left
+  package var remove: [Data] = []
+
+  /// restore and recover: added, and all others are marked as left
+  package var soleCoordinator: ProtoNode {
+    get {_soleCoordinator ?? ProtoNode()}
+    set {_soleCoordinator = newValue}
+  }
+  /// Returns true if `soleCoordinator` has been explicitly set.
+  package var hasSoleCoordinator: Bool {self._soleCoordinator != nil}
+  /// Clears the value of `soleCoordinator`. Subsequent reads from it will return its default value.
+  package mutating func clearSoleCoordinator() {self._soleCoordinator = nil}
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+
+  fileprivate var _soleCoordinator: ProtoNode? = nil
+}
+
+package nonisolated struct ProtoSystemCommand: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   /// CommandID
-  package var id: Data = Data()
+  package var id: Data {
+    get {_storage._id}
+    set {_uniqueStorage()._id = newValue}
+  }
 
-  package var timeMs: Int64 = 0
+  package var timeMs: Int64 {
+    get {_storage._timeMs}
+    set {_uniqueStorage()._timeMs = newValue}
+  }
 
-  package var kind: ProtoSystemCommand.OneOf_Kind? = nil
+  package var kind: OneOf_Kind? {
+    get {return _storage._kind}
+    set {_uniqueStorage()._kind = newValue}
+  }
 
   package var initialize: ProtoInitializeCluster {
     get {
-      if case .initialize(let v)? = kind {return v}
+      if case .initialize(let v)? = _storage._kind {return v}
       return ProtoInitializeCluster()
     }
-    set {kind = .initialize(newValue)}
+    set {_uniqueStorage()._kind = .initialize(newValue)}
   }
 
   package var putNode: ProtoPutNode {
     get {
-      if case .putNode(let v)? = kind {return v}
+      if case .putNode(let v)? = _storage._kind {return v}
       return ProtoPutNode()
     }
-    set {kind = .putNode(newValue)}
+    set {_uniqueStorage()._kind = .putNode(newValue)}
   }
 
   package var setMembership: ProtoSetMembership {
     get {
-      if case .setMembership(let v)? = kind {return v}
+      if case .setMembership(let v)? = _storage._kind {return v}
       return ProtoSetMembership()
     }
-    set {kind = .setMembership(newValue)}
+    set {_uniqueStorage()._kind = .setMembership(newValue)}
   }
 
   package var createBucket: ProtoCreateBucket {
     get {
-      if case .createBucket(let v)? = kind {return v}
+      if case .createBucket(let v)? = _storage._kind {return v}
       return ProtoCreateBucket()
     }
-    set {kind = .createBucket(newValue)}
+    set {_uniqueStorage()._kind = .createBucket(newValue)}
   }
 
   package var deleteBucket: ProtoDeleteBucket {
     get {
-      if case .deleteBucket(let v)? = kind {return v}
+      if case .deleteBucket(let v)? = _storage._kind {return v}
       return ProtoDeleteBucket()
     }
-    set {kind = .deleteBucket(newValue)}
+    set {_uniqueStorage()._kind = .deleteBucket(newValue)}
   }
 
   package var putAccessKey: ProtoPutAccessKey {
     get {
-      if case .putAccessKey(let v)? = kind {return v}
+      if case .putAccessKey(let v)? = _storage._kind {return v}
       return ProtoPutAccessKey()
     }
-    set {kind = .putAccessKey(newValue)}
+    set {_uniqueStorage()._kind = .putAccessKey(newValue)}
   }
 
   package var setAccessKeyEnabled: ProtoSetAccessKeyEnabled {
     get {
-      if case .setAccessKeyEnabled(let v)? = kind {return v}
+      if case .setAccessKeyEnabled(let v)? = _storage._kind {return v}
       return ProtoSetAccessKeyEnabled()
     }
-    set {kind = .setAccessKeyEnabled(newValue)}
+    set {_uniqueStorage()._kind = .setAccessKeyEnabled(newValue)}
   }
 
   package var deleteAccessKey: ProtoDeleteAccessKey {
     get {
-      if case .deleteAccessKey(let v)? = kind {return v}
+      if case .deleteAccessKey(let v)? = _storage._kind {return v}
       return ProtoDeleteAccessKey()
     }
-    set {kind = .deleteAccessKey(newValue)}
+    set {_uniqueStorage()._kind = .deleteAccessKey(newValue)}
   }
 
   package var changePartitions: ProtoChangePartitions {
     get {
-      if case .changePartitions(let v)? = kind {return v}
+      if case .changePartitions(let v)? = _storage._kind {return v}
       return ProtoChangePartitions()
     }
-    set {kind = .changePartitions(newValue)}
+    set {_uniqueStorage()._kind = .changePartitions(newValue)}
   }
 
   package var putJoinToken: ProtoPutJoinToken {
     get {
-      if case .putJoinToken(let v)? = kind {return v}
+      if case .putJoinToken(let v)? = _storage._kind {return v}
       return ProtoPutJoinToken()
     }
-    set {kind = .putJoinToken(newValue)}
+    set {_uniqueStorage()._kind = .putJoinToken(newValue)}
   }
 
   package var revokeJoinToken: ProtoRevokeJoinToken {
     get {
-      if case .revokeJoinToken(let v)? = kind {return v}
+      if case .revokeJoinToken(let v)? = _storage._kind {return v}
       return ProtoRevokeJoinToken()
     }
-    set {kind = .revokeJoinToken(newValue)}
+    set {_uniqueStorage()._kind = .revokeJoinToken(newValue)}
   }
 
   package var raiseRules: ProtoRaiseRules {
     get {
-      if case .raiseRules(let v)? = kind {return v}
+      if case .raiseRules(let v)? = _storage._kind {return v}
       return ProtoRaiseRules()
     }
-    set {kind = .raiseRules(newValue)}
+    set {_uniqueStorage()._kind = .raiseRules(newValue)}
+  }
+
+  package var setHold: ProtoSetHold {
+    get {
+      if case .setHold(let v)? = _storage._kind {return v}
+      return ProtoSetHold()
+    }
+    set {_uniqueStorage()._kind = .setHold(newValue)}
+  }
+
+  package var releaseHold: ProtoReleaseHold {
+    get {
+      if case .releaseHold(let v)? = _storage._kind {return v}
+      return ProtoReleaseHold()
+    }
+    set {_uniqueStorage()._kind = .releaseHold(newValue)}
+  }
+
+  package var beginTimeline: ProtoBeginTimeline {
+    get {
+      if case .beginTimeline(let v)? = _storage._kind {return v}
+      return ProtoBeginTimeline()
+    }
+    set {_uniqueStorage()._kind = .beginTimeline(newValue)}
   }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -605,10 +771,15 @@ package nonisolated struct ProtoSystemCommand: Sendable {
     case putJoinToken(ProtoPutJoinToken)
     case revokeJoinToken(ProtoRevokeJoinToken)
     case raiseRules(ProtoRaiseRules)
+    case setHold(ProtoSetHold)
+    case releaseHold(ProtoReleaseHold)
+    case beginTimeline(ProtoBeginTimeline)
 
   }
 
   package init() {}
+
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 package nonisolated struct ProtoSystemResult: Sendable {
@@ -702,51 +873,107 @@ package nonisolated struct ProtoGetChanges: Sendable {
   package init() {}
 }
 
-package nonisolated struct ProtoChanges: Sendable {
+package nonisolated struct ProtoChanges: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var revision: UInt64 = 0
+  package var revision: UInt64 {
+    get {_storage._revision}
+    set {_uniqueStorage()._revision = newValue}
+  }
 
   /// forget what you had
-  package var isFull: Bool = false
+  package var isFull: Bool {
+    get {_storage._isFull}
+    set {_uniqueStorage()._isFull = newValue}
+  }
 
-  package var epoch: UInt64 = 0
+  package var epoch: UInt64 {
+    get {_storage._epoch}
+    set {_uniqueStorage()._epoch = newValue}
+  }
 
   package var settings: ProtoSettings {
-    get {_settings ?? ProtoSettings()}
-    set {_settings = newValue}
+    get {_storage._settings ?? ProtoSettings()}
+    set {_uniqueStorage()._settings = newValue}
   }
   /// Returns true if `settings` has been explicitly set.
-  package var hasSettings: Bool {self._settings != nil}
+  package var hasSettings: Bool {_storage._settings != nil}
   /// Clears the value of `settings`. Subsequent reads from it will return its default value.
-  package mutating func clearSettings() {self._settings = nil}
+  package mutating func clearSettings() {_uniqueStorage()._settings = nil}
 
-  package var nodes: [ProtoNode] = []
+  package var nodes: [ProtoNode] {
+    get {_storage._nodes}
+    set {_uniqueStorage()._nodes = newValue}
+  }
 
-  package var partitions: [ProtoPartitionNodes] = []
+  package var partitions: [ProtoPartitionNodes] {
+    get {_storage._partitions}
+    set {_uniqueStorage()._partitions = newValue}
+  }
 
-  package var buckets: [ProtoBucket] = []
+  package var buckets: [ProtoBucket] {
+    get {_storage._buckets}
+    set {_uniqueStorage()._buckets = newValue}
+  }
 
-  package var deletedBuckets: [UInt64] = []
+  package var deletedBuckets: [UInt64] {
+    get {_storage._deletedBuckets}
+    set {_uniqueStorage()._deletedBuckets = newValue}
+  }
 
-  package var accessKeys: [ProtoAccessKey] = []
+  package var accessKeys: [ProtoAccessKey] {
+    get {_storage._accessKeys}
+    set {_uniqueStorage()._accessKeys = newValue}
+  }
 
-  package var deletedAccessKeys: [String] = []
+  package var deletedAccessKeys: [String] {
+    get {_storage._deletedAccessKeys}
+    set {_uniqueStorage()._deletedAccessKeys = newValue}
+  }
 
   /// all of them, if any changed
-  package var ranges: [ProtoRangeBounds] = []
+  package var ranges: [ProtoRangeBounds] {
+    get {_storage._ranges}
+    set {_uniqueStorage()._ranges = newValue}
+  }
 
-  package var cluster: Data = Data()
+  package var cluster: Data {
+    get {_storage._cluster}
+    set {_uniqueStorage()._cluster = newValue}
+  }
 
-  package var clusterName: String = String()
+  package var clusterName: String {
+    get {_storage._clusterName}
+    set {_uniqueStorage()._clusterName = newValue}
+  }
+
+  /// In every answer; release 0.1.0 sends none of them.
+  package var featureVersion: UInt32 {
+    get {_storage._featureVersion}
+    set {_uniqueStorage()._featureVersion = newValue}
+  }
+
+  package var timeline: UInt64 {
+    get {_storage._timeline}
+    set {_uniqueStorage()._timeline = newValue}
+  }
+
+  package var hold: ProtoHold {
+    get {_storage._hold ?? ProtoHold()}
+    set {_uniqueStorage()._hold = newValue}
+  }
+  /// Returns true if `hold` has been explicitly set.
+  package var hasHold: Bool {_storage._hold != nil}
+  /// Clears the value of `hold`. Subsequent reads from it will return its default value.
+  package mutating func clearHold() {_uniqueStorage()._hold = nil}
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _settings: ProtoSettings? = nil
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 package nonisolated struct ProtoGetJoinToken: Sendable {
@@ -844,64 +1071,55 @@ package nonisolated struct ProtoSystemQuery: Sendable {
   package init() {}
 }
 
-package nonisolated struct ProtoSystemAnswer: @unchecked Sendable {
+package nonisolated struct ProtoSystemAnswer: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var failure: ProtoCatalogueFailure {
-    get {_storage._failure}
-    set {_uniqueStorage()._failure = newValue}
-  }
+  package var failure: ProtoCatalogueFailure = .none
 
-  package var detail: String {
-    get {_storage._detail}
-    set {_uniqueStorage()._detail = newValue}
-  }
+  package var detail: String = String()
 
-  package var kind: OneOf_Kind? {
-    get {return _storage._kind}
-    set {_uniqueStorage()._kind = newValue}
-  }
+  package var kind: ProtoSystemAnswer.OneOf_Kind? = nil
 
   package var bucket: ProtoBucket {
     get {
-      if case .bucket(let v)? = _storage._kind {return v}
+      if case .bucket(let v)? = kind {return v}
       return ProtoBucket()
     }
-    set {_uniqueStorage()._kind = .bucket(newValue)}
+    set {kind = .bucket(newValue)}
   }
 
   package var buckets: ProtoBucketList {
     get {
-      if case .buckets(let v)? = _storage._kind {return v}
+      if case .buckets(let v)? = kind {return v}
       return ProtoBucketList()
     }
-    set {_uniqueStorage()._kind = .buckets(newValue)}
+    set {kind = .buckets(newValue)}
   }
 
   package var changes: ProtoChanges {
     get {
-      if case .changes(let v)? = _storage._kind {return v}
+      if case .changes(let v)? = kind {return v}
       return ProtoChanges()
     }
-    set {_uniqueStorage()._kind = .changes(newValue)}
+    set {kind = .changes(newValue)}
   }
 
   package var joinToken: ProtoJoinToken {
     get {
-      if case .joinToken(let v)? = _storage._kind {return v}
+      if case .joinToken(let v)? = kind {return v}
       return ProtoJoinToken()
     }
-    set {_uniqueStorage()._kind = .joinToken(newValue)}
+    set {kind = .joinToken(newValue)}
   }
 
   package var joinTokens: ProtoJoinTokenList {
     get {
-      if case .joinTokens(let v)? = _storage._kind {return v}
+      if case .joinTokens(let v)? = kind {return v}
       return ProtoJoinTokenList()
     }
-    set {_uniqueStorage()._kind = .joinTokens(newValue)}
+    set {kind = .joinTokens(newValue)}
   }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -916,8 +1134,6 @@ package nonisolated struct ProtoSystemAnswer: @unchecked Sendable {
   }
 
   package init() {}
-
-  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 // MARK: - Code below here is support for the SwiftProtobuf runtime.
@@ -932,9 +1148,13 @@ nonisolated extension ProtoMembership: SwiftProtobuf._ProtoNameProviding {
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0MEMBERSHIP_UNKNOWN\0\u{1}MEMBERSHIP_MEMBER\0\u{1}MEMBERSHIP_DRAINING\0\u{1}MEMBERSHIP_LOST\0\u{1}MEMBERSHIP_LEFT\0")
 }
 
+nonisolated extension ProtoHoldCause: SwiftProtobuf._ProtoNameProviding {
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0HOLD_CAUSE_OPERATOR\0\u{1}HOLD_CAUSE_ROLLBACK\0\u{1}HOLD_CAUSE_RESTORE\0\u{1}HOLD_CAUSE_RECOVER\0")
+}
+
 nonisolated extension ProtoNode: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Node"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}label\0\u{1}role\0\u{1}address\0\u{1}zone\0\u{3}capacity_bytes\0\u{1}membership\0\u{3}joined_ms\0\u{1}version\0\u{1}rules\0\u{3}was_draining\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}label\0\u{1}role\0\u{1}address\0\u{1}zone\0\u{3}capacity_bytes\0\u{1}membership\0\u{3}joined_ms\0\u{1}version\0\u{1}rules\0\u{3}was_draining\0\u{3}upgrade_ready_ms\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -953,6 +1173,7 @@ nonisolated extension ProtoNode: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
       case 9: try { try decoder.decodeSingularStringField(value: &self.version) }()
       case 10: try { try decoder.decodeSingularUInt32Field(value: &self.rules) }()
       case 11: try { try decoder.decodeSingularBoolField(value: &self.wasDraining) }()
+      case 12: try { try decoder.decodeSingularInt64Field(value: &self.upgradeReadyMs) }()
       default: break
       }
     }
@@ -992,6 +1213,9 @@ nonisolated extension ProtoNode: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
     if self.wasDraining != false {
       try visitor.visitSingularBoolField(value: self.wasDraining, fieldNumber: 11)
     }
+    if self.upgradeReadyMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.upgradeReadyMs, fieldNumber: 12)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1007,6 +1231,7 @@ nonisolated extension ProtoNode: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
     if lhs.version != rhs.version {return false}
     if lhs.rules != rhs.rules {return false}
     if lhs.wasDraining != rhs.wasDraining {return false}
+    if lhs.upgradeReadyMs != rhs.upgradeReadyMs {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1693,9 +1918,9 @@ nonisolated extension ProtoChangePartitions: SwiftProtobuf.Message, SwiftProtobu
   }
 }
 
-nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = _protobuf_package + ".SystemCommand"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{1}initialize\0\u{3}put_node\0\u{3}set_membership\0\u{3}create_bucket\0\u{3}delete_bucket\0\u{3}put_access_key\0\u{3}set_access_key_enabled\0\u{3}delete_access_key\0\u{3}change_partitions\0\u{3}put_join_token\0\u{3}revoke_join_token\0\u{3}raise_rules\0")
+nonisolated extension ProtoHold: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".Hold"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}is_set\0\u{1}cause\0\u{1}reason\0\u{3}set_ms\0\u{3}released_ms\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1703,164 +1928,121 @@ nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._
       // allocates stack space for every case branch when no optimizations are
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
-      case 1: try { try decoder.decodeSingularBytesField(value: &self.id) }()
-      case 2: try { try decoder.decodeSingularInt64Field(value: &self.timeMs) }()
-      case 3: try {
-        var v: ProtoInitializeCluster?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .initialize(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .initialize(v)
-        }
-      }()
-      case 4: try {
-        var v: ProtoPutNode?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .putNode(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .putNode(v)
-        }
-      }()
-      case 5: try {
-        var v: ProtoSetMembership?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .setMembership(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .setMembership(v)
-        }
-      }()
-      case 6: try {
-        var v: ProtoCreateBucket?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .createBucket(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .createBucket(v)
-        }
-      }()
-      case 7: try {
-        var v: ProtoDeleteBucket?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .deleteBucket(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .deleteBucket(v)
-        }
-      }()
-      case 8: try {
-        var v: ProtoPutAccessKey?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .putAccessKey(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .putAccessKey(v)
-        }
-      }()
-      case 9: try {
-        var v: ProtoSetAccessKeyEnabled?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .setAccessKeyEnabled(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .setAccessKeyEnabled(v)
-        }
-      }()
-      case 10: try {
-        var v: ProtoDeleteAccessKey?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .deleteAccessKey(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .deleteAccessKey(v)
-        }
-      }()
-      case 11: try {
-        var v: ProtoChangePartitions?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .changePartitions(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .changePartitions(v)
-        }
-      }()
-      case 12: try {
-        var v: ProtoPutJoinToken?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .putJoinToken(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .putJoinToken(v)
-        }
-      }()
-      case 13: try {
-        var v: ProtoRevokeJoinToken?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .revokeJoinToken(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .revokeJoinToken(v)
-        }
-      }()
-      case 14: try {
-        var v: ProtoRaiseRules?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .raiseRules(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .raiseRules(v)
-        }
-      }()
+      case 1: try { try decoder.decodeSingularBoolField(value: &self.isSet) }()
+      case 2: try { try decoder.decodeSingularEnumField(value: &self.cause) }()
+      case 3: try { try decoder.decodeSingularStringField(value: &self.reason) }()
+      case 4: try { try decoder.decodeSingularInt64Field(value: &self.setMs) }()
+      case 5: try { try decoder.decodeSingularInt64Field(value: &self.releasedMs) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.isSet != false {
+      try visitor.visitSingularBoolField(value: self.isSet, fieldNumber: 1)
+    }
+    if self.cause != .operator {
+      try visitor.visitSingularEnumField(value: self.cause, fieldNumber: 2)
+    }
+    if !self.reason.isEmpty {
+      try visitor.visitSingularStringField(value: self.reason, fieldNumber: 3)
+    }
+    if self.setMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.setMs, fieldNumber: 4)
+    }
+    if self.releasedMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.releasedMs, fieldNumber: 5)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoHold, rhs: ProtoHold) -> Bool {
+    if lhs.isSet != rhs.isSet {return false}
+    if lhs.cause != rhs.cause {return false}
+    if lhs.reason != rhs.reason {return false}
+    if lhs.setMs != rhs.setMs {return false}
+    if lhs.releasedMs != rhs.releasedMs {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoSetHold: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".SetHold"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}reason\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.reason) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.reason.isEmpty {
+      try visitor.visitSingularStringField(value: self.reason, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoSetHold, rhs: ProtoSetHold) -> Bool {
+    if lhs.reason != rhs.reason {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoReleaseHold: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".ReleaseHold"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}timeline\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.timeline) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.timeline != 0 {
+      try visitor.visitSingularUInt64Field(value: self.timeline, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoReleaseHold, rhs: ProtoReleaseHold) -> Bool {
+    if lhs.timeline != rhs.timeline {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoBeginTimeline: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".BeginTimeline"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}timeline\0\u{1}cause\0\u{1}reason\0\u{1}remove\0\u{3}sole_coordinator\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.timeline) }()
+      case 2: try { try decoder.decodeSingularEnumField(value: &self.cause) }()
+      case 3: try { try decoder.decodeSingularStringField(value: &self.reason) }()
+      case 4: try { try decoder.decodeRepeatedBytesField(value: &self.remove) }()
+      case 5: try { try decoder.decodeSingularMessageField(value: &self._soleCoordinator) }()
       default: break
       }
     }
@@ -1871,70 +2053,368 @@ nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._
     // allocates stack space for every if/case branch local when no optimizations
     // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
     // https://github.com/apple/swift-protobuf/issues/1182
-    if !self.id.isEmpty {
-      try visitor.visitSingularBytesField(value: self.id, fieldNumber: 1)
+    if self.timeline != 0 {
+      try visitor.visitSingularUInt64Field(value: self.timeline, fieldNumber: 1)
     }
-    if self.timeMs != 0 {
-      try visitor.visitSingularInt64Field(value: self.timeMs, fieldNumber: 2)
+    if self.cause != .operator {
+      try visitor.visitSingularEnumField(value: self.cause, fieldNumber: 2)
     }
-    switch self.kind {
-    case .initialize?: try {
-      guard case .initialize(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
-    }()
-    case .putNode?: try {
-      guard case .putNode(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
-    }()
-    case .setMembership?: try {
-      guard case .setMembership(let v)? = self.kind else { preconditionFailure() }
+    if !self.reason.isEmpty {
+      try visitor.visitSingularStringField(value: self.reason, fieldNumber: 3)
+    }
+    if !self.remove.isEmpty {
+      try visitor.visitRepeatedBytesField(value: self.remove, fieldNumber: 4)
+    }
+    try { if let v = self._soleCoordinator {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
-    }()
-    case .createBucket?: try {
-      guard case .createBucket(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
-    }()
-    case .deleteBucket?: try {
-      guard case .deleteBucket(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
-    }()
-    case .putAccessKey?: try {
-      guard case .putAccessKey(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
-    }()
-    case .setAccessKeyEnabled?: try {
-      guard case .setAccessKeyEnabled(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 9)
-    }()
-    case .deleteAccessKey?: try {
-      guard case .deleteAccessKey(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 10)
-    }()
-    case .changePartitions?: try {
-      guard case .changePartitions(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
-    }()
-    case .putJoinToken?: try {
-      guard case .putJoinToken(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 12)
-    }()
-    case .revokeJoinToken?: try {
-      guard case .revokeJoinToken(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
-    }()
-    case .raiseRules?: try {
-      guard case .raiseRules(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 14)
-    }()
-    case nil: break
+    } }()
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoBeginTimeline, rhs: ProtoBeginTimeline) -> Bool {
+    if lhs.timeline != rhs.timeline {return false}
+    if lhs.cause != rhs.cause {return false}
+    if lhs.reason != rhs.reason {return false}
+    if lhs.remove != rhs.remove {return false}
+    if lhs._soleCoordinator != rhs._soleCoordinator {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".SystemCommand"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{1}initialize\0\u{3}put_node\0\u{3}set_membership\0\u{3}create_bucket\0\u{3}delete_bucket\0\u{3}put_access_key\0\u{3}set_access_key_enabled\0\u{3}delete_access_key\0\u{3}change_partitions\0\u{3}put_join_token\0\u{3}revoke_join_token\0\u{3}raise_rules\0\u{3}set_hold\0\u{3}release_hold\0\u{3}begin_timeline\0")
+
+  fileprivate class _StorageClass {
+    var _id: Data = Data()
+    var _timeMs: Int64 = 0
+    var _kind: ProtoSystemCommand.OneOf_Kind?
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _id = source._id
+      _timeMs = source._timeMs
+      _kind = source._kind
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularBytesField(value: &_storage._id) }()
+        case 2: try { try decoder.decodeSingularInt64Field(value: &_storage._timeMs) }()
+        case 3: try {
+          var v: ProtoInitializeCluster?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .initialize(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .initialize(v)
+          }
+        }()
+        case 4: try {
+          var v: ProtoPutNode?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .putNode(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .putNode(v)
+          }
+        }()
+        case 5: try {
+          var v: ProtoSetMembership?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .setMembership(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .setMembership(v)
+          }
+        }()
+        case 6: try {
+          var v: ProtoCreateBucket?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .createBucket(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .createBucket(v)
+          }
+        }()
+        case 7: try {
+          var v: ProtoDeleteBucket?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .deleteBucket(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .deleteBucket(v)
+          }
+        }()
+        case 8: try {
+          var v: ProtoPutAccessKey?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .putAccessKey(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .putAccessKey(v)
+          }
+        }()
+        case 9: try {
+          var v: ProtoSetAccessKeyEnabled?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .setAccessKeyEnabled(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .setAccessKeyEnabled(v)
+          }
+        }()
+        case 10: try {
+          var v: ProtoDeleteAccessKey?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .deleteAccessKey(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .deleteAccessKey(v)
+          }
+        }()
+        case 11: try {
+          var v: ProtoChangePartitions?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .changePartitions(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .changePartitions(v)
+          }
+        }()
+        case 12: try {
+          var v: ProtoPutJoinToken?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .putJoinToken(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .putJoinToken(v)
+          }
+        }()
+        case 13: try {
+          var v: ProtoRevokeJoinToken?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .revokeJoinToken(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .revokeJoinToken(v)
+          }
+        }()
+        case 14: try {
+          var v: ProtoRaiseRules?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .raiseRules(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .raiseRules(v)
+          }
+        }()
+        case 15: try {
+          var v: ProtoSetHold?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .setHold(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .setHold(v)
+          }
+        }()
+        case 16: try {
+          var v: ProtoReleaseHold?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .releaseHold(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .releaseHold(v)
+          }
+        }()
+        case 17: try {
+          var v: ProtoBeginTimeline?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .beginTimeline(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .beginTimeline(v)
+          }
+        }()
+        default: break
+        }
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      if !_storage._id.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._id, fieldNumber: 1)
+      }
+      if _storage._timeMs != 0 {
+        try visitor.visitSingularInt64Field(value: _storage._timeMs, fieldNumber: 2)
+      }
+      switch _storage._kind {
+      case .initialize?: try {
+        guard case .initialize(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+      }()
+      case .putNode?: try {
+        guard case .putNode(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
+      }()
+      case .setMembership?: try {
+        guard case .setMembership(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
+      }()
+      case .createBucket?: try {
+        guard case .createBucket(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
+      }()
+      case .deleteBucket?: try {
+        guard case .deleteBucket(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
+      }()
+      case .putAccessKey?: try {
+        guard case .putAccessKey(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
+      }()
+      case .setAccessKeyEnabled?: try {
+        guard case .setAccessKeyEnabled(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 9)
+      }()
+      case .deleteAccessKey?: try {
+        guard case .deleteAccessKey(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 10)
+      }()
+      case .changePartitions?: try {
+        guard case .changePartitions(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
+      }()
+      case .putJoinToken?: try {
+        guard case .putJoinToken(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 12)
+      }()
+      case .revokeJoinToken?: try {
+        guard case .revokeJoinToken(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
+      }()
+      case .raiseRules?: try {
+        guard case .raiseRules(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 14)
+      }()
+      case .setHold?: try {
+        guard case .setHold(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 15)
+      }()
+      case .releaseHold?: try {
+        guard case .releaseHold(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 16)
+      }()
+      case .beginTimeline?: try {
+        guard case .beginTimeline(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 17)
+      }()
+      case nil: break
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoSystemCommand, rhs: ProtoSystemCommand) -> Bool {
-    if lhs.id != rhs.id {return false}
-    if lhs.timeMs != rhs.timeMs {return false}
-    if lhs.kind != rhs.kind {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._id != rhs_storage._id {return false}
+        if _storage._timeMs != rhs_storage._timeMs {return false}
+        if _storage._kind != rhs_storage._kind {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2136,93 +2616,174 @@ nonisolated extension ProtoGetChanges: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoChanges: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Changes"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}revision\0\u{3}is_full\0\u{1}epoch\0\u{1}settings\0\u{1}nodes\0\u{1}partitions\0\u{1}buckets\0\u{3}deleted_buckets\0\u{3}access_keys\0\u{3}deleted_access_keys\0\u{1}ranges\0\u{1}cluster\0\u{3}cluster_name\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}revision\0\u{3}is_full\0\u{1}epoch\0\u{1}settings\0\u{1}nodes\0\u{1}partitions\0\u{1}buckets\0\u{3}deleted_buckets\0\u{3}access_keys\0\u{3}deleted_access_keys\0\u{1}ranges\0\u{1}cluster\0\u{3}cluster_name\0\u{3}feature_version\0\u{1}timeline\0\u{1}hold\0")
+
+  fileprivate class _StorageClass {
+    var _revision: UInt64 = 0
+    var _isFull: Bool = false
+    var _epoch: UInt64 = 0
+    var _settings: ProtoSettings? = nil
+    var _nodes: [ProtoNode] = []
+    var _partitions: [ProtoPartitionNodes] = []
+    var _buckets: [ProtoBucket] = []
+    var _deletedBuckets: [UInt64] = []
+    var _accessKeys: [ProtoAccessKey] = []
+    var _deletedAccessKeys: [String] = []
+    var _ranges: [ProtoRangeBounds] = []
+    var _cluster: Data = Data()
+    var _clusterName: String = String()
+    var _featureVersion: UInt32 = 0
+    var _timeline: UInt64 = 0
+    var _hold: ProtoHold? = nil
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _revision = source._revision
+      _isFull = source._isFull
+      _epoch = source._epoch
+      _settings = source._settings
+      _nodes = source._nodes
+      _partitions = source._partitions
+      _buckets = source._buckets
+      _deletedBuckets = source._deletedBuckets
+      _accessKeys = source._accessKeys
+      _deletedAccessKeys = source._deletedAccessKeys
+      _ranges = source._ranges
+      _cluster = source._cluster
+      _clusterName = source._clusterName
+      _featureVersion = source._featureVersion
+      _timeline = source._timeline
+      _hold = source._hold
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.revision) }()
-      case 2: try { try decoder.decodeSingularBoolField(value: &self.isFull) }()
-      case 3: try { try decoder.decodeSingularUInt64Field(value: &self.epoch) }()
-      case 4: try { try decoder.decodeSingularMessageField(value: &self._settings) }()
-      case 5: try { try decoder.decodeRepeatedMessageField(value: &self.nodes) }()
-      case 6: try { try decoder.decodeRepeatedMessageField(value: &self.partitions) }()
-      case 7: try { try decoder.decodeRepeatedMessageField(value: &self.buckets) }()
-      case 8: try { try decoder.decodeRepeatedFixed64Field(value: &self.deletedBuckets) }()
-      case 9: try { try decoder.decodeRepeatedMessageField(value: &self.accessKeys) }()
-      case 10: try { try decoder.decodeRepeatedStringField(value: &self.deletedAccessKeys) }()
-      case 11: try { try decoder.decodeRepeatedMessageField(value: &self.ranges) }()
-      case 12: try { try decoder.decodeSingularBytesField(value: &self.cluster) }()
-      case 13: try { try decoder.decodeSingularStringField(value: &self.clusterName) }()
-      default: break
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularUInt64Field(value: &_storage._revision) }()
+        case 2: try { try decoder.decodeSingularBoolField(value: &_storage._isFull) }()
+        case 3: try { try decoder.decodeSingularUInt64Field(value: &_storage._epoch) }()
+        case 4: try { try decoder.decodeSingularMessageField(value: &_storage._settings) }()
+        case 5: try { try decoder.decodeRepeatedMessageField(value: &_storage._nodes) }()
+        case 6: try { try decoder.decodeRepeatedMessageField(value: &_storage._partitions) }()
+        case 7: try { try decoder.decodeRepeatedMessageField(value: &_storage._buckets) }()
+        case 8: try { try decoder.decodeRepeatedFixed64Field(value: &_storage._deletedBuckets) }()
+        case 9: try { try decoder.decodeRepeatedMessageField(value: &_storage._accessKeys) }()
+        case 10: try { try decoder.decodeRepeatedStringField(value: &_storage._deletedAccessKeys) }()
+        case 11: try { try decoder.decodeRepeatedMessageField(value: &_storage._ranges) }()
+        case 12: try { try decoder.decodeSingularBytesField(value: &_storage._cluster) }()
+        case 13: try { try decoder.decodeSingularStringField(value: &_storage._clusterName) }()
+        case 14: try { try decoder.decodeSingularUInt32Field(value: &_storage._featureVersion) }()
+        case 15: try { try decoder.decodeSingularUInt64Field(value: &_storage._timeline) }()
+        case 16: try { try decoder.decodeSingularMessageField(value: &_storage._hold) }()
+        default: break
+        }
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if self.revision != 0 {
-      try visitor.visitSingularUInt64Field(value: self.revision, fieldNumber: 1)
-    }
-    if self.isFull != false {
-      try visitor.visitSingularBoolField(value: self.isFull, fieldNumber: 2)
-    }
-    if self.epoch != 0 {
-      try visitor.visitSingularUInt64Field(value: self.epoch, fieldNumber: 3)
-    }
-    try { if let v = self._settings {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
-    } }()
-    if !self.nodes.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.nodes, fieldNumber: 5)
-    }
-    if !self.partitions.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.partitions, fieldNumber: 6)
-    }
-    if !self.buckets.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.buckets, fieldNumber: 7)
-    }
-    if !self.deletedBuckets.isEmpty {
-      try visitor.visitPackedFixed64Field(value: self.deletedBuckets, fieldNumber: 8)
-    }
-    if !self.accessKeys.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.accessKeys, fieldNumber: 9)
-    }
-    if !self.deletedAccessKeys.isEmpty {
-      try visitor.visitRepeatedStringField(value: self.deletedAccessKeys, fieldNumber: 10)
-    }
-    if !self.ranges.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.ranges, fieldNumber: 11)
-    }
-    if !self.cluster.isEmpty {
-      try visitor.visitSingularBytesField(value: self.cluster, fieldNumber: 12)
-    }
-    if !self.clusterName.isEmpty {
-      try visitor.visitSingularStringField(value: self.clusterName, fieldNumber: 13)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      if _storage._revision != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._revision, fieldNumber: 1)
+      }
+      if _storage._isFull != false {
+        try visitor.visitSingularBoolField(value: _storage._isFull, fieldNumber: 2)
+      }
+      if _storage._epoch != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._epoch, fieldNumber: 3)
+      }
+      try { if let v = _storage._settings {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
+      } }()
+      if !_storage._nodes.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._nodes, fieldNumber: 5)
+      }
+      if !_storage._partitions.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._partitions, fieldNumber: 6)
+      }
+      if !_storage._buckets.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._buckets, fieldNumber: 7)
+      }
+      if !_storage._deletedBuckets.isEmpty {
+        try visitor.visitPackedFixed64Field(value: _storage._deletedBuckets, fieldNumber: 8)
+      }
+      if !_storage._accessKeys.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._accessKeys, fieldNumber: 9)
+      }
+      if !_storage._deletedAccessKeys.isEmpty {
+        try visitor.visitRepeatedStringField(value: _storage._deletedAccessKeys, fieldNumber: 10)
+      }
+      if !_storage._ranges.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._ranges, fieldNumber: 11)
+      }
+      if !_storage._cluster.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._cluster, fieldNumber: 12)
+      }
+      if !_storage._clusterName.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._clusterName, fieldNumber: 13)
+      }
+      if _storage._featureVersion != 0 {
+        try visitor.visitSingularUInt32Field(value: _storage._featureVersion, fieldNumber: 14)
+      }
+      if _storage._timeline != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._timeline, fieldNumber: 15)
+      }
+      try { if let v = _storage._hold {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 16)
+      } }()
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoChanges, rhs: ProtoChanges) -> Bool {
-    if lhs.revision != rhs.revision {return false}
-    if lhs.isFull != rhs.isFull {return false}
-    if lhs.epoch != rhs.epoch {return false}
-    if lhs._settings != rhs._settings {return false}
-    if lhs.nodes != rhs.nodes {return false}
-    if lhs.partitions != rhs.partitions {return false}
-    if lhs.buckets != rhs.buckets {return false}
-    if lhs.deletedBuckets != rhs.deletedBuckets {return false}
-    if lhs.accessKeys != rhs.accessKeys {return false}
-    if lhs.deletedAccessKeys != rhs.deletedAccessKeys {return false}
-    if lhs.ranges != rhs.ranges {return false}
-    if lhs.cluster != rhs.cluster {return false}
-    if lhs.clusterName != rhs.clusterName {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._revision != rhs_storage._revision {return false}
+        if _storage._isFull != rhs_storage._isFull {return false}
+        if _storage._epoch != rhs_storage._epoch {return false}
+        if _storage._settings != rhs_storage._settings {return false}
+        if _storage._nodes != rhs_storage._nodes {return false}
+        if _storage._partitions != rhs_storage._partitions {return false}
+        if _storage._buckets != rhs_storage._buckets {return false}
+        if _storage._deletedBuckets != rhs_storage._deletedBuckets {return false}
+        if _storage._accessKeys != rhs_storage._accessKeys {return false}
+        if _storage._deletedAccessKeys != rhs_storage._deletedAccessKeys {return false}
+        if _storage._ranges != rhs_storage._ranges {return false}
+        if _storage._cluster != rhs_storage._cluster {return false}
+        if _storage._clusterName != rhs_storage._clusterName {return false}
+        if _storage._featureVersion != rhs_storage._featureVersion {return false}
+        if _storage._timeline != rhs_storage._timeline {return false}
+        if _storage._hold != rhs_storage._hold {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2429,165 +2990,125 @@ nonisolated extension ProtoSystemAnswer: SwiftProtobuf.Message, SwiftProtobuf._M
   package static let protoMessageName: String = _protobuf_package + ".SystemAnswer"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}bucket\0\u{1}buckets\0\u{1}changes\0\u{3}join_token\0\u{3}join_tokens\0")
 
-  fileprivate class _StorageClass {
-    var _failure: ProtoCatalogueFailure = .none
-    var _detail: String = String()
-    var _kind: ProtoSystemAnswer.OneOf_Kind?
-
-      // This property is used as the initial default value for new instances of the type.
-      // The type itself is protecting the reference to its storage via CoW semantics.
-      // This will force a copy to be made of this reference when the first mutation occurs;
-      // hence, it is safe to mark this as `nonisolated(unsafe)`.
-      static nonisolated(unsafe) let defaultInstance = _StorageClass()
-
-    private init() {}
-
-    init(copying source: _StorageClass) {
-      _failure = source._failure
-      _detail = source._detail
-      _kind = source._kind
-    }
-  }
-
-  fileprivate mutating func _uniqueStorage() -> _StorageClass {
-    if !isKnownUniquelyReferenced(&_storage) {
-      _storage = _StorageClass(copying: _storage)
-    }
-    return _storage
-  }
-
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    _ = _uniqueStorage()
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      while let fieldNumber = try decoder.nextFieldNumber() {
-        // The use of inline closures is to circumvent an issue where the compiler
-        // allocates stack space for every case branch when no optimizations are
-        // enabled. https://github.com/apple/swift-protobuf/issues/1034
-        switch fieldNumber {
-        case 1: try { try decoder.decodeSingularEnumField(value: &_storage._failure) }()
-        case 2: try { try decoder.decodeSingularStringField(value: &_storage._detail) }()
-        case 3: try {
-          var v: ProtoBucket?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .bucket(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .bucket(v)
-          }
-        }()
-        case 4: try {
-          var v: ProtoBucketList?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .buckets(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .buckets(v)
-          }
-        }()
-        case 5: try {
-          var v: ProtoChanges?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .changes(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .changes(v)
-          }
-        }()
-        case 6: try {
-          var v: ProtoJoinToken?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .joinToken(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .joinToken(v)
-          }
-        }()
-        case 7: try {
-          var v: ProtoJoinTokenList?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .joinTokens(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .joinTokens(v)
-          }
-        }()
-        default: break
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularEnumField(value: &self.failure) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.detail) }()
+      case 3: try {
+        var v: ProtoBucket?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .bucket(let m) = current {v = m}
         }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .bucket(v)
+        }
+      }()
+      case 4: try {
+        var v: ProtoBucketList?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .buckets(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .buckets(v)
+        }
+      }()
+      case 5: try {
+        var v: ProtoChanges?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .changes(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .changes(v)
+        }
+      }()
+      case 6: try {
+        var v: ProtoJoinToken?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .joinToken(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .joinToken(v)
+        }
+      }()
+      case 7: try {
+        var v: ProtoJoinTokenList?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .joinTokens(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .joinTokens(v)
+        }
+      }()
+      default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every if/case branch local when no optimizations
-      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-      // https://github.com/apple/swift-protobuf/issues/1182
-      if _storage._failure != .none {
-        try visitor.visitSingularEnumField(value: _storage._failure, fieldNumber: 1)
-      }
-      if !_storage._detail.isEmpty {
-        try visitor.visitSingularStringField(value: _storage._detail, fieldNumber: 2)
-      }
-      switch _storage._kind {
-      case .bucket?: try {
-        guard case .bucket(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
-      }()
-      case .buckets?: try {
-        guard case .buckets(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
-      }()
-      case .changes?: try {
-        guard case .changes(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
-      }()
-      case .joinToken?: try {
-        guard case .joinToken(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
-      }()
-      case .joinTokens?: try {
-        guard case .joinTokens(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
-      }()
-      case nil: break
-      }
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if self.failure != .none {
+      try visitor.visitSingularEnumField(value: self.failure, fieldNumber: 1)
+    }
+    if !self.detail.isEmpty {
+      try visitor.visitSingularStringField(value: self.detail, fieldNumber: 2)
+    }
+    switch self.kind {
+    case .bucket?: try {
+      guard case .bucket(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+    }()
+    case .buckets?: try {
+      guard case .buckets(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
+    }()
+    case .changes?: try {
+      guard case .changes(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
+    }()
+    case .joinToken?: try {
+      guard case .joinToken(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
+    }()
+    case .joinTokens?: try {
+      guard case .joinTokens(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
+    }()
+    case nil: break
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoSystemAnswer, rhs: ProtoSystemAnswer) -> Bool {
-    if lhs._storage !== rhs._storage {
-      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
-        let _storage = _args.0
-        let rhs_storage = _args.1
-        if _storage._failure != rhs_storage._failure {return false}
-        if _storage._detail != rhs_storage._detail {return false}
-        if _storage._kind != rhs_storage._kind {return false}
-        return true
-      }
-      if !storagesAreEqual {return false}
-    }
+    if lhs.failure != rhs.failure {return false}
+    if lhs.detail != rhs.detail {return false}
+    if lhs.kind != rhs.kind {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -61,6 +61,9 @@ package nonisolated struct ProtoHello: Sendable {
   /// largest message the sender takes
   package var messageBytesMax: UInt32 = 0
 
+  /// of a coordinator: raised by each restore or recovery
+  package var incarnation: UInt64 = 0
+
   /// Server only. Not empty: the handshake is refused, and why; the connection closes.
   package var refusal: String = String()
 
@@ -75,7 +78,7 @@ fileprivate nonisolated let _protobuf_package = "dst.v1"
 
 nonisolated extension ProtoHello: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Hello"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}version_min\0\u{3}version_max\0\u{1}cluster\0\u{1}node\0\u{1}role\0\u{1}lane\0\u{1}program\0\u{3}stream_window\0\u{3}connection_window\0\u{3}message_bytes_max\0\u{2}\u{5}refusal\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}version_min\0\u{3}version_max\0\u{1}cluster\0\u{1}node\0\u{1}role\0\u{1}lane\0\u{1}program\0\u{3}stream_window\0\u{3}connection_window\0\u{3}message_bytes_max\0\u{1}incarnation\0\u{2}\u{4}refusal\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -93,6 +96,7 @@ nonisolated extension ProtoHello: SwiftProtobuf.Message, SwiftProtobuf._MessageI
       case 8: try { try decoder.decodeSingularUInt32Field(value: &self.streamWindow) }()
       case 9: try { try decoder.decodeSingularUInt32Field(value: &self.connectionWindow) }()
       case 10: try { try decoder.decodeSingularUInt32Field(value: &self.messageBytesMax) }()
+      case 11: try { try decoder.decodeSingularUInt64Field(value: &self.incarnation) }()
       case 15: try { try decoder.decodeSingularStringField(value: &self.refusal) }()
       default: break
       }
@@ -130,6 +134,9 @@ nonisolated extension ProtoHello: SwiftProtobuf.Message, SwiftProtobuf._MessageI
     if self.messageBytesMax != 0 {
       try visitor.visitSingularUInt32Field(value: self.messageBytesMax, fieldNumber: 10)
     }
+    if self.incarnation != 0 {
+      try visitor.visitSingularUInt64Field(value: self.incarnation, fieldNumber: 11)
+    }
     if !self.refusal.isEmpty {
       try visitor.visitSingularStringField(value: self.refusal, fieldNumber: 15)
     }
@@ -147,6 +154,7 @@ nonisolated extension ProtoHello: SwiftProtobuf.Message, SwiftProtobuf._MessageI
     if lhs.streamWindow != rhs.streamWindow {return false}
     if lhs.connectionWindow != rhs.connectionWindow {return false}
     if lhs.messageBytesMax != rhs.messageBytesMax {return false}
+    if lhs.incarnation != rhs.incarnation {return false}
     if lhs.refusal != rhs.refusal {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true

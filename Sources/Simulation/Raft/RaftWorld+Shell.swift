@@ -33,7 +33,7 @@ extension RaftWorld {
     /// What the checker wants to know after each step.
     private mutating func observe(_ slot: Int) throws(RaftChecker.Failure) {
         guard let node = members[slot].node else { return }
-        if let index = node.forgotten {
+        if let index = node.forgotten ?? node.diverged {
             throw RaftChecker.Failure(text: "\(node.id) takes its log for one without \(index)")
         }
         if node.commitIndex > members[slot].commitSeen {

@@ -32,6 +32,7 @@ extension SimulatedProcess {
             sweepAgeMilliseconds: settings.effectiveSweepAge)
         configuration.staleUploadsExpiryMilliseconds = settings.staleUploadsExpiryMilliseconds
         configuration.rules = node.rules
+        configuration.upgradeFinalizeMilliseconds = 1_000
         let (clocks, pool, loop, logger) = (base.clocks, base.pool, base.loop, base.logger)
         let (me, disk, watch, name) = (identity.node, logDisk, node.watch, node.name)
         let coordinator = try Coordinator(
@@ -91,7 +92,7 @@ extension SimulatedProcess {
                 node: identity.node, label: node.name, address: node.address, zone: node.zone,
                 version: "simulated", directory: directory.path,
                 capacityBytes: settings.capacityBytes
-            ).simulated(on: node.chunkDisk, settings),
+            ).simulated(on: node.chunkDisk, settings, featureVersion: node.rules.newest),
             on: StorageNode.Foundation(
                 pool: base.pool, server: server, addresses: base.addresses, clocks: base.clocks,
                 logger: base.logger, seeds: { [network = node.network] in network.seeds },
@@ -106,7 +107,9 @@ extension SimulatedProcess {
         let (node, directory) = (base.node, base.directory)
         let follower = ClusterFollower(
             pool: base.pool, addresses: base.addresses, clocks: base.clocks, logger: base.logger,
-            seeds: { [network = node.network] in network.seeds })
+            seeds: { [network = node.network] in network.seeds },
+            mark: HighWaterMark(directory: directory.path, logger: base.logger),
+            featureVersion: node.rules.newest)
         let view = ClusterByWatch(zone: node.zone)
         follower.observe { [watch = MapWatch(of: node.name, node.watch)] in
             view.update($0)
@@ -131,6 +134,7 @@ extension SimulatedProcess {
                 $0.zone = node.zone
                 $0.membership = .member
                 $0.version = "simulated"
+                $0.rules = UInt32(node.rules.newest)
             }, pool: base.pool, follower: follower, logger: base.logger,
             report: { Heartbeats.Report() })
         unreadiness = {
@@ -167,9 +171,10 @@ extension SimulatedProcess {
 
 extension StorageNode.Configuration {
     fileprivate func simulated(
-        on disk: SimulatedChunkDisk, _ settings: ClusterWorld.Settings
+        on disk: SimulatedChunkDisk, _ settings: ClusterWorld.Settings, featureVersion: Int
     ) -> Self {
         var configuration = self
+        configuration.featureVersion = featureVersion
         configuration.simulatedStore = ChunkStore.SimulatedStore(
             disk: disk, segmentBytes: settings.chunkSegmentBytes, tombstoneFileBytes: 64 << 10)
         configuration.sweepAge = .milliseconds(4 * settings.effectiveSweepAge)

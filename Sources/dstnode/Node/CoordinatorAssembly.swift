@@ -18,6 +18,9 @@ enum CoordinatorAssembly {
         settings.staleUploadsExpiryMilliseconds = configuration.staleUploadsExpiry.map {
             $0.nanoseconds / 1_000_000
         }
+        settings.upgradeFinalizeMilliseconds = configuration.upgradeFinalizeAfter.map {
+            $0.nanoseconds / 1_000_000
+        }
         settings.sealKeys = base.sealKeys()
         var foundation = Coordinator.Foundation(
             pool: base.pool, server: base.server, enrolment: base.enrolment,

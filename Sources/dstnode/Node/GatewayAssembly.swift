@@ -17,6 +17,7 @@ enum GatewayAssembly {
         settings.rootKey = configuration.rootKey.map { ($0.accessKey, $0.secretKey.value) }
         settings.sealKeys = base.sealKeys
         var foundation = Gateway.Foundation(
+            directory: directory.path,
             pool: base.pool, addresses: base.addresses, clocks: base.clocks,
             logger: base.logger, seeds: base.seeds,
             cluster: { directory.identity.cluster },
@@ -44,6 +45,7 @@ enum GatewayAssembly {
             $0.zone = base.configuration.zone
             $0.membership = .member
             $0.version = NodeBase.version
+            $0.rules = UInt32(FeatureVersion.current)
         }
     }
 }

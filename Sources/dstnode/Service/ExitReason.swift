@@ -47,6 +47,7 @@ struct ExitReason: Sendable, Equatable, CustomStringConvertible {
         case FormationError.notSaved(let what): (kind, description) = (.failure, what)
         case let error as HeartbeatRefused:
             (kind, description) = (error.isFinal ? .setUp : .passing, "\(error)")
+        case let error as CoordinatorSuperseded: (kind, description) = (.setUp, "\(error)")
         case let error as RaftHostError: (kind, description) = Self.reason(error)
         case ChunkStoreError.unusable(let what):
             (kind, description) = (
@@ -70,7 +71,7 @@ struct ExitReason: Sendable, Equatable, CustomStringConvertible {
 
     private static func reason(_ error: RaftHostError) -> (Kind, String) {
         switch error {
-        case .catalogue(_, .unknownRules): (.setUp, "\(error)")
+        case .catalogue(_, .unknownRules), .aheadOfLeader: (.setUp, "\(error)")
         case .logLost, .damaged, .forgotten, .log(.corrupt), .log(.unsupportedVersion),
             .catalogue(_, .damaged), .catalogue(_, .gap), .catalogue(_, .foreign),
             .catalogue(_, .unknownSchema):

@@ -1,0 +1,27 @@
+import Core
+import Messages
+
+/// The feature version that each command needs.
+///
+/// Until it is active, the command fails exactly as on a binary that cannot decode it, before the
+/// ledger is consulted, so replicas of both releases stay identical.
+enum CommandVersions {
+    static func needed(by kind: ProtoSystemCommand.OneOf_Kind) -> Int {
+        switch kind {
+        case .initialize, .putNode, .setMembership, .createBucket, .deleteBucket, .putAccessKey,
+            .setAccessKeyEnabled, .deleteAccessKey, .changePartitions, .putJoinToken,
+            .revokeJoinToken, .raiseRules:
+            1
+        case .setHold, .releaseHold, .beginTimeline: FeatureVersion.recovery
+        }
+    }
+
+    static func needed(by kind: ProtoRangeCommand.OneOf_Kind) -> Int {
+        switch kind {
+        case .putObject, .deleteObjects, .createUpload, .putPart, .completeUpload, .abortUpload,
+            .fenceBucket, .confirmFence, .garbageDone, .garbagePartsDone, .repairDone,
+            .raiseSweepFence, .replaceHead, .raiseRules:
+            1
+        }
+    }
+}

@@ -1,0 +1,117 @@
+import Core
+import Foundation
+import Logging
+import Messages
+import Synchronization
+
+/// The newest state of the catalogue that this storage node or gateway has seen. Every watch
+/// carries it, so that a leader finds out if its catalogue is older.
+///
+/// It is kept in the file `catalogue-mark`, which is at most a few seconds behind:
+///
+/// | offset | bytes | field                             |
+/// |-------:|------:|-----------------------------------|
+/// |      0 |     1 | format: 1                         |
+/// |      1 |     4 | CRC-32C of the rest, big-endian   |
+/// |      5 |     n | a serialized `CatalogueMark`      |
+package final class HighWaterMark: Sendable {
+    private struct State {
+        var mark: ProtoCatalogueMark
+        var saved: ProtoCatalogueMark
+        var savedAt: MonotonicTime?
+        var isSaving = false
+        var problem: String?
+    }
+
+    private static let format: UInt8 = 1
+    private static let headerBytes = 5
+
+    private let path: String
+    private let state: Mutex<State>
+    /// A slow disk must not delay the watch.
+    private let thread = DiskThread(name: "catalogue-mark", jobCountMax: 1)
+
+    /// Reads the file. Without a usable one the node begins with no mark: the others have theirs.
+    package init(directory: String, logger: Logger) {
+        path = directory + "/catalogue-mark"
+        var mark = ProtoCatalogueMark()
+        if FileManager.default.fileExists(atPath: path) {
+            if let found = FileManager.default.contents(atPath: path).flatMap(Self.decode) {
+                mark = found
+            } else {
+                logger.warning(
+                    "the catalogue mark is unreadable: recording a new one",
+                    metadata: ["path": "\(path)"])
+            }
+        }
+        state = Mutex(State(mark: mark, saved: mark))
+    }
+
+    deinit { thread.stop() }
+
+    package var value: ProtoCatalogueMark { state.withLock { $0.mark } }
+
+    /// Why the file is out of date, for the node's heartbeats.
+    var problem: String? { state.withLock { $0.problem } }
+
+    func index(of range: RangeID) -> UInt64 {
+        state.withLock { $0.mark.positions.first { $0.range == range.rawValue }?.index ?? 0 }
+    }
+
+    /// Takes the mark of a watch reply.
+    ///
+    /// - Returns: Why the reply must not be used; `nil` if it may.
+    func advance(by reply: ProtoWatchReply, at now: MonotonicTime) -> String? {
+        let (refusal, due) = state.withLock { state -> (String?, ProtoCatalogueMark?) in
+            if let refusal = Self.refusal(of: reply, after: state.mark) { return (refusal, nil) }
+            if reply.hasMark { state.mark = reply.mark }
+            guard Self.isSaveDue(state, at: now) else { return (nil, nil) }
+            (state.isSaving, state.savedAt) = (true, now)
+            return (nil, state.mark)
+        }
+        if let due, !thread.offer({ self.save(due) }) { state.withLock { $0.isSaving = false } }
+        return refusal
+    }
+
+    private static func refusal(
+        of reply: ProtoWatchReply, after seen: ProtoCatalogueMark
+    ) -> String? {
+        guard reply.hasMark else {
+            guard seen.featureVersion >= FeatureVersion.recovery else { return nil }
+            return "the leader runs release 0.1.0, but this cluster's upgrade was finalized, so "
+                + "its catalogue is an older copy: upgrade dstnode on the coordinators"
+        }
+        guard (reply.mark.incarnation, reply.mark.timeline) < (seen.incarnation, seen.timeline)
+        else { return nil }
+        return "the leader's catalogue was superseded by a restore or recovery"
+    }
+
+    private static func isSaveDue(_ state: State, at now: MonotonicTime) -> Bool {
+        guard !state.isSaving, state.mark != state.saved else { return false }
+        guard let savedAt = state.savedAt, state.mark.timeline == state.saved.timeline else {
+            return true
+        }
+        return now.milliseconds >= savedAt.milliseconds + ClusterViewLimits.markSaveMilliseconds
+    }
+
+    private func save(_ mark: ProtoCatalogueMark) {
+        var problem: String?
+        do {
+            let body: [UInt8] = try mark.serializedBytes()
+            try DurableFile.replace(
+                path, with: [Self.format] + CRC32C.of(body).bigEndianBytes + body)
+        } catch {
+            problem = "cannot record the catalogue's position: \(error)"
+        }
+        state.withLock { state in
+            (state.isSaving, state.problem) = (false, problem)
+            if problem == nil { state.saved = mark }
+        }
+    }
+
+    private static func decode(_ file: Data) -> ProtoCatalogueMark? {
+        let body = [UInt8](file.dropFirst(headerBytes))
+        guard file.starts(with: [format] + CRC32C.of(body).bigEndianBytes) else { return nil }
+        return try? ProtoCatalogueMark(serializedBytes: body)
+    }
+}

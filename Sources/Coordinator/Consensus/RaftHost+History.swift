@@ -1,0 +1,65 @@
+import Catalogue
+import Core
+import Messages
+import Raft
+
+/// What a coordinator's logs hold, for comparison with what other nodes have seen.
+package protocol LogHistory: Sendable {
+    /// Where each group stands here, and which of `positions` the logs lack.
+    ///
+    /// - Returns: `nil` once the groups have stopped.
+    func survey(_ positions: [ProtoRangePosition]) async -> LogSurvey?
+
+    /// The answer to a caller that has seen more of a range than this node's log holds.
+    func refusal(of range: RangeID, seenIndex: UInt64) -> ConsensusOutcome?
+
+    /// Stops all groups, and with them the process, before a leader overwrites the range.
+    func stop(aheadOfLeaderIn range: RangeID) async
+}
+
+package struct LogSurvey: Equatable, Sendable {
+    /// The last applied entry of each group.
+    package var applied: [ProtoRangePosition] = []
+    /// The voters of all groups.
+    package var voters: Set<NodeID> = []
+    package var lacking: Set<RangeID> = []
+}
+
+extension RaftHost: LogHistory {
+    package func survey(_ positions: [ProtoRangePosition]) async -> LogSurvey? {
+        await onLoop(or: nil) { loop in
+            var survey = LogSurvey()
+            for group in loop.groups {
+                survey.voters.formUnion(group.look { $0.membership.voters })
+                survey.applied.append(
+                    .with {
+                        $0.range = group.range.rawValue
+                        $0.term = group.applied.term.rawValue
+                        $0.index = group.applied.index.rawValue
+                    })
+            }
+            for position in positions {
+                let entry = LogPosition(
+                    index: LogIndex(rawValue: position.index), term: Term(rawValue: position.term))
+                let range = RangeID(rawValue: position.range)
+                if loop.group(range)?.look({ $0.contains(entry) }) == false {
+                    survey.lacking.insert(range)
+                }
+            }
+            return survey
+        }
+    }
+
+    package func refusal(of range: RangeID, seenIndex: UInt64) -> ConsensusOutcome? {
+        guard let handle = handles[range], handle.lastIndex.load(ordering: .acquiring) < seenIndex
+        else { return nil }
+        let leader = handle.state.leader
+        return .notLeader(leader == me ? nil : leader)
+    }
+
+    package func stop(aheadOfLeaderIn range: RangeID) async {
+        await onLoop(or: ()) { $0.stop(.aheadOfLeader(range)) }
+    }
+
+    package func store(of range: RangeID) -> (any CatalogueStore)? { handles[range]?.store }
+}

@@ -1,0 +1,84 @@
+import ClusterView
+import Core
+import Messages
+import Wire
+
+/// The requests that a running coordinator answers, besides formation and those of its groups.
+struct CoordinatorServices: Sendable {
+    let upgrade: UpgradeController
+    let rollback: RollbackDetector
+    let backups: BackupService
+    private let context: CoordinatorContext
+    private let keeper: NodeKeeper
+    private let watch: WatchService
+    private let status: StatusService
+    private let sweep: SweepService
+
+    init(
+        _ context: CoordinatorContext, configuration: Coordinator.Configuration,
+        proposal: FormationProposal, keeper: NodeKeeper, changed: ChangeSignal,
+        obstacles: MoveObstacles
+    ) {
+        let (consensus, mirror) = (context.consensus, context.mirror)
+        let (clocks, logger) = (context.clocks, context.logger)
+        self.context = context
+        self.keeper = keeper
+        upgrade = UpgradeController(
+            consensus: consensus, mirror: mirror, nodes: keeper, client: context.client,
+            newest: configuration.rules.newest,
+            waitMilliseconds: configuration.upgradeFinalizeMilliseconds, clocks: clocks,
+            logger: logger)
+        rollback = RollbackDetector(
+            me: context.me, consensus: consensus, history: consensus, mirror: mirror,
+            upgrade: upgrade, pool: context.pool, clocks: clocks, logger: logger)
+        backups = BackupService(context)
+        watch = WatchService(
+            consensus: consensus, mirror: mirror, nodes: keeper, changed: changed, clocks: clocks,
+            review: { [rollback] in try await rollback.review($0, against: $1) })
+        status = StatusService(
+            me: context.me, proposal: proposal, consensus: consensus, mirror: mirror,
+            nodes: keeper, obstacles: obstacles, clocks: clocks)
+        sweep = SweepService(
+            consensus: consensus, clocks: clocks, logger: logger,
+            ageMilliseconds: configuration.sweepAgeMilliseconds)
+    }
+
+    func addRoutes(to routes: inout WireRoutes) {
+        let (consensus, mirror) = (context.consensus, context.mirror)
+        let compare = CompareService(consensus: consensus, history: consensus, mirror: mirror)
+        let control = ControlService(
+            consensus: consensus, mirror: mirror, upgrade: upgrade, rollback: rollback)
+        routes.on(.watch) { call in call.respond { try await watch.answer($0) } }
+        routes.on(.heartbeat) { call in
+            call.respond { try await keeper.heard(try $0.decode(), from: $0.peer) }
+        }
+        routes.on(.sweep) { call in call.respond { try await answerSweep($0) } }
+        routes.on(.status) { call in call.respond { _ in try await answerStatus() } }
+        routes.on(.compare) { call in
+            call.respond { try await compare.answer(try $0.decode(), deadline: $0.deadline) }
+        }
+        routes.on(.control) { call in call.respond { try await control.answer(try $0.decode()) } }
+        backups.addRoutes(to: &routes)
+        UnreferencedService(context).addRoutes(to: &routes)
+    }
+
+    private func answerSweep(_ call: ServerCall) async throws -> ProtoSweepReply {
+        let request: ProtoSweepRequest = try call.decode()
+        let range = RangeID(rawValue: request.range)
+        if let refusal = context.consensus.refusal(of: range, seenIndex: request.seenIndex) {
+            return .with { ($0.status, $0.leader) = refusal.statusAndLeader }
+        }
+        guard context.mirror.allowsDeletion else {
+            throw WireFailure(.unavailable, "the cluster is on hold")
+        }
+        return try await sweep.answer(request, deadline: call.deadline)
+    }
+
+    private func answerStatus() async throws -> ProtoStatusReply {
+        var reply = try await status.answer()
+        guard reply.isSystemLeader else { return reply }
+        if let upgrade = await upgrade.status() { reply.upgrade = upgrade }
+        reply.unresolvedRollback = await rollback.unresolved ?? ""
+        return reply
+    }
+}

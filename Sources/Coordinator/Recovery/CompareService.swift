@@ -1,0 +1,45 @@
+import ClusterView
+import Core
+import Messages
+import NIOCore
+import Wire
+
+/// Answers `catalogue.compare`: whether this coordinator's logs have the entries of a mark.
+struct CompareService: Sendable {
+    let consensus: any Consensus
+    let history: any LogHistory
+    let mirror: SystemMirror
+
+    func answer(
+        _ request: ProtoCompareRequest, deadline: NIODeadline
+    ) async throws -> ProtoCompareReply {
+        let ranges = request.positions.map { RangeID(rawValue: $0.range) }
+        if request.isAheadOfLeader {
+            await history.stop(aheadOfLeaderIn: ranges.first ?? .system)
+            return ProtoCompareReply()
+        }
+        guard let survey = await history.survey(request.positions) else {
+            throw WireFailure(.unavailable, "the node is stopping")
+        }
+        var reply = ProtoCompareReply()
+        reply.timeline = try await timeline()
+        reply.present = ranges.filter { !survey.lacking.contains($0) }.map(\.rawValue)
+        for position in request.positions {
+            let range = RangeID(rawValue: position.range)
+            guard survey.lacking.contains(range), consensus.isLeader(range) else { continue }
+            // A read proves that no newer leader exists; then the log has all that was committed.
+            guard case .done = await consensus.query(range, [], deadline: deadline),
+                await history.survey([position])?.lacking.contains(range) == true
+            else { continue }
+            reply.absentAsLeader.append(position.range)
+        }
+        return reply
+    }
+
+    /// From the replica itself: the mirror is empty for a moment after a start.
+    private func timeline() async throws -> UInt64 {
+        let query = ProtoSystemQuery.with { $0.getChanges.since = mirror.own.revision }
+        let answer = try await consensus.localAnswer(.system, try query.serializedBytes())
+        return try ProtoSystemAnswer(serializedBytes: answer).changes.timeline
+    }
+}

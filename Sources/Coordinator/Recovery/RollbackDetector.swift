@@ -1,0 +1,201 @@
+import Catalogue
+import ClusterView
+import Core
+import Logging
+import Messages
+import NIOCore
+import Wire
+
+/// Notices that the catalogue is older than storage nodes and gateways have seen, as after the
+/// coordinators' directories were replaced with copies. Acts on the system leader only.
+///
+/// While another coordinator has the newer catalogue, or may have it, watches are refused, so the
+/// cluster serves nothing. Otherwise a new timeline begins, on hold. See decision 34.
+actor RollbackDetector {
+    private let me: NodeID
+    private let consensus: any Consensus
+    private let history: any LogHistory
+    private let mirror: SystemMirror
+    private let local: CompareService
+    private let upgrade: UpgradeController
+    private let pool: WirePool
+    private let clocks: any Clocks
+    private let logger: Logger
+
+    /// The marks that this replica lacks, merged. Most often the replica merely lags.
+    private var suspect: ProtoCatalogueMark?
+    /// Not `nil`: the rollback is certain, and unresolved.
+    private var finding: RollbackPlan.Finding?
+    /// Why no timeline could begin although no coordinator stands in the way.
+    private var obstacle: String?
+
+    static let pause = Duration.milliseconds(250)
+    static let compareDeadline = TimeAmount.seconds(1)
+    private static let lead = "the catalogue is older than storage nodes and gateways have seen"
+
+    init(
+        me: NodeID, consensus: any Consensus, history: any LogHistory, mirror: SystemMirror,
+        upgrade: UpgradeController, pool: WirePool, clocks: any Clocks, logger: Logger
+    ) {
+        self.me = me
+        self.consensus = consensus
+        self.history = history
+        self.mirror = mirror
+        self.local = CompareService(consensus: consensus, history: history, mirror: mirror)
+        self.upgrade = upgrade
+        self.pool = pool
+        self.clocks = clocks
+        self.logger = logger
+    }
+
+    /// Why requests are refused, and what to do; `nil` if they are not.
+    var unresolved: String? {
+        guard let finding else { return nil }
+        let state = mirror.state
+        let accept = "to go on without the newer changes, run `dstnode hold set --accept-rollback`"
+        if !finding.holders.isEmpty {
+            return "\(Self.lead), and \(state.names(of: finding.holders)) has the newer one, so "
+                + "requests are refused. Stop all coordinators and run `dstnode recover` on that "
+                + "one; or, \(accept)"
+        }
+        if !finding.absent.isEmpty {
+            return "\(Self.lead). Requests are refused until these coordinators answer, which "
+                + "may have the newer one: \(state.names(of: finding.absent)). Start them; if "
+                + "one exits because it is newer, run `dstnode recover` on it; or, \(accept)"
+        }
+        return "\(Self.lead): " + (obstacle ?? "putting the cluster on hold")
+    }
+
+    /// Checks the mark of a watch against the state that the leader has just read.
+    ///
+    /// - Returns: The caller's next mark.
+    /// - Throws: If the caller must not follow this catalogue.
+    func review(
+        _ seen: ProtoCatalogueMark, against changes: ProtoChanges
+    ) async throws -> ProtoCatalogueMark {
+        let seen = RollbackPlan.relevant(
+            seen, incarnation: pool.incarnation.value, timeline: changes.timeline)
+        guard seen.incarnation == pool.incarnation.value else {
+            throw WireFailure(
+                .forbidden, "this coordinator was superseded by a restore or recovery")
+        }
+        guard seen.positions.count <= consensus.ranges.count,
+            seen.voters.count <= Limits.nodeCountMax,
+            seen.timeline < CatalogueLimits.timelineMax
+        else { throw WireFailure(.badRequest, "the catalogue mark is out of range") }
+        guard let survey = await history.survey(seen.positions) else {
+            throw WireFailure(.unavailable, "the node is stopping")
+        }
+        let isLater = seen.timeline > changes.timeline
+        if isLater || !survey.lacking.isEmpty, !Mutation.isOn(.rollbackUnnoticed) {
+            suspect = suspect.map { RollbackPlan.merged($0, seen) } ?? seen
+            if isLater || survey.lacking.contains(where: consensus.isLeader) {
+                throw WireFailure(.unavailable, unresolved ?? Self.lead)
+            }
+        }
+        if let unresolved { throw WireFailure(.unavailable, unresolved) }
+        return RollbackPlan.advanced(seen, by: survey, featureVersion: changes.featureVersion)
+    }
+
+    /// Goes on until cancelled.
+    func run() async throws {
+        while !Task.isCancelled {
+            try await clocks.sleep(for: Self.pause)
+            if let suspect { await investigate(suspect) }
+        }
+    }
+
+    /// The operator gives up the newer catalogue. The coordinators that may have it are removed.
+    ///
+    /// - Returns: Why that was not done.
+    func accept() async -> String? {
+        guard let finding, let suspect else {
+            return "the cluster is not waiting for a decision about an older catalogue"
+        }
+        return await beginTimeline(after: suspect, removing: finding.holders.union(finding.absent))
+    }
+
+    private func investigate(_ mark: ProtoCatalogueMark) async {
+        guard consensus.isLeader(.system), mirror.state.cluster != nil,
+            let survey = await history.survey([])
+        else { return forget() }
+        let asked = survey.voters.union(mark.voters.compactMap { NodeID(bytes: $0) }).union([me])
+        let replies = await compare(.with { $0.positions = mark.positions }, on: asked)
+        guard let timeline = replies[me]?.timeline, suspect != nil else { return }
+        guard mark.timeline >= timeline,
+            let found = RollbackPlan.finding(
+                for: mark, timeline: timeline, replies: replies, earlier: finding)
+        else {
+            // A mark that came meanwhile comes again with the next watch.
+            return forget()
+        }
+        let before = unresolved
+        finding = found
+        if found.holders.isEmpty, found.absent.isEmpty {
+            obstacle = await beginTimeline(after: mark, removing: [])
+        }
+        if let unresolved, unresolved != before {
+            logger.error("catalogue rollback detected", metadata: ["state": "\(unresolved)"])
+        }
+        let stop = ProtoCompareRequest.with {
+            $0.isAheadOfLeader = true
+            $0.positions = mark.positions.filter { found.ranges.contains($0.range) }
+        }
+        _ = await compare(stop, on: found.holders.intersection(replies.keys))
+    }
+
+    private func forget() { (suspect, finding, obstacle) = (nil, nil, nil) }
+
+    /// - Returns: The replies of those that answered.
+    private func compare(
+        _ request: ProtoCompareRequest, on nodes: Set<NodeID>
+    ) async -> [NodeID: ProtoCompareReply] {
+        let deadline = pool.now + Self.compareDeadline
+        return await withTaskGroup(of: (NodeID, ProtoCompareReply?).self) { group in
+            for node in nodes.sorted() {
+                group.addTask { [me, local, pool] in
+                    if node == me {
+                        return (node, try? await local.answer(request, deadline: deadline))
+                    }
+                    return (
+                        node, try? await pool.call(.compare, to: node, request, deadline: deadline)
+                    )
+                }
+            }
+            var replies: [NodeID: ProtoCompareReply] = [:]
+            for await (node, reply) in group { replies[node] = reply }
+            return replies
+        }
+    }
+
+    /// - Returns: Why it is not known to be done.
+    private func beginTimeline(
+        after mark: ProtoCatalogueMark, removing removed: Set<NodeID>
+    ) async -> String? {
+        if consensus.rules(of: .system) < FeatureVersion.recovery {
+            // If the lost history had finalized the upgrade, this catalogue's versions are stale.
+            let wasFinal = mark.featureVersion >= FeatureVersion.recovery
+            if let refusal = await upgrade.finalize(ignoring: { wasFinal || removed.contains($0) })
+            {
+                return "requests are refused until the cluster is on hold, so finish the upgrade: "
+                    + refusal
+            }
+        }
+        let timeline = max(
+            UInt64(clamping: clocks.wall.milliseconds), mark.timeline + 1, mirror.state.timeline + 1
+        )
+        let result = await SystemProposal.propose(consensus, clocks, logger) {
+            $0.beginTimeline.timeline = timeline
+            $0.beginTimeline.cause = .rollback
+            $0.beginTimeline.remove = removed.sorted().map(\.data)
+        }
+        guard let result else { return "the system range did not confirm the hold: try again" }
+        guard result.failure == .none else { return result.failure.summary(result.detail) }
+        forget()
+        await mirror.reached(revision: result.revision)
+        logger.warning(
+            "cluster put on hold: the catalogue was rolled back to an older copy",
+            metadata: ["timeline": "\(timeline)"])
+        return nil
+    }
+}

@@ -1,0 +1,137 @@
+import ClusterView
+import Core
+import Logging
+import Messages
+import NIOCore
+
+/// Raises the feature version as ``UpgradePlan`` allows: after the waiting period, or when an
+/// operator finalizes the upgrade. Acts on the system leader only.
+///
+/// The data ranges rise first. Nodes learn the system range's version, so no command that they
+/// send on its word reaches a range that would refuse it.
+struct UpgradeController: Sendable {
+    let consensus: any Consensus
+    let mirror: SystemMirror
+    let nodes: NodeKeeper
+    let client: CatalogueClient
+    /// The newest version that this binary supports.
+    let newest: Int
+    /// UPGRADE_FINALIZE_AFTER; `nil`: never.
+    let waitMilliseconds: Int64?
+    let clocks: any Clocks
+    let logger: Logger
+
+    static let pause = Duration.seconds(1)
+    static let newClusterPause = Duration.milliseconds(100)
+
+    /// Goes on until cancelled.
+    func run() async throws {
+        while !Task.isCancelled {
+            let active = consensus.rules(of: .system)
+            let isNew = active == 1 && consensus.isLeader(.system)
+            try await clocks.sleep(for: isNew ? Self.newClusterPause : Self.pause)
+            if active < newest { await step() }
+        }
+    }
+
+    /// - Returns: `nil` unless this node leads the system range.
+    func status() async -> ProtoUpgradeStatus? {
+        guard let plan = await plan() else { return nil }
+        return .with {
+            $0.activeVersion = UInt32(plan.active)
+            $0.targetVersion = UInt32(plan.target)
+            $0.blockers = plan.blockers.map(\.data)
+            $0.finalizeAtMs = plan.finalizationTime(after: waitMilliseconds) ?? 0
+        }
+    }
+
+    /// Raises the version now; does nothing if it is the newest already.
+    ///
+    /// - Parameter excluded: Nodes whose version does not matter.
+    /// - Returns: Why it was not raised.
+    func finalize(ignoring excluded: (NodeID) -> Bool = { _ in false }) async -> String? {
+        guard let plan = await plan() else { return "the leader changed: try again" }
+        if plan.target == plan.active { return nil }
+        let blockers = plan.blockers.filter { !excluded($0) }
+        guard blockers.isEmpty else {
+            return "these nodes do not support feature version \(plan.target): "
+                + "\(mirror.state.names(of: blockers)). Upgrade them, or remove them if they "
+                + "are gone"
+        }
+        return await raise(to: min(plan.target, newest))
+    }
+
+    private func step() async {
+        guard let plan = await plan() else { return }
+        let version = min(plan.supported, newest)
+        let now = clocks.wall.milliseconds
+        guard version > plan.active else { return await nodes.recordUpgradeReady(since: 0) }
+        // Once a data range has risen there is no way back, so the rest follows.
+        let hasBegun = consensus.ranges.contains { consensus.rules(of: $0) >= version }
+        let isDue = plan.finalizationTime(after: waitMilliseconds).map { $0 <= now } ?? false
+        guard plan.isNewCluster || hasBegun || isDue else {
+            return await nodes.recordUpgradeReady(since: plan.readySince ?? now)
+        }
+        if let problem = await raise(to: version) {
+            logger.info(
+                "cannot raise the feature version yet; retrying",
+                metadata: ["reason": "\(problem)"])
+        }
+    }
+
+    private func plan() async -> UpgradePlan? {
+        guard let liveness = await nodes.currentEntries, mirror.state.cluster != nil else {
+            return nil
+        }
+        var members: Set<NodeID> = []
+        for range in consensus.ranges {
+            guard let group = await consensus.state(of: range) else { return nil }
+            members.formUnion(group.voters + group.learners.keys)
+        }
+        return UpgradePlan(
+            active: consensus.rules(of: .system), nodes: Array(mirror.state.nodes.values),
+            members: members, stopped: Set(liveness.filter { $0.value.state == .stopped }.keys))
+    }
+
+    /// - Returns: Why it is not known to be done.
+    private func raise(to version: Int) async -> String? {
+        for range in consensus.ranges where range != .system {
+            guard consensus.rules(of: range) < version else { continue }
+            if let problem = await raise(range, to: version) { return problem }
+        }
+        let result = await SystemProposal.propose(consensus, clocks, logger) {
+            $0.raiseRules.version = UInt32(version)
+        }
+        guard let result, result.failure == .none else {
+            return "the system range did not confirm the new feature version: try again"
+        }
+        await mirror.reached(revision: result.revision)
+        logger.notice(
+            "feature version raised: nodes with older binaries can no longer join",
+            metadata: ["version": "\(version)"])
+        return nil
+    }
+
+    private func raise(_ range: RangeID, to version: Int) async -> String? {
+        var random = Randomness.system
+        let command = ProtoRangeCommand.with {
+            $0.id = CommandID.random(using: &random).data
+            $0.timeMs = clocks.wall.milliseconds
+            $0.raiseRules.version = UInt32(version)
+        }
+        do {
+            let result: ProtoRangeResult = try await client.propose(
+                command, to: range, deadline: client.now + NodeKeeper.proposeDeadline)
+            return result.failure == .none ? nil : result.failure.summary(result.detail)
+        } catch {
+            return "\(error)"
+        }
+    }
+}
+
+extension ClusterState {
+    /// For messages: node names, or ids where the catalogue has none.
+    func names(of ids: some Sequence<NodeID>) -> String {
+        ids.map { nodes[$0]?.label ?? "\($0)" }.sorted().joined(separator: ", ")
+    }
+}

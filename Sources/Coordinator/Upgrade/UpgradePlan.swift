@@ -1,0 +1,50 @@
+import ClusterView
+import Core
+
+/// Decides how far the feature version may rise, and when. Pure.
+struct UpgradePlan {
+    /// The system range's version, which is raised last.
+    let active: Int
+    /// The newest version of each node that has to support the next one.
+    let versions: [NodeID: Int]
+    /// Since when all of them have, as the coordinators' records say; `nil` if none does.
+    let readySince: Int64?
+
+    /// - Parameters:
+    ///   - members: The voters and learners of all groups: they apply entries even when lost.
+    ///   - stopped: Nodes that have sent a shutdown notice.
+    init(active: Int, nodes: [ClusterState.Node], members: Set<NodeID>, stopped: Set<NodeID>) {
+        self.active = active
+        let counted = nodes.filter { node in
+            if members.contains(node.id) { return true }
+            // A stopped gateway holds nothing, and is refused if it returns with an old binary.
+            if node.role == .gateway, stopped.contains(node.id) { return false }
+            return node.membership == .member || node.membership == .draining
+        }
+        var versions = Dictionary(uniqueKeysWithValues: members.map { ($0, 1) })
+        for node in counted { versions[node.id] = node.rules }
+        self.versions = versions
+        readySince = counted.map(\.upgradeReadyMilliseconds).filter { $0 > 0 }.min()
+    }
+
+    /// The newest version that all counted nodes support.
+    var supported: Int {
+        let all = versions.values
+        return (Mutation.isOn(.rulesRaisedEarly) ? all.max() : all.min()) ?? 1
+    }
+
+    /// The newest version that any of them supports.
+    var target: Int { max(active, versions.values.max() ?? 1) }
+
+    var blockers: [NodeID] { versions.filter { $0.value < target }.keys.sorted() }
+
+    /// Version 1 is that of a cluster that has just formed, which has nothing to roll back to.
+    var isNewCluster: Bool { active == 1 }
+
+    /// - Parameter wait: UPGRADE_FINALIZE_AFTER in milliseconds; `nil`: never.
+    /// - Returns: When the version rises by itself; `nil` if that is not scheduled.
+    func finalizationTime(after wait: Int64?) -> Int64? {
+        guard supported > active, let readySince, let wait else { return nil }
+        return readySince + wait
+    }
+}

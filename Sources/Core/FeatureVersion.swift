@@ -1,0 +1,9 @@
+/// Feature versions: what all nodes of a cluster must support before any of them uses it.
+package enum FeatureVersion {
+    /// The newest that this binary supports.
+    package static let current = 3
+    /// That of release 0.1.0, in which only coordinators report their version.
+    package static let firstRelease = 2
+    /// Release 0.2.0: the hold, timelines and backups.
+    package static let recovery = 3
+}

@@ -1,0 +1,11 @@
+import AdminAPI
+
+struct AdminBackups: AdminRoute {
+    private let context: AdminContext
+
+    init(_ context: AdminContext) { self.context = context }
+
+    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? { nil }
+
+    func describe(in report: inout ClusterReport) async {}
+}

@@ -1,0 +1,57 @@
+import ClusterView
+import Core
+import Logging
+import ObjectStore
+import S3
+import Wire
+
+/// One group of admin operations. The caller has checked the signature of the root key.
+protocol AdminRoute: Sendable {
+    /// - Returns: `nil` if the request is not one of this group's.
+    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply?
+}
+
+/// What admin operations work with.
+struct AdminContext: Sendable {
+    let pool: WirePool
+    let follower: ClusterFollower
+    let catalogue: any CatalogueDoor
+    let chunks: ChunksOverWire
+    let objects: ObjectService
+    let ring: KeyRing
+    let clocks: any Clocks
+    let logger: Logger
+
+    var system: AdminCatalogue { AdminCatalogue(catalogue: catalogue, clocks: clocks) }
+
+    /// Refuses a feature until the feature version that it needs is active.
+    ///
+    /// - Parameter feature: The subject of the message, such as "A backup".
+    func require(_ version: Int, for feature: String) async throws {
+        // A new cluster is at version 1 for a moment, until its founders have reported.
+        _ = await follower.wait(atMost: GatewayLimits.adminWait) { $0.featureVersion != 1 }
+        guard follower.state.featureVersion < version else { return }
+        throw S3Error(
+            .invalidRequest,
+            "\(feature) needs feature version \(version), which is not active yet: finish the "
+                + "upgrade. See `dstnode upgrade status`.")
+    }
+}
+
+extension AdminApplication {
+    convenience init(_ context: AdminContext, keys: AccessKeys, backups: AdminBackups) {
+        let follower = context.follower
+        self.init(
+            catalogue: context.catalogue, keys: keys, clocks: context.clocks,
+            logger: context.logger, cluster: { follower.state },
+            waitUntil: { await follower.wait(atMost: GatewayLimits.adminWait, until: $0) },
+            barrier: { try await follower.waitForGateways(toApply: $0) },
+            report: {
+                var report = await StatusReport.ask(context.pool, follower)
+                await backups.describe(in: &report)
+                return report
+            },
+            fingerprint: { context.pool.authorityFingerprint },
+            routes: [AdminHold(context), AdminUpgrade(context), AdminSalvage(context), backups])
+    }
+}

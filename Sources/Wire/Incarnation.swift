@@ -1,0 +1,26 @@
+import Synchronization
+
+/// The highest incarnation of its cluster that a node knows. Any thread.
+///
+/// Each restore or recovery begins a new incarnation. Coordinators of an earlier one may still form
+/// a quorum under the same cluster id, so no call but a probe passes to or from them.
+package final class Incarnation: Sendable {
+    private let number = Atomic<UInt64>(0)
+
+    package init() {}
+
+    package var value: UInt64 { number.load(ordering: .acquiring) }
+
+    package func raise(to new: UInt64) { number.max(new, ordering: .acquiringAndReleasing) }
+}
+
+extension WireConnection {
+    /// Why `method` may not pass between this node and the peer; `nil` if it may.
+    func supersession(by own: Incarnation, of method: Method) -> String? {
+        guard peerIncarnation < own.value, peer?.role == .coordinator, peerCluster != nil,
+            method != .formationProbe
+        else { return nil }
+        return "a coordinator of incarnation \(peerIncarnation) was superseded by a restore or "
+            + "recovery (incarnation \(own.value))"
+    }
+}

@@ -1,0 +1,5 @@
+import ArgumentParser
+
+struct RecoverCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(commandName: "recover")
+}

@@ -1,0 +1,5 @@
+import ArgumentParser
+
+struct RestoreCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(commandName: "restore")
+}

@@ -1,0 +1,5 @@
+import ArgumentParser
+
+struct SalvageCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(commandName: "salvage")
+}

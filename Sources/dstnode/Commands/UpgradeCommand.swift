@@ -1,0 +1,5 @@
+import ArgumentParser
+
+struct UpgradeCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(commandName: "upgrade")
+}
