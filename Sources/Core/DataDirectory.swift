@@ -34,6 +34,8 @@ package enum DataDirectoryError: Error, Equatable, CustomStringConvertible {
     case damaged(path: String, reason: String)
     /// No `node.json`, but other files: not a directory of ours.
     case foreign(path: String, found: String)
+    /// `dstnode restore` or `dstnode recover` was interrupted; see ``StagedDirectory``.
+    case unfinished(path: String, isCommitted: Bool)
     case notDirectory(path: String)
     case readOnly(path: String)
     case full(path: String)
@@ -46,7 +48,7 @@ package enum DataDirectoryError: Error, Equatable, CustomStringConvertible {
                 + "each node its own DATA_PATH"
         case .otherRole(let path, let found, let wanted):
             "the data directory \(path) belongs to a \(found.rawValue) node, not to a "
-                + "\(wanted.rawValue) node: set NODE_TYPE=\(found.rawValue), or give an empty "
+                + "\(wanted.rawValue) node: set NODE_TYPE=\(found.rawValue), or give another "
                 + "DATA_PATH"
         case .otherVersion(let path, let found):
             "the data directory \(path) has format version \(found); this binary supports "
@@ -54,13 +56,19 @@ package enum DataDirectoryError: Error, Equatable, CustomStringConvertible {
                 + "newer one"
         case .otherCluster(let path, let found, let wanted):
             "the data directory \(path) belongs to the cluster \(found), not to \(wanted): correct "
-                + "SEED_NODES, or give an empty DATA_PATH to join as a new node"
+                + "SEED_NODES. Keep the directory: it may hold the only copy of its cluster's data. "
+                + "If the coordinators formed a new cluster after losing their disks, use "
+                + "`dstnode restore` or `dstnode recover`"
         case .damaged(let path, let reason):
-            "\(path)/node.json is damaged (\(reason)): restore it from a backup, or give an empty "
-                + "DATA_PATH to join as a new node"
+            "\(path)/node.json is damaged (\(reason)): restore it from a backup, or keep this "
+                + "directory and give another DATA_PATH to join as a new node"
         case .foreign(let path, let found):
-            "\(path) holds \(found) but no node.json, so it is not a data directory: give an empty "
-                + "one as DATA_PATH"
+            "\(path) holds \(found) but no node.json, so it is not a data directory: give "
+                + "another one as DATA_PATH"
+        case .unfinished(let path, let isCommitted):
+            "`dstnode restore` or `dstnode recover` was interrupted in the data directory \(path): "
+                + "run the same command again"
+                + (isCommitted ? "" : ", or delete \(path)/\(StagedDirectory.name) to cancel it")
         case .notDirectory(let path):
             "\(path) is not a directory: give a directory as DATA_PATH"
         case .readOnly(let path):
@@ -91,8 +99,8 @@ package final class DataDirectory: Sendable {
     /// Bytes that the disk of `path` has left; `nil` where it does not say. Blocks.
     package static func freeBytes(at path: String) -> Int? { try? SystemFile.freeBytes(path) }
 
-    private static let fileName = "node.json"
-    private static let lockName = "lock"
+    static let fileName = "node.json"
+    static let lockName = "lock"
 
     package let path: String
     private let lock: FileHandleOwner
@@ -108,6 +116,8 @@ package final class DataDirectory: Sendable {
     ) throws(DataDirectoryError) -> DataDirectory {
         try makeDirectory(path)
         let lock = try takeLock(path)
+        let staged = StagedDirectory(path: path)
+        if staged.exists { throw .unfinished(path: path, isCommitted: try staged.isCommitted) }
         if let identity = try read(path) {
             guard identity.role == role else {
                 throw .otherRole(path: path, found: identity.role, wanted: role)
@@ -150,15 +160,18 @@ package final class DataDirectory: Sendable {
 
     // MARK: Files
 
-    private static func read(_ path: String) throws(DataDirectoryError) -> NodeIdentity? {
-        let file = path + "/" + fileName
-        let bytes: Data
+    static func identityBytes(in path: String) throws(DataDirectoryError) -> Data? {
         do {
-            bytes = try SystemFile.read(file, bytesMax: 64 << 10)
+            return try SystemFile.read(path + "/" + fileName, bytesMax: 64 << 10)
         } catch {
             if error.code == ENOENT { return nil }
             throw .failed(path: path, operation: "read \(fileName)", reason: error.reason)
         }
+    }
+
+    /// The identity in a directory that need not be open; `nil` if it has none.
+    package static func read(_ path: String) throws(DataDirectoryError) -> NodeIdentity? {
+        guard let bytes = try identityBytes(in: path) else { return nil }
         struct Version: Codable { let format: Int }
         do {
             // The version first: another one may look quite different.
@@ -174,7 +187,7 @@ package final class DataDirectory: Sendable {
         }
     }
 
-    private static func write(
+    static func write(
         _ identity: NodeIdentity, to path: String
     ) throws(DataDirectoryError) {
         let encoder = JSONEncoder()
@@ -189,7 +202,7 @@ package final class DataDirectory: Sendable {
         }
     }
 
-    private static func makeDirectory(_ path: String) throws(DataDirectoryError) {
+    static func makeDirectory(_ path: String) throws(DataDirectoryError) {
         do {
             try SystemFile.makeDirectory(path)
         } catch {
@@ -226,7 +239,8 @@ package final class DataDirectory: Sendable {
         }
     }
 
-    private static func files(in path: String) throws(DataDirectoryError) -> [String] {
+    /// The names in any directory, sorted.
+    package static func files(in path: String) throws(DataDirectoryError) -> [String] {
         do {
             return try FileManager.default.contentsOfDirectory(atPath: path).sorted()
         } catch {
@@ -235,11 +249,11 @@ package final class DataDirectory: Sendable {
     }
 
     /// What an interrupted first start leaves, and what file systems put into their root.
-    private static func isOurs(_ name: String) -> Bool {
+    package static func isOurs(_ name: String) -> Bool {
         name == lockName || name == "lost+found" || name.hasPrefix(fileName)
     }
 
-    private static func translate(
+    static func translate(
         _ failure: SystemFile.Failure, path: String
     ) -> DataDirectoryError {
         switch failure.code {

@@ -157,7 +157,7 @@ class Installation(unittest.TestCase):
         self.configure()
         data = "/var/lib/dstorage"
         self.machine.run(f"echo precious > {data}/thesis.txt")
-        self.assert_refused("thesis.txt", "give an empty one as DATA_PATH")
+        self.assert_refused("thesis.txt", "give another one as DATA_PATH")
         self.machine.run(f"rm {data}/thesis.txt")
         # A gateway's identity.
         self.machine.run(

@@ -1,0 +1,80 @@
+import Core
+import Foundation
+import Raft
+import RaftLog
+
+/// Staging a surviving coordinator's own catalogue.
+extension CatalogueRebuild {
+    /// A stopped coordinator, as an operator compares it with other survivors.
+    package struct Survivor: Sendable {
+        /// The end of one range's log.
+        package struct Position: Equatable, Sendable {
+            package var range: RangeID
+            package var term: UInt64
+            package var index: UInt64
+            /// A learner may lack acknowledged writes even if only one voter was lost.
+            package var isVoter: Bool
+        }
+
+        package var node: NodeID
+        package var cluster: ClusterID
+        package var incarnation: UInt64
+        /// Empty if the log is discarded.
+        package var positions: [Position] = []
+        var log: RaftLog?
+    }
+
+    /// Reads the directory's identity and Raft log. Changes nothing.
+    ///
+    /// - Parameters:
+    ///   - logDisk: Instead of `raft-log/`; for simulations.
+    ///   - discardsLog: Go on from the catalogue files alone.
+    package func survivor(
+        logDisk: (any LogDisk)? = nil, discardsLog: Bool = false
+    ) throws -> Survivor {
+        guard let identity = try identity(), let cluster = identity.cluster,
+            FileManager.default.fileExists(atPath: originals + "/\(RangeID.system).sqlite")
+        else { throw RebuildError.noCatalogue(path: directory.path) }
+        var survivor = Survivor(
+            node: identity.node, cluster: cluster, incarnation: formerIncarnation)
+        if discardsLog { return survivor }
+        let disk = logDisk ?? FileDisk(directory: directory.path + "/raft-log")
+        let log: RaftLog
+        do { log = try RaftLog(disk: ReadOnlyLogDisk(real: disk), seed: 0) } catch {
+            throw RebuildError.logUnusable("\(error)")
+        }
+        if log.groups.isEmpty { throw RebuildError.logUnusable("it is empty") }
+        survivor.log = log
+        survivor.positions = log.groups.sorted { $0.key < $1.key }.map { range, group in
+            Survivor.Position(
+                range: range, term: group.last.term.rawValue, index: group.last.index.rawValue,
+                isVoter: log.membership(range, at: group.last.index)?.isVoter(identity.node)
+                    ?? false)
+        }
+        return survivor
+    }
+
+    /// Copies the survivor's catalogue and applies its whole log to the copy.
+    package func stageSurvivor(_ survivor: Survivor) throws {
+        // SQLite rebuilds the shared-memory files.
+        let names = try DataDirectory.files(in: originals).filter { !$0.hasSuffix("-shm") }
+        let bytes = try names.reduce(0) { sum, name in
+            let attributes = try FileManager.default.attributesOfItem(
+                atPath: originals + "/" + name)
+            return sum + ((attributes[.size] as? NSNumber)?.intValue ?? 0)
+        }
+        try beginStaging(bytes: bytes)
+        for name in names {
+            try directory.copy(originals + "/" + name, to: staged.directory + "/" + name)
+        }
+        try directory.afterStep("copy the catalogue")
+        guard let log = survivor.log else { return }
+        try staged.applyTail(of: .system, from: log)
+        for range in Self.ranges(of: try stagedState()) where range != .system {
+            try staged.applyTail(of: range, from: log)
+            try directory.afterStep("apply the log of \(range)")
+        }
+    }
+
+    private var originals: String { directory.path + "/catalogue" }
+}

@@ -1,0 +1,144 @@
+import Catalogue
+import ClusterView
+import Core
+import Foundation
+import Messages
+import Raft
+import RaftLog
+import SwiftProtobuf
+
+/// The copies of the ranges that a ``CatalogueRebuild`` changes. One store is open at a time, so
+/// memory does not grow with the number of ranges. Blocks.
+struct StagedCatalogue {
+    let directory: String
+    let rules: CatalogueRules
+    let now: WallTime
+    let random: Randomness
+
+    /// Entries of a survivor's log that are applied in one transaction.
+    private static let batchCount = 1_024
+
+    func path(of range: RangeID) -> String { directory + "/\(range).sqlite" }
+
+    /// The whole content of the system range.
+    func systemState() throws -> ProtoChanges {
+        try checkExists(.system)
+        let store = try SystemStore.open(path: path(of: .system), rules: rules)
+        defer { store.close() }
+        return try store.changes(since: 0)
+    }
+
+    /// Applies every entry that the log has and the store lacks. Some were never committed, but
+    /// others were acknowledged, and the log does not tell them apart.
+    func applyTail(of range: RangeID, from log: RaftLog) throws {
+        try withStore(range) { store in
+            let found: GroupRecovery
+            do throws(RaftHostError) {
+                guard log.group(range) != nil else { throw .logLost(range) }
+                found = try GroupRecovery(range: range, first: .none, store: store, log: log)
+            } catch { throw RebuildError.logUnusable("\(error)") }
+            let tail = found.recovery.entries
+            for start in stride(from: 0, to: tail.count, by: Self.batchCount) {
+                let batch = tail[start..<min(start + Self.batchCount, tail.count)]
+                let note = StoreNote(term: batch[batch.endIndex - 1].term, membership: .none)
+                _ = try store.apply(batch.map(CatalogueEntry.init), note: note.bytes)
+            }
+        }
+    }
+
+    /// Appends the entries that make `voter` the range's only member, in a new term.
+    ///
+    /// - Parameter timeline: For the system range.
+    /// - Returns: Where the new Raft log starts.
+    func handOver(
+        _ range: RangeID, to voter: NodeID, timeline: ProtoBeginTimeline?
+    ) throws -> SnapshotMark {
+        try withStore(range) { store in
+            guard store.appliedIndex > 0, let old = StoreNote(bytes: store.note) else {
+                throw RebuildError.noReplica(range)
+            }
+            let version = UInt32(FeatureVersion.recovery)
+            if range == .system {
+                try apply(ProtoSystemCommand.with { $0.raiseRules.version = version }, to: store)
+            } else {
+                try apply(ProtoRangeCommand.with { $0.raiseRules.version = version }, to: store)
+            }
+            if let timeline {
+                try apply(ProtoSystemCommand.with { $0.beginTimeline = timeline }, to: store)
+            }
+            let note = StoreNote(term: old.term.next, membership: Membership(voters: [voter]))
+            _ = try store.apply(
+                [CatalogueEntry(index: store.appliedIndex + 1, payload: [])], note: note.bytes)
+            return note.mark(at: store.appliedIndex)
+        }
+    }
+
+    private func apply<Command: SyntheticCommand>(
+        _ command: Command, to store: any CatalogueStore
+    ) throws {
+        func run(_ command: Command) throws -> Command.Result {
+            let entry = CatalogueEntry(
+                index: store.appliedIndex + 1, payload: try command.serializedBytes())
+            return try Command.Result(serializedBytes: try store.apply([entry])[0])
+        }
+        var command = command
+        command.id = random.identifier(CommandID.self).data
+        command.timeMs = now.milliseconds
+        var result = try run(command)
+        // This machine's clock is behind those that wrote the catalogue.
+        if let renewed = command.renewed(after: result) { result = try run(renewed) }
+        guard result.failure == .none else {
+            throw RebuildError.catalogueUnusable(result.failure.summary(result.detail))
+        }
+    }
+
+    private func withStore<Value>(
+        _ range: RangeID, _ body: (any CatalogueStore) throws -> Value
+    ) throws -> Value {
+        try checkExists(range)
+        let store: any CatalogueStore =
+            if range == .system {
+                try SystemStore.open(path: path(of: range), rules: rules)
+            } else {
+                try RangeStore.open(path: path(of: range), range: range, rules: rules)
+            }
+        defer { store.close() }
+        let value = try body(store)
+        _ = try store.checkpoint()
+        return value
+    }
+
+    /// Opening a missing file would create an empty range.
+    private func checkExists(_ range: RangeID) throws(RebuildError) {
+        guard FileManager.default.fileExists(atPath: path(of: range)) else {
+            throw .catalogueUnusable("\(range).sqlite is missing")
+        }
+    }
+}
+
+private protocol SyntheticResult: CatalogueResult {
+    var detail: String { get }
+}
+
+private protocol SyntheticCommand: CatalogueCommand {
+    associatedtype Result: SyntheticResult
+    var id: Data { get set }
+}
+
+extension ProtoSystemResult: SyntheticResult {}
+extension ProtoRangeResult: SyntheticResult {}
+
+extension ProtoSystemCommand: SyntheticCommand {
+    fileprivate typealias Result = ProtoSystemResult
+}
+
+extension ProtoRangeCommand: SyntheticCommand {
+    fileprivate typealias Result = ProtoRangeResult
+}
+
+extension CatalogueEntry {
+    fileprivate init(_ entry: RaftEntry) {
+        let payload: [UInt8] = if case .command(let bytes) = entry.payload { bytes } else { [] }
+        self.init(index: entry.index.rawValue, payload: payload)
+    }
+}
