@@ -14,6 +14,12 @@
 /// | `GET /-/admin/v1/tokens` | – | ``JoinTokenList`` |
 /// | `POST /-/admin/v1/tokens` | ``NewJoinToken`` | ``CreatedJoinToken``, the token this once |
 /// | `DELETE /-/admin/v1/tokens/{id}` | – | 204: revoked, and still listed |
+/// | `GET /-/admin/v1/hold` | – | ``HoldStatus`` |
+/// | `POST /-/admin/v1/hold` | ``NewHold`` | ``HoldStatus`` |
+/// | `DELETE /-/admin/v1/hold` | – | ``ReleasedHold`` |
+/// | `POST /-/admin/v1/hold/accept-rollback` | – | ``HoldStatus`` |
+/// | `GET /-/admin/v1/upgrade` | – | ``UpgradeReport`` |
+/// | `POST /-/admin/v1/upgrade/finalize` | – | ``UpgradeReport`` |
 ///
 /// Bodies are JSON. An error is S3's XML with S3's status, as everywhere on the port.
 package enum AdminPaths {
@@ -23,6 +29,10 @@ package enum AdminPaths {
     package static let reseal = keys + "/reseal"
     package static let tokens = root + "/tokens"
     package static let nodes = root + "/nodes"
+    package static let hold = root + "/hold"
+    package static let acceptRollback = hold + "/accept-rollback"
+    package static let upgrade = root + "/upgrade"
+    package static let finalizeUpgrade = upgrade + "/finalize"
 
     package static func key(_ id: String) -> String { keys + "/" + segment(id) }
     package static func node(_ name: String) -> String { nodes + "/" + segment(name) }

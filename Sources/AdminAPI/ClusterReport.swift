@@ -105,6 +105,13 @@ package struct ClusterReport: Codable, Sendable, Equatable {
     package var problems: [String]
     /// `nil` if the gateway cannot tell.
     package var backup: BackupStatus?
+    /// `nil`: no hold is set.
+    package var hold: HoldReport?
+    /// `nil` while no leader responds.
+    package var upgrade: UpgradeReport?
+    /// `true`: no leader vouches for this report. Nodes and partitions are the last that were known,
+    /// and only the coordinators' states are current.
+    package var isStale: Bool?
 
     package init(
         cluster: String, name: String, epoch: UInt64, replicationFactor: UInt32, nodes: [Node],

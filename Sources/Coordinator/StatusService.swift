@@ -3,7 +3,8 @@ import Core
 import Messages
 
 /// Answers `cluster.status`: what this coordinator knows of its groups; from the system range's
-/// leader also the nodes, the map and how everybody does.
+/// leader also the nodes, the map and how everybody does. A coordinator that knows no leader sends
+/// its own copy of nodes and map, since the gateway that asks may have none.
 struct StatusService: Sendable {
     let me: NodeID
     let proposal: FormationProposal
@@ -31,12 +32,13 @@ struct StatusService: Sendable {
             }
             reply.groups.append(group)
         }
-        guard reply.isSystemLeader else { return reply }
-        let query = ProtoSystemQuery.with { $0.getChanges.since = 0 }
-        let bytes = try await consensus.localAnswer(.system, try query.serializedBytes())
-        reply.state = try ProtoSystemAnswer(serializedBytes: bytes).changes
-        // Secrets, sealed as they are, are nobody's business here.
-        reply.state.accessKeys = []
+        guard reply.isSystemLeader else {
+            let hasLeader = await consensus.state(of: .system)?.leader != nil
+            // A replica that cannot be read still reports its groups.
+            reply.state = (hasLeader ? nil : try? await localState()) ?? coordinatorsOnly
+            return reply
+        }
+        reply.state = try await localState()
         let picture = await nodes.picture
         reply.liveness = picture.entries.map { .of($0, $1) }
         for (node, entry) in picture.entries {
@@ -61,6 +63,32 @@ struct StatusService: Sendable {
         reply.partitionsMoving = UInt64(planner.movingCount)
         reply.underReplicatedPartitions = UInt64(planner.underReplicatedCount)
         return reply
+    }
+
+    private func localState() async throws -> ProtoChanges {
+        let query = ProtoSystemQuery.with { $0.getChanges.since = 0 }
+        let bytes = try await consensus.localAnswer(.system, try query.serializedBytes())
+        var state = try ProtoSystemAnswer(serializedBytes: bytes).changes
+        state.accessKeys = []
+        state.buckets = []
+        return state
+    }
+
+    /// Enough for a gateway that knows no state to find and name the leader. It has revision 0.
+    private var coordinatorsOnly: ProtoChanges {
+        .with { state in
+            state.nodes = mirror.state.nodes(of: .coordinator).filter(\.isMember).map { node in
+                .with {
+                    $0.id = node.id.data
+                    $0.label = node.label
+                    $0.role = .coordinator
+                    $0.address = node.address
+                    $0.zone = node.zone
+                    $0.membership = node.membership
+                    $0.version = node.version
+                }
+            }
+        }
     }
 }
 

@@ -49,6 +49,17 @@ final class AdminApplication: Sendable {
 
     func serves(_ path: String) -> Bool { path.hasPrefix("/-/") }
 
+    /// Whether a request is served without a current view of the cluster. These ask the
+    /// coordinators themselves, and an operator needs them to end an outage.
+    static func servesWhileStale(_ head: S3RequestHead) -> Bool {
+        switch (head.method, head.path) {
+        case ("GET", AdminPaths.status), ("GET", AdminPaths.hold), ("GET", AdminPaths.upgrade),
+            ("POST", AdminPaths.acceptRollback):
+            true
+        default: false
+        }
+    }
+
     func reply(
         to exchange: Exchange, _ identity: Authenticator.Identity
     ) async throws -> Reply {

@@ -53,6 +53,7 @@ struct AdminCatalogue: Sendable {
         case .noSuchAccessKey: throw S3Error(.noSuchAccessKey)
         case .noSuchJoinToken: throw S3Error(.invalidRequest, "There is no such join token.")
         case .tooMany: throw S3Error(.invalidRequest, "There are too many \(detail).")
+        case .preconditionFailed: throw S3Error(.invalidRequest, "Nothing was changed: \(detail).")
         default: throw S3Error(.internalError, "Catalogue error \(failure.rawValue): \(detail)")
         }
     }

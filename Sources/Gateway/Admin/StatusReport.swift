@@ -2,28 +2,12 @@ import AdminAPI
 import ClusterView
 import Core
 import Messages
-import NIOCore
 import Wire
 
 /// Puts together what the coordinators say of themselves.
 enum StatusReport {
-    /// Asks all coordinators at once; those that do not answer in time are left out.
     static func ask(_ pool: WirePool, _ follower: ClusterFollower) async -> ClusterReport {
-        let state = follower.state
-        let coordinators = state.nodes(of: .coordinator).filter(\.isMember)
-        let deadline = pool.now + GatewayLimits.statusDeadline
-        let replies = await withTaskGroup(of: ProtoStatusReply?.self) { group in
-            for node in coordinators {
-                group.addTask {
-                    try? await pool.call(
-                        .status, to: node.id, ProtoStatusRequest(), deadline: deadline)
-                }
-            }
-            var replies: [ProtoStatusReply] = []
-            for await reply in group { if let reply { replies.append(reply) } }
-            return replies
-        }
-        return make(replies, state: state, isFresh: follower.isFresh)
+        make(await ClusterSurvey.take(pool, follower))
     }
 
     /// - Parameters:
@@ -32,32 +16,37 @@ enum StatusReport {
     static func make(
         _ replies: [ProtoStatusReply], state: ClusterState, isFresh: Bool
     ) -> ClusterReport {
-        let leader = replies.first { $0.isSystemLeader }
-        // How nodes do is the leader's to say: this gateway may not have found a new one yet.
-        var state = state
-        if let leader, !leader.liveness.isEmpty { state.apply(leader.liveness) }
-        let problems = Dictionary(
-            grouping: (leader ?? replies.first)?.problems ?? [],
-            by: { NodeID(bytes: $0.node) })
+        make(ClusterSurvey(replies, watched: state, isFresh: isFresh))
+    }
+
+    static func make(_ survey: ClusterSurvey) -> ClusterReport {
+        let (state, leader) = (survey.state, survey.leader)
+        let problems = Dictionary(grouping: leader?.problems ?? [], by: { NodeID(bytes: $0.node) })
+        let quorum = QuorumReport(survey)
+        let counts = state.partitionCounts
         let nodes = state.nodes.values.sorted {
             ($0.role.rawValue, $0.label, $0.id) < ($1.role.rawValue, $1.label, $1.id)
+        }.map { member in
+            var node = node(
+                of: member, state, holds: counts[member.id] ?? 0, problems[member.id] ?? [])
+            if survey.isStale, quorum.responding.contains(member.id) { node.state = "up" }
+            if survey.isStale, quorum.missing.contains(member.id) { node.state = "down" }
+            return node
         }
-        let counts = state.partitionCounts
-        var general: [String] = (problems[nil] ?? []).map(\.text)
-        if !isFresh { general.append("this gateway has lost contact with the coordinators") }
-        if leader == nil { general.append("the system range has no leader") }
-        let coordinators = state.nodes(of: .coordinator).filter(\.isMember).count
-        if replies.count < coordinators {
-            general.append("\(replies.count) of \(coordinators) coordinators answer")
-        }
-        let groups = newestGroups(replies)
+        let groups = newestGroups(survey.replies)
+        let hold = HoldReport(state.hold)
+        var general = (problems[nil] ?? []).map(\.text) + quorum.problems
         general += [RoomReport.problem(of: state), missing(in: groups)].compactMap { $0 }
-        return ClusterReport(
-            cluster: state.cluster?.hex ?? "", name: state.clusterName,
+        // Its advice does not apply while requests are refused.
+        let isServing = !survey.isStale && survey.unresolvedRollback == nil
+        general += hold?.explanation.prefix(isServing ? .max : 1) ?? []
+        var report = ClusterReport(
+            cluster: (state.cluster ?? survey.replies.first.flatMap { ClusterID(bytes: $0.cluster) })?
+                .hex ?? "",
+            name: state.clusterName.isEmpty
+                ? survey.replies.first?.clusterName ?? "" : state.clusterName,
             epoch: state.epoch.rawValue, replicationFactor: UInt32(state.replicationFactor),
-            nodes: nodes.map {
-                node(of: $0, state, holds: counts[$0.id] ?? 0, problems[$0.id] ?? [])
-            },
+            nodes: nodes,
             ranges: groups.map(range),
             partitions: ClusterReport.Partitions(
                 total: UInt64(PartitionID.count),
@@ -66,6 +55,10 @@ enum StatusReport {
                 underReplicated: leader?.underReplicatedPartitions ?? 0,
                 missingCopies: groups.reduce(0) { $0 + $1.missingCopies }),
             problems: general)
+        report.hold = hold
+        report.upgrade = UpgradeReport(survey)
+        report.isStale = survey.isStale ? true : nil
+        return report
     }
 
     private static func node(

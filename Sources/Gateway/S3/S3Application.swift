@@ -77,11 +77,9 @@ final class S3Application: HTTPApplication {
         do {
             try HeaderRules.checkSizes(head)
             let query = try S3Query(head.query)
-            guard isFresh() else { throw S3Error.noContact }
             let host = head.headers["host"]
             let bucketOfHost = S3Target.bucket(inHost: host, domain: configuration.domain)
-            let identity = try authenticator.authenticate(
-                head, query: query, bucketOfHost: bucketOfHost)
+            let identity = try authenticate(head, query, bucketOfHost: bucketOfHost)
             // Below the host of a bucket, all paths are keys.
             if let admin, bucketOfHost == nil, admin.serves(head.path), !identity.isVersion2 {
                 operation = "Admin"
@@ -114,6 +112,21 @@ final class S3Application: HTTPApplication {
         } catch {
             return reply(to: error, exchange)
         }
+    }
+
+    /// Without a current view, any key of the cluster may have been revoked. Only the root key,
+    /// which is in this gateway's own settings, is then accepted, and only for a few admin routes.
+    private func authenticate(
+        _ head: S3RequestHead, _ query: S3Query, bucketOfHost: String?
+    ) throws(S3Error) -> Authenticator.Identity {
+        if isFresh() {
+            return try authenticator.authenticate(head, query: query, bucketOfHost: bucketOfHost)
+        }
+        guard admin != nil, bucketOfHost == nil, AdminApplication.servesWhileStale(head),
+            let identity = try? authenticator.authenticate(head, query: query, bucketOfHost: nil),
+            identity.isRoot, !identity.isVersion2
+        else { throw .noContact }
+        return identity
     }
 
     private func perform(_ operation: S3Operation, _ request: S3Request) async throws -> Reply {

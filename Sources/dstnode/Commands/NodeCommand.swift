@@ -22,9 +22,10 @@ struct NodeCommand: AsyncParsableCommand {
         @OptionGroup var options: ClientOptions
 
         func run() async throws {
-            let nodes = try await options.client().json(
-                "GET", AdminPaths.status, as: ClusterReport.self
-            ).nodes
+            let report = try await options.client().json(
+                "GET", AdminPaths.status, as: ClusterReport.self)
+            try report.requireCurrent()
+            let nodes = report.nodes
             if json { return try Terminal.sayJSON(NodeList(nodes: NodeTable.sorted(nodes))) }
             Terminal.say(NodeTable.text(of: nodes, withVersions: true))
         }
@@ -88,6 +89,7 @@ struct DrainCommand: AsyncParsableCommand {
         var last = -1
         while true {
             let report = try await client.json("GET", AdminPaths.status, as: ClusterReport.self)
+            try report.requireCurrent()
             let node = report.nodes.first {
                 ($0.label == name || $0.id == name) && $0.membership == "draining"
             }
@@ -112,5 +114,14 @@ struct DrainCommand: AsyncParsableCommand {
             }
             try await Task.sleep(for: .seconds(1))
         }
+    }
+}
+
+extension ClusterReport {
+    /// Scripts act on these commands, so they must not get the last known state as the current one.
+    fileprivate func requireCurrent() throws(CommandFailure) {
+        guard isStale == true else { return }
+        throw CommandFailure(
+            "the gateway has lost contact with the coordinators: see `dstnode status`")
     }
 }

@@ -8,7 +8,10 @@ struct StatusCommand: AsyncParsableCommand {
         commandName: "status",
         abstract: "Show the nodes, Raft leaders and problems of the cluster.",
         discussion:
-            "Exits with code 0 if the cluster is healthy, 2 if it has problems, and 1 if the request fails."
+            """
+            Exits with code 0 if the cluster is healthy, 2 if it has problems, and 1 if the \
+            request fails. Works without a quorum, through any gateway that is up.
+            """
     )
 
     @Flag(help: "Print JSON.")
@@ -46,24 +49,46 @@ enum StatusText {
             problems.isEmpty
             ? "all is well"
             : (["problems:"] + problems.map { "  \($0.printable)" }).joined(separator: "\n")
-        return """
-            cluster \(report.name.printable) \(report.cluster.printable), \
-            \(report.replicationFactor) copies, map \(report.epoch)
+        let sections = [
+            heading(of: report),
+            report.nodes.isEmpty ? "" : NodeTable.text(of: report.nodes, withVersions: false),
+            report.ranges.isEmpty ? "" : ranges.text,
+            notes(on: report).joined(separator: "\n"),
+            "partitions: \(partitions(of: report))\n\(summary)",
+        ]
+        return sections.filter { !$0.isEmpty }.joined(separator: "\n\n")
+    }
 
-            \(NodeTable.text(of: report.nodes, withVersions: false))
+    private static func heading(of report: ClusterReport) -> String {
+        if report.cluster.isEmpty { return "cluster unknown" }
+        let name = "cluster \(report.name.printable) \(report.cluster.printable)"
+        if report.replicationFactor == 0 { return name }
+        return "\(name), \(report.replicationFactor) copies, map \(report.epoch)"
+    }
 
-            \(ranges.text)
+    /// What is worth knowing and is no problem.
+    private static func notes(on report: ClusterReport) -> [String] {
+        var notes: [String] = []
+        if let upgrade = report.upgrade, upgrade.isPending {
+            notes.append(UpgradeText.pending(upgrade))
+        }
+        if let backup = report.backup?.summary, !backup.isEmpty { notes.append(backup.printable) }
+        return notes
+    }
 
-            partitions: \(report.partitions.total), \(report.partitions.moving) moving, \
-            \(report.partitions.underReplicated) under-replicated; \
-            \(report.partitions.missingCopies ?? 0) chunk copies awaiting repair
-            \(summary)
-            """
+    private static func partitions(of report: ClusterReport) -> String {
+        let partitions = report.partitions
+        if report.isStale == true { return "\(partitions.total), state unknown" }
+        return "\(partitions.total), \(partitions.moving) moving, "
+            + "\(partitions.underReplicated) under-replicated; "
+            + "\(partitions.missingCopies ?? 0) chunk copies awaiting repair"
     }
 
     /// Everything that somebody should look at.
     static func problems(of report: ClusterReport) -> [String] {
         var problems = report.problems
+        // The report names the cause; a line for each node and range would bury it.
+        if report.isStale == true, !problems.isEmpty { return problems }
         let members = Set(report.nodes.filter { $0.membership == "member" }.map(\.label))
         let voters = Set(report.ranges.flatMap(\.voters))
         for node in report.nodes where node.membership != "left" {

@@ -41,6 +41,16 @@ enum CoordinatorAssembly {
         base.metrics.add {
             [MetricRegistry.Sample("copies.missing", [], coordinator.missingCopies)]
         }
+        base.metrics.add {
+            guard let state = coordinator.clusterState else { return [] }
+            // A leader of release 0.1.0 reports no feature version.
+            let version =
+                state.featureVersion > 0 ? state.featureVersion : FeatureVersion.firstRelease
+            return [
+                MetricRegistry.Sample("hold", [], state.hold.isSet ? 1 : 0),
+                MetricRegistry.Sample("feature.version", [], version),
+            ]
+        }
         try await base.serve(
             NodeChecks(
                 isOpen: { await coordinator.isOpen() },

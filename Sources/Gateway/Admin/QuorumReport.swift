@@ -1,0 +1,97 @@
+import ClusterView
+import Core
+import Messages
+
+/// Which coordinators are missing, and what an operator does about it. Pure.
+struct QuorumReport {
+    private let survey: ClusterSurvey
+    let responding: Set<NodeID>
+    /// Of the system range; the member coordinators if none of them responds.
+    private let voters: Set<NodeID>
+    let missing: Set<NodeID>
+
+    init(_ survey: ClusterSurvey) {
+        self.survey = survey
+        responding = Set(survey.replies.compactMap { NodeID(bytes: $0.node) })
+        let members = Set(survey.state.nodes(of: .coordinator).filter(\.isMember).map(\.id))
+        let group = survey.replies.compactMap(\.systemGroup).filter { !$0.voters.isEmpty }
+            .max { $0.commitIndex < $1.commitIndex }
+        voters = group.map { Set($0.voters.compactMap { NodeID(bytes: $0) }) } ?? members
+        missing = (survey.leader == nil ? members.union(voters) : members).subtracting(responding)
+    }
+
+    var problems: [String] {
+        var lines: [String] = []
+        if let rollback = survey.unresolvedRollback {
+            lines.append(rollback)
+        } else if !survey.isFresh {
+            lines.append(
+                "this gateway has lost contact with the coordinators' leader and refuses requests"
+                    + (survey.isStale ? "; the state of storage nodes and gateways is unknown" : "")
+            )
+        }
+        if !missing.isEmpty {
+            lines.append(
+                "\(responding.count) of \(responding.count + missing.count) coordinators answer; "
+                    + "missing: \(names(of: missing))")
+        }
+        guard survey.leader == nil else { return lines }
+        // An election takes less time than a gateway needs to go stale.
+        return lines + (survey.isStale ? diagnosis : ["the system range has no leader"])
+    }
+
+    private var diagnosis: [String] {
+        let start =
+            "next: start the missing coordinators on their own disks; if they are running, check "
+            + "the network"
+        if responding.isEmpty {
+            let restore =
+                "if all disks are gone but one, run `dstnode recover` on that coordinator; if all "
+                + "are gone, run `dstnode restore` with a backup"
+            guard missing.isEmpty else { return [start, restore] }
+            guard let problem = survey.contactProblem else {
+                return ["this gateway is still looking for the coordinators: try again"]
+            }
+            return ["no coordinator answers: \(problem)", start, restore]
+        }
+        let named = survey.replies.compactMap {
+            $0.systemGroup.flatMap { NodeID(bytes: $0.leader) }
+        }
+        if let leader = named.first(where: { !responding.contains($0) }) {
+            return [
+                "the system range's leader, \(names(of: [leader])), does not answer this gateway",
+                "next: check the network between them",
+            ]
+        }
+        guard responding.intersection(voters).count <= voters.count / 2 else {
+            return [
+                "the system range has no leader, although a majority of its voters answers",
+                "next: check the network between the coordinators, and their logs",
+            ]
+        }
+        return [
+            "the quorum is lost: the system range has no leader, and needs "
+                + "\(voters.count / 2 + 1) of its \(voters.count) voters",
+            start,
+            "if their disks are gone, stop all coordinators and run `dstnode recover` on "
+                + "\(names(of: newestSurvivor)); if no coordinator's disk is left, run "
+                + "`dstnode restore` with a backup",
+        ]
+    }
+
+    /// The responding coordinator that has committed the most entries.
+    private var newestSurvivor: [NodeID] {
+        let progress = survey.replies.compactMap { reply in
+            NodeID(bytes: reply.node).map { (reply.groups.reduce(0) { $0 + $1.commitIndex }, $0) }
+        }
+        return progress.max { $0 < $1 }.map { [$0.1] } ?? []
+    }
+
+    private func names(of ids: some Sequence<NodeID>) -> String {
+        ids.map { id in
+            let node = survey.state.nodes[id]
+            let address = (node?.address ?? survey.addresses[id]).map { " (\($0))" } ?? ""
+            return (node?.label ?? "\(id)") + address
+        }.sorted().joined(separator: ", ")
+    }
+}

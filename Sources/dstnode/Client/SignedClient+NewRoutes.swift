@@ -1,0 +1,28 @@
+import Foundation
+
+extension SignedClient {
+    /// As ``json(_:_:body:as:)``, for a route that a gateway of release 0.1.0 does not have.
+    func jsonOfNewRoute<Answer: Decodable>(
+        _ method: String, _ path: String, body: (any Encodable)? = nil, as type: Answer.Type
+    ) async throws -> Answer {
+        let bytes = try body.map { Array(try JSONEncoder().encode($0)) } ?? []
+        let response = try await send(method, path, body: bytes)
+        if response.status == 405, response.text.contains("The admin API has no") {
+            throw CommandFailure(
+                "the gateway at \(endpoint) runs an older release, which does not have this "
+                    + "command: finish the upgrade, or use a gateway that is upgraded. "
+                    + "`dstnode node list` shows each node's version")
+        }
+        guard response.isFine else {
+            throw CommandFailure(
+                "\(endpoint)\(path): \(response.status) \(Self.errorText(response.text))")
+        }
+        do {
+            return try JSONDecoder().decode(type, from: Data(response.body))
+        } catch {
+            throw CommandFailure(
+                "\(endpoint)\(path): the response is not from the admin API; check that the "
+                    + "endpoint is a dstorage gateway")
+        }
+    }
+}
