@@ -6,7 +6,7 @@ import Raft
 import RaftLog
 
 /// Turns one file per range into the data directory of a new coordinator that is its cluster's
-/// only voter: the core of `dstnode restore` and `dstnode recover`. See <doc:Recovery>.
+/// only voter: the core of `dstnode restore` and `dstnode recover`. See <doc:CatalogueRebuilding>.
 ///
 /// 1. ``finishInterrupted()``
 /// 2. ``stageSurvivor(_:)``; or ``beginRestore(bytes:)``, then a file at each ``stagedPath(of:)``

@@ -1,5 +1,67 @@
 import ArgumentParser
+import Coordinator
+import Core
+import Foundation
 
+/// `dstnode recover`: makes a surviving coordinator the only voter.
 struct RecoverCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "recover")
+    static let configuration = CommandConfiguration(
+        commandName: "recover",
+        abstract: "Make a stopped coordinator the only voter, after its cluster lost quorum.",
+        discussion: """
+            Run it on one surviving coordinator, with the settings of `dstnode start`, while all \
+            coordinators are stopped. It first prints how far each range's log goes: among \
+            several survivors, choose the one with the highest incarnation, then term, then \
+            index. Without --yes and without a terminal it changes nothing. It needs free space \
+            for a copy of the catalogue, and can be run again after an interruption.
+            """)
+
+    @OptionGroup var options: RebuildOptions
+
+    @Flag(help: "Go on from the catalogue files alone, if the Raft log is damaged or lost.")
+    var discardLog = false
+
+    @OptionGroup(title: "Node settings") var flags: SettingFlags
+
+    func run() async throws {
+        try await OfflineRebuild.run(.recover, flags: flags, options: options) { rebuild in
+            let survivor = try rebuild.core.survivor(discardsLog: discardLog)
+            try rebuild.checkCluster(survivor.cluster, name: nil)
+            let label = rebuild.configuration.label
+            rebuild.explain(summary(of: survivor, named: label))
+            try rebuild.confirm()
+            try await rebuild.commit(reason: "recovered from coordinator \(label)") {
+                try rebuild.core.stageSurvivor(survivor)
+            }
+        }
+    }
+
+    private func summary(of survivor: CatalogueRebuild.Survivor, named label: String) -> String {
+        var table = TextTable(["RANGE", "TERM", "INDEX", "MEMBER"])
+        for position in survivor.positions {
+            table.append([
+                "\(position.range)", "\(position.term)", "\(position.index)",
+                position.isVoter ? "voter" : "learner",
+            ])
+        }
+        let log =
+            discardLog
+            ? "Its Raft log is discarded, with the writes that the catalogue files lack."
+            : table.text
+        return """
+            Coordinator \(label.printable) of cluster \(survivor.cluster), incarnation \
+            \(survivor.incarnation):
+            \(log)
+
+            This makes it the only voter, and removes all other coordinators permanently. If a \
+            majority of them can still be started, start them instead.
+            What may be lost: changes that had not reached this coordinator, such as all since it \
+            last ran.
+              - Objects written by them are missing.
+              - Objects deleted or overwritten by them are listed again, and may be unreadable.
+              - Access keys and join tokens revoked by them are valid again.
+            Writes that were in flight, and were never acknowledged, may take effect.
+            \(OfflineRebuild.upgradeNotice)
+            """
+    }
 }
