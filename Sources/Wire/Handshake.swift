@@ -65,7 +65,8 @@ enum Handshake {
             throw HandshakeRefusal(
                 text:
                     "the peer belongs to cluster \(theirs), this node to cluster \(cluster): correct "
-                    + "SEED_NODES, or give the node that does not belong an empty data directory")
+                    + "SEED_NODES. Keep both data directories: if blank coordinators formed a new "
+                    + "cluster, the old one needs `dstnode restore` or `dstnode recover`")
         }
         return theirs
     }

@@ -108,4 +108,4 @@ class Strangers(unittest.TestCase):
         )
         self.machine.run("systemctl start dstnode", check=False)
         self.wait_said("a1" * 16)
-        self.wait_said("an empty data directory")
+        self.wait_said("Keep both data directories")

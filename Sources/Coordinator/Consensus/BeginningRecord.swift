@@ -19,7 +19,8 @@ struct BeginningRecord {
         guard !isThere else { return }
         let text = """
             This coordinator takes part in its cluster. Where raft-log/ or catalogue/ is lost, it \
-            must come back as a new node: remove everything in this directory, not a part of it.
+            must come back as a new node, in a new directory. Keep this one unless the cluster has \
+            a quorum without it: it may hold the last catalogue (see `dstnode recover --help`).
 
             """
         try DurableFile.replace(path, with: Array(text.utf8))

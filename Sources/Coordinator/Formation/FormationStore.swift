@@ -34,7 +34,8 @@ struct FormationStore: Sendable {
         } catch {
             throw .unreadable(
                 "\(path) is damaged (\(error)). It records the formation proposal that this coordinator "
-                    + "accepted: restore it, or replace the node by one with an empty data directory"
+                    + "accepted. If the cluster has a quorum without this node, replace the node. "
+                    + "Otherwise keep its data directory and see `dstnode recover --help`"
             )
         }
     }

@@ -51,7 +51,7 @@ struct ExitReason: Sendable, Equatable, CustomStringConvertible {
         case let error as RaftHostError: (kind, description) = Self.reason(error)
         case ChunkStoreError.unusable(let what):
             (kind, description) = (
-                .setUp, "the chunks in DATA_PATH can't be used: \(what): \(Self.startAnew)"
+                .setUp, "the chunks in DATA_PATH can't be used: \(what): \(Self.replaceStorageNode)"
             )
         case let error as UnknownZone: (kind, description) = (.passing, "\(error)")
         case let error as MissingNetwork: (kind, description) = (.passing, "\(error)")
@@ -65,9 +65,14 @@ struct ExitReason: Sendable, Equatable, CustomStringConvertible {
         }
     }
 
-    private static let startAnew =
-        "check the disk, or empty DATA_PATH, including node.json: the node then joins as a new one "
-        + "and its data is rebuilt"
+    private static let replaceStorageNode =
+        "check the disk. To replace the node, start it with a new, empty DATA_PATH, and keep this "
+        + "one until `dstnode status` reports no problem: it may hold the only copy of some data"
+
+    private static let replaceCoordinator =
+        "check the disk. If `dstnode status` shows a quorum without this coordinator, start it with "
+        + "a new, empty DATA_PATH. Otherwise keep this one, which may hold the last catalogue, and "
+        + "see `dstnode recover --help`"
 
     private static func reason(_ error: RaftHostError) -> (Kind, String) {
         switch error {
@@ -75,7 +80,7 @@ struct ExitReason: Sendable, Equatable, CustomStringConvertible {
         case .logLost, .damaged, .forgotten, .log(.corrupt), .log(.unsupportedVersion),
             .catalogue(_, .damaged), .catalogue(_, .gap), .catalogue(_, .foreign),
             .catalogue(_, .unknownSchema):
-            (.setUp, "\(error): \(startAnew)")
+            (.setUp, "\(error): \(replaceCoordinator)")
         case .log, .catalogue, .directory, .stopped: (.failure, "the node failed: \(error)")
         }
     }
