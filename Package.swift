@@ -156,6 +156,7 @@ let package = Package(
         // 2: what is on disk.
         module("RaftLog", ["Core", "Raft"]),
         module("ChunkStore", ["CCore", "Core", grdb]),
+        module("Backup", ["Core", "S3", "Cloud", nioCore]),
         module("Catalogue", ["Core", "Messages", "Placement", grdb]),
 
         // 3: operations on objects, without HTTP and without sockets; and how a node follows the
@@ -170,7 +171,7 @@ let package = Package(
             "Gateway",
             [
                 "Core", "Messages", "AdminAPI", "Placement", "S3", "ClusterView", "Wire",
-                "ObjectStore", hummingbirdCore, httpTypes, nioCore, nioPosix, nioHTTP1,
+                "Backup", "ObjectStore", hummingbirdCore, httpTypes, nioCore, nioPosix, nioHTTP1,
                 nioHTTPTypes, nioSSL, logging, metrics, lifecycle,
             ]),
         module(
@@ -193,7 +194,7 @@ let package = Package(
                 collections, grdb, logging, lifecycle, nioCore, protobuf,
             ],
             swiftSettings: settings + (isTested || isFuzzed ? [] : [uncheckedAccess])),
-        module("NodeConfiguration", ["Core", configuration, yams, logging]),
+        module("NodeConfiguration", ["Core", "Backup", configuration, yams, logging]),
 
         // 5: the program.
         .executableTarget(
@@ -202,7 +203,7 @@ let package = Package(
                 "CBuild", "CSQLite", "CTasks", "Core", "Messages", "Raft", "Catalogue",
                 "ChunkStore", "Wire", "ClusterView", "Cloud", "Discovery",
                 "Gateway", "Coordinator", "StorageNode", "Simulation", "S3", "NodeConfiguration",
-                "AdminAPI", argumentParser,
+                "AdminAPI", "Backup", argumentParser,
                 asyncHTTPClient, histogram, lifecycle, unixSignals, logging, metrics,
                 coreMetrics, nioCore, nioPosix, nioHTTP1,
             ],
@@ -222,6 +223,7 @@ let package = Package(
         tests("RaftLog", ["RaftLog", "Simulation"]),
         tests("ChunkStore", ["ChunkStore", "Simulation", grdb]),
         tests("Catalogue", ["Catalogue", "Simulation"]),
+        tests("Backup", ["Backup", "Cloud", "Core", nioCore]),
         tests("ClusterView", ["ClusterView"]),
         // What two test targets need: the catalogue as a dictionary.
         .target(
@@ -232,7 +234,7 @@ let package = Package(
             "Gateway",
             [
                 "Gateway", "AdminAPI", "ClusterView", "ObjectStore", "ObjectStoreModel",
-                "Messages", "S3", "Wire", "Core",
+                "Backup", "Messages", "S3", "Wire", "Core",
                 nioEmbedded,
             ]),
         tests("Coordinator", ["Coordinator", "ClusterView", "Wire", nioPosix, logging]),

@@ -1,5 +1,99 @@
 /// Backups of the catalogue, as part of ``ClusterReport``.
 package struct BackupStatus: Codable, Sendable, Equatable {
     /// One line for `dstnode status`.
-    package var summary: String { "" }
+    package var summary: String
+    /// The newest complete backup, manual or scheduled.
+    package var lastGood: BackupReport?
+    /// Since ``lastGood`` began.
+    package var ageSeconds: Int64?
+    /// Deleted data that pins keep on the storage nodes, counting one copy.
+    package var pinnedBytes: UInt64
+    /// Also in the report's own problems.
+    package var problems: [String]
+
+    package init(
+        summary: String, lastGood: BackupReport?, ageSeconds: Int64?, pinnedBytes: UInt64,
+        problems: [String]
+    ) {
+        self.summary = summary
+        self.lastGood = lastGood
+        self.ageSeconds = ageSeconds
+        self.pinnedBytes = pinnedBytes
+        self.problems = problems
+    }
+}
+
+/// The cluster's record of one backup.
+package struct BackupReport: Codable, Sendable, Equatable {
+    package var id: String
+    package var target: String
+    package var isScheduled: Bool
+    /// `running`, `complete` or `failed`.
+    package var state: String
+    package var failure: String?
+    package var createdMilliseconds: Int64
+    /// Size of the snapshots; 0 if it is not known.
+    package var bytes: UInt64 = 0
+    /// `held`, `expired`, `low-space` (released because storage nodes were nearly full) or `none`.
+    package var pin = "none"
+    package var pinExpiresMilliseconds: Int64?
+    /// Data deleted since the backup that its pin keeps, counting one copy.
+    package var pinnedBytes: UInt64 = 0
+
+    package init(
+        id: String, target: String, isScheduled: Bool, state: String, createdMilliseconds: Int64
+    ) {
+        self.id = id
+        self.target = target
+        self.isScheduled = isScheduled
+        self.state = state
+        self.createdMilliseconds = createdMilliseconds
+    }
+}
+
+package struct BackupList: Codable, Sendable, Equatable {
+    /// Oldest first.
+    package var backups: [BackupReport]
+
+    package init(backups: [BackupReport]) { self.backups = backups }
+}
+
+package struct NewBackup: Codable, Sendable, Equatable {
+    package static let pinSecondsRange: ClosedRange<Int64> = 0...366 * 86_400
+
+    /// Where the caller writes the backup. The gateway only records it.
+    package var target: String
+    package var pinSeconds: Int64
+
+    package init(target: String, pinSeconds: Int64) {
+        self.target = target
+        self.pinSeconds = pinSeconds
+    }
+}
+
+/// How a backup ended: with `bytes`, or with a `failure`.
+package struct BackupOutcome: Codable, Sendable, Equatable {
+    package var bytes: UInt64?
+    package var failure: String?
+
+    package init(bytes: UInt64? = nil, failure: String? = nil) {
+        self.bytes = bytes
+        self.failure = failure
+    }
+}
+
+/// | request | body | answer |
+/// |---|---|---|
+/// | `GET /-/admin/v1/backups` | – | ``BackupList`` |
+/// | `POST /-/admin/v1/backups` | ``NewBackup`` | ``BackupReport``; 409 while another one runs |
+/// | `POST /-/admin/v1/backups/{id}/stream` | – | the encrypted backup, in frames |
+/// | `POST /-/admin/v1/backups/{id}/renew` | – | 204; the lease lasts 60 s |
+/// | `POST /-/admin/v1/backups/{id}/finish` | ``BackupOutcome`` | 204 |
+/// | `DELETE /-/admin/v1/backups/{id}` | – | 204: record and pin, not the files |
+/// | `POST /-/admin/v1/backups/authenticate` | a manifest's signature | 204 if it is authentic |
+/// | `DELETE /-/admin/v1/backups/schedule` | – | 204: no scheduled backup is expected |
+extension AdminPaths {
+    package static let backups = root + "/backups"
+    package static let authenticateBackup = backups + "/authenticate"
+    package static let backupSchedule = backups + "/schedule"
 }

@@ -46,6 +46,14 @@ package enum CatalogueLimits {
     package static let joinTokensMax = 1000
     /// Join tokens are listed for this long after they have expired.
     static let joinTokenKeptMilliseconds: Int64 = 30 * 86_400_000
+    /// Records of backups, and how many of them may be of failed ones.
+    package static let backupsMax = 1_000
+    package static let failedBackupsMax = 5
+    /// More than the records, because a pin outlives its record for a moment.
+    static let garbagePinsMax = 2 * backupsMax
+    static let backupIDBytesMax = 64
+    /// A backup's target, or the reason why it failed.
+    static let backupTextBytesMax = 1_024
     package static let rangesMax = 1_024
     package static let textBytesMax = 255
     /// Deletions kept for the change feed; who is further behind gets the whole state.

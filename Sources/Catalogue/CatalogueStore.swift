@@ -53,6 +53,10 @@ package protocol CatalogueStore: AnyObject, Sendable {
     /// Writes one consistent state as a file of its own, synced. Overwrites a file at `path`.
     func writeSnapshot(to path: String) throws(CatalogueError) -> CatalogueSnapshot
 
+    /// The same without the sync and the integrity check, for a copy that is read once and
+    /// removed. The caller checks it with ``CatalogueSnapshot/check(at:)``.
+    func writeUncheckedSnapshot(to path: String) throws(CatalogueError) -> CatalogueSnapshot
+
     /// Replaces all content by a snapshot, durably, or leaves everything as it was. The file at
     /// `path` is taken (it is gone afterwards) and must be on the same file system. Questions that
     /// come meanwhile wait.
@@ -65,6 +69,12 @@ package protocol CatalogueStore: AnyObject, Sendable {
 extension CatalogueStore {
     package func apply(_ entries: [CatalogueEntry]) throws(CatalogueError) -> [[UInt8]] {
         try apply(entries, note: nil)
+    }
+
+    package func writeUncheckedSnapshot(
+        to path: String
+    ) throws(CatalogueError) -> CatalogueSnapshot {
+        try writeSnapshot(to: path)
     }
 }
 

@@ -12,7 +12,9 @@ enum CommandVersions {
             .setAccessKeyEnabled, .deleteAccessKey, .changePartitions, .putJoinToken,
             .revokeJoinToken, .raiseRules:
             1
-        case .setHold, .releaseHold, .beginTimeline: FeatureVersion.recovery
+        case .setHold, .releaseHold, .beginTimeline, .beginBackup, .changeBackup,
+            .endBackupSchedule:
+            FeatureVersion.recovery
         }
     }
 
@@ -22,6 +24,7 @@ enum CommandVersions {
             .fenceBucket, .confirmFence, .garbageDone, .garbagePartsDone, .repairDone,
             .raiseSweepFence, .replaceHead, .raiseRules:
             1
+        case .pinGarbage, .unpinGarbage: FeatureVersion.recovery
         }
     }
 }

@@ -191,6 +191,7 @@ extension RangeChange {
     private func collectChunks(
         of upload: Data, number: Int64, into garbage: inout [UInt8]
     ) throws(SQLiteError) {
+        try countPinned(partsOf: upload, number...number)
         let row = try connection.statement(
             "SELECT body FROM parts WHERE upload = ?1 AND number = ?2 AND kind = 2")
         row.bind(1, upload).bind(2, number)

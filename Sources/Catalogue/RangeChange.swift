@@ -194,7 +194,9 @@ struct RangeChange {
         if old.kind != .inline {
             let body = try ProtoBody(stored: old, on: connection)
             switch body.kind {
-            case .chunked(let chunked): for chunk in chunked.chunks { garbage += chunk.id }
+            case .chunked(let chunked):
+                for chunk in chunked.chunks { garbage += chunk.id }
+                countPinned(bytes: old.size)
             case .multipart(let multipart): try queueGarbage(upload: multipart.upload)
             case .inline, nil: break
             }
@@ -222,6 +224,7 @@ struct RangeChange {
 
     /// All parts that the upload has, now that nothing names it.
     func queueGarbage(upload: Data) throws(SQLiteError) {
+        try countPinned(partsOf: upload, 0...Int64(Limits.partCountMax))
         try connection.statement("INSERT INTO garbage (row, queued, upload) VALUES (?1, ?2, ?3)")
             .bind(1, writer.registers.next(.lastRow)).bind(2, time).bind(3, upload).run()
         writer.registers[.garbageCount] += 1

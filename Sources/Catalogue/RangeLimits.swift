@@ -33,6 +33,8 @@ enum RangeLimits {
         case .garbagePartsDone(let command): return rows([command.row])
         case .repairDone(let command): return rows(command.rows)
         case .raiseSweepFence, .raiseRules: return nil
+        case .pinGarbage(let command): return backup(command.backup)
+        case .unpinGarbage(let command): return backup(command.backup)
         case .replaceHead(let command):
             return key(command.key) ?? time(command.modifiedMs)
                 ?? head(
@@ -50,6 +52,11 @@ enum RangeLimits {
 
     private static func id(_ id: Data, _ name: String) -> String? {
         id.count == UploadID.byteCount ? nil : "an id of an \(name) has 16 bytes"
+    }
+
+    private static func backup(_ id: String) -> String? {
+        (1...CatalogueLimits.backupIDBytesMax).contains(id.utf8.count)
+            ? nil : "a backup's ID is empty or too long"
     }
 
     private static func rows(_ rows: [UInt64]) -> String? {

@@ -61,6 +61,8 @@ struct RangeMachine: StoreMachine {
         case .repairDone(let command): return try change.repairDone(command)
         case .replaceHead(let command): return try change.replaceHead(command)
         case .raiseSweepFence(let command): return change.raiseSweepFence(command)
+        case .pinGarbage(let command): return try change.pin(command)
+        case .unpinGarbage(let command): return try change.unpin(command)
         case .raiseRules(let command):
             try writer.raiseRules(to: command.version, adding: RangeSchema.additions)
             return .done

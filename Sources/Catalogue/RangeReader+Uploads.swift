@@ -163,8 +163,8 @@ extension RangeReader {
             SELECT row, queued, chunks, upload FROM garbage
             WHERE row > ?1 AND row <= ?2 ORDER BY row LIMIT ?3
             """)
-        rows.bind(1, Int64(clamping: query.afterRow)).bind(2, Int64(clamping: query.knownRow))
-            .bind(3, Self.limit(query.limit))
+        let last = min(Int64(clamping: query.knownRow), try lastUnpinnedRow())
+        rows.bind(1, Int64(clamping: query.afterRow)).bind(2, last).bind(3, Self.limit(query.limit))
         defer { rows.reset() }
         var list = ProtoGarbageList()
         var chunkCount = 0

@@ -26,6 +26,7 @@ struct RangeReader {
         case .usage: return try usage()
         case .findUnnamed(let query): return try unnamed(query)
         case .listStaleUploads(let query): return try staleUploads(query)
+        case .listPins: return try pins()
         }
     }
 
@@ -178,7 +179,8 @@ struct RangeReader {
         let named = NamedChunks(connection: connection)
         var found = ProtoUnnamedChunks()
         found.fenceS = UInt32(clamping: fence)
-        for (id, bytes) in zip(ids, query.chunks) where Int64(id.born) < fence {
+        for (id, bytes) in zip(ids, query.chunks) where query.ignoresFence || Int64(id.born) < fence
+        {
             if try !named.contains(id) { found.chunks.append(bytes) }
         }
         return Self.bytes { $0.unnamed = found }

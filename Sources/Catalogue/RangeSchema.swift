@@ -1,3 +1,5 @@
+import Core
+
 /// Tables of a range. Keys are BLOBs: SQLite compares them as bytes.
 ///
 /// `heads` is what HEAD and LIST read: what a listing shows comes first in the row, then the head,
@@ -62,7 +64,16 @@ enum RangeSchema {
     ]
 
     /// Schema changes by the feature version that introduces them.
-    static let additions: [Int: [String]] = [:]
+    static let additions: [Int: [String]] = [
+        FeatureVersion.recovery: [
+            // bytes: the register pinnedBytes when the pin was set.
+            """
+            CREATE TABLE garbage_pins (
+                backup TEXT PRIMARY KEY, first_row INTEGER NOT NULL, bytes INTEGER NOT NULL
+            ) WITHOUT ROWID
+            """
+        ]
+    ]
 
     /// Bucket ids in an order-preserving form: SQLite's integers are signed.
     static func column(_ bucket: UInt64) -> Int64 { Int64(bitPattern: bucket ^ 1 << 63) }

@@ -52,6 +52,12 @@ package final class RangeStore: CatalogueStore {
         try file.writeSnapshot(to: path)
     }
 
+    package func writeUncheckedSnapshot(
+        to path: String
+    ) throws(CatalogueError) -> CatalogueSnapshot {
+        try file.writeSnapshot(to: path, isChecked: false)
+    }
+
     package func install(snapshot path: String) throws(CatalogueError) -> CatalogueSnapshot {
         try file.install(snapshot: path)
     }

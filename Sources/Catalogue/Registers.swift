@@ -20,6 +20,10 @@ struct Registers {
         case repairCount = 15
         case lastBody = 16
         case sweepFence = 17
+        /// The first row of the garbage queue that a pin holds; 0 without pins.
+        case firstPinnedRow = 18
+        /// All bytes that were ever queued as garbage while there was a pin.
+        case pinnedBytes = 19
         // The system range.
         case revision = 30
         case epoch = 31

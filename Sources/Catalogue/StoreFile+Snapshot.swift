@@ -1,12 +1,36 @@
 import Core
 
+extension CatalogueSnapshot {
+    /// Checks the structure of a snapshot file. Blocks: O(bytes).
+    package static func check(at path: String) throws(CatalogueError) {
+        let integrity: String?
+        do throws(SQLiteError) {
+            integrity = try SQLiteConnection(
+                path: path, mode: .readOnly, cacheKiB: CatalogueLimits.readerCacheKiB
+            ).text("PRAGMA quick_check(1)")
+        } catch {
+            throw StoreFile.translate(error, path: path)
+        }
+        guard integrity == "ok" else {
+            throw .damaged(path: path, detail: integrity ?? "the integrity check has no result")
+        }
+    }
+}
+
 /// Snapshots: a copy of the file's pages, and taking one in.
 extension StoreFile {
-    func writeSnapshot(to target: String) throws(CatalogueError) -> CatalogueSnapshot {
-        try snapshots.withLock { (_) throws(CatalogueError) in try copy(to: target) }
+    /// - Parameter isChecked: Whether the copy is checked for damage and synced.
+    func writeSnapshot(
+        to target: String, isChecked: Bool = true
+    ) throws(CatalogueError) -> CatalogueSnapshot {
+        try snapshots.withLock { (_) throws(CatalogueError) in
+            try copy(to: target, isChecked: isChecked)
+        }
     }
 
-    private func copy(to target: String) throws(CatalogueError) -> CatalogueSnapshot {
+    private func copy(
+        to target: String, isChecked: Bool
+    ) throws(CatalogueError) -> CatalogueSnapshot {
         try Self.removeFiles(at: target)
         let applied: UInt64
         let note: [UInt8]
@@ -25,7 +49,7 @@ extension StoreFile {
             applied = UInt64(bitPattern: try Registers.read(.applied, on: copy))
             note = try StoreSchema.note(on: copy)
             // Pages are copied as they are: damage would stop whoever gets them.
-            integrity = try copy.text("PRAGMA quick_check(1)")
+            integrity = isChecked ? try copy.text("PRAGMA quick_check(1)") : "ok"
         } catch {
             throw Self.translate(error, path: target)
         }
@@ -33,8 +57,10 @@ extension StoreFile {
             try Self.removeFiles(at: target)
             throw .damaged(path: path, detail: integrity ?? "it says nothing of itself")
         }
-        _ = try FileSync.syncFile(target)
-        try FileSync.syncDirectory(of: target)
+        if isChecked {
+            _ = try FileSync.syncFile(target)
+            try FileSync.syncDirectory(of: target)
+        }
         return CatalogueSnapshot(
             appliedIndex: applied, note: note, bytes: FileSync.size(target) ?? 0)
     }

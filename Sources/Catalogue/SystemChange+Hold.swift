@@ -36,6 +36,7 @@ extension SystemChange {
             try write(node, revision: nextRevision())
         }
         if command.hasSoleCoordinator { try add(coordinator: command.soleCoordinator) }
+        try endRunningBackup(because: command.cause)
         try hold(because: command.cause, command.reason)
         return result(.none)
     }

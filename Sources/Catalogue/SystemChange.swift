@@ -32,6 +32,9 @@ struct SystemChange {
         case .setHold(let command): return try setHold(command)
         case .releaseHold(let command): return try releaseHold(command)
         case .beginTimeline(let command): return try beginTimeline(command)
+        case .beginBackup(let command): return try beginBackup(command)
+        case .changeBackup(let command): return try changeBackup(command)
+        case .endBackupSchedule: return try endBackupSchedule()
         }
     }
 
@@ -44,13 +47,15 @@ struct SystemChange {
     }
 
     func result(
-        _ failure: ProtoCatalogueFailure, _ detail: String = "", bucket: ProtoBucket? = nil
+        _ failure: ProtoCatalogueFailure, _ detail: String = "", bucket: ProtoBucket? = nil,
+        backupRenewals: UInt64 = 0
     ) -> [UInt8] {
         let result = ProtoSystemResult.with {
             $0.failure = failure
             $0.detail = detail
             $0.epoch = UInt64(writer.registers[.epoch])
             $0.revision = UInt64(writer.registers[.revision])
+            $0.backupRenewals = backupRenewals
             if let bucket { $0.bucket = bucket }
             if failure == .commandTooOld {
                 $0.forgottenBeforeMs = writer.registers[.forgottenBefore]

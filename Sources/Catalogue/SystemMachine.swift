@@ -71,7 +71,9 @@ enum SystemLimits {
         case .deleteAccessKey(let command): return text(command.id)
         case .changePartitions(let command): return partitions(command)
         case .putJoinToken(let command): return joinToken(command.token)
-        case .revokeJoinToken, .raiseRules, .releaseHold: return nil
+        case .revokeJoinToken, .raiseRules, .releaseHold, .endBackupSchedule: return nil
+        case .beginBackup(let command): return backup(command.record)
+        case .changeBackup(let command): return backup(command)
         case .setHold(let command): return text(command.reason)
         case .beginTimeline(let command): return timeline(command)
         }

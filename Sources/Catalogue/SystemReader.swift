@@ -17,6 +17,10 @@ struct SystemReader {
             return bytes { $0.changes = changes }
         case .getJoinToken(let query): return try joinToken(query.id)
         case .listJoinTokens: return try joinTokens()
+        case .listBackups:
+            let hasTable = try Registers.read(.rules, on: connection) >= FeatureVersion.recovery
+            let records = hasTable ? try StoredBackups.read(on: connection) : []
+            return bytes { $0.backups.backups = records }
         }
     }
 

@@ -55,7 +55,13 @@ enum SystemSchema {
     static let additions: [Int: [String]] = [
         FeatureVersion.recovery: [
             // At most one row. value: Hold.
-            "CREATE TABLE hold (row INTEGER PRIMARY KEY, value BLOB NOT NULL)"
+            "CREATE TABLE hold (row INTEGER PRIMARY KEY, value BLOB NOT NULL)",
+            // Not in the change feed. value: BackupRecord.
+            """
+            CREATE TABLE backups (
+                row INTEGER PRIMARY KEY, id TEXT NOT NULL UNIQUE, value BLOB NOT NULL
+            )
+            """,
         ]
     ]
 }

@@ -60,6 +60,12 @@ package final class SystemStore: CatalogueStore {
         try file.writeSnapshot(to: path)
     }
 
+    package func writeUncheckedSnapshot(
+        to path: String
+    ) throws(CatalogueError) -> CatalogueSnapshot {
+        try file.writeSnapshot(to: path, isChecked: false)
+    }
+
     package func install(snapshot path: String) throws(CatalogueError) -> CatalogueSnapshot {
         try file.install(snapshot: path)
     }

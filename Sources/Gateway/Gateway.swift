@@ -1,3 +1,4 @@
+import AdminAPI
 import ClusterView
 import Core
 import Logging
@@ -32,6 +33,9 @@ package final class Gateway: Service {
         package var accessLogLevel = Logger.Level.debug
         /// How long requests in progress may take to end when the node stops.
         package var stopTimeout = Duration.seconds(20)
+        /// Whether to read the backup records in the background, for ``backupStatus``.
+        package var monitorsBackups = false
+        package var backupSchedule: BackupSchedule?
 
         package init(node: ProtoNode, encryptionKeys: [[UInt8]]) {
             self.node = node
@@ -88,6 +92,7 @@ package final class Gateway: Service {
     private let objects: ObjectService
     private let service: HTTPService
     private let status: GatewayStatus
+    private let backups: AdminBackups
 
     package init(_ configuration: Configuration, on base: Foundation) {
         GatewayLimits.check()
@@ -125,7 +130,10 @@ package final class Gateway: Service {
         let context = AdminContext(
             pool: base.pool, follower: follower, catalogue: catalogue, chunks: chunks,
             objects: objects, ring: ring, clocks: base.clocks, logger: base.logger)
-        let admin = AdminApplication(context, keys: keys, backups: AdminBackups(context))
+        backups = AdminBackups(
+            context, encryptionKeys: configuration.encryptionKeys,
+            version: configuration.node.version)
+        let admin = AdminApplication(context, keys: keys, backups: backups)
         let application = S3Application(
             configuration: S3Application.Configuration(
                 region: configuration.region, domain: configuration.domain,
@@ -152,6 +160,9 @@ package final class Gateway: Service {
     /// Why `/health` complains, and why `/ready` says no; `nil` where they don't.
     package var problem: String? { status.health.problem }
     package var unreadiness: String? { status.readiness.problem }
+
+    /// For metrics; `nil` until the backup records have been read.
+    package var backupStatus: BackupStatus? { backups.status }
 
     /// Its machine is about to go: not ready from now on, so that load balancers turn away; what
     /// still comes is served.
@@ -201,8 +212,15 @@ package final class Gateway: Service {
             group.addTask { await self.follower.run() }
             group.addTask { await self.objects.run() }
             group.addTask { try await self.heartbeats.run() }
+            if configuration.monitorsBackups { group.addTask { try await self.backups.monitor() } }
+            if let schedule = configuration.backupSchedule {
+                let scheduler = BackupScheduler(schedule: schedule, backups: backups)
+                group.addTask { try await scheduler.run() }
+            }
             do {
                 while try await group.next() != nil {}
+            } catch is CancellationError {
+                throw CancellationError()
             } catch {
                 status.refuse("\(error)")
                 throw error

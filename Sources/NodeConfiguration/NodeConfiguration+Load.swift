@@ -54,6 +54,7 @@ extension NodeConfiguration {
             sweepAge: reader.duration(.sweepAge, in: .seconds(1)...year) ?? year,
             staleUploadsExpiry: readStaleUploadsExpiry(&reader),
             upgradeFinalizeAfter: readFinalizeAfter(&reader),
+            backup: readBackup(&reader, role),
             logLevel: reader.choice(.logLevel, of: Logger.Level.self, aliases: levelAliases)
                 ?? .info,
             logFormat: reader.choice(.logFormat, of: LogFormat.self) ?? .auto,

@@ -48,6 +48,7 @@ package struct NodeConfiguration: Sendable, Equatable {
     package var staleUploadsExpiry: Duration?
     /// `nil`: only `dstnode upgrade finalize` raises the feature version.
     package var upgradeFinalizeAfter: Duration?
+    package var backup: BackupSettings
     package var logLevel: Logger.Level
     package var logFormat: LogFormat
 

@@ -78,6 +78,17 @@ extension Setting {
             "How long all nodes must run a new release before its features become active and the "
                 + "previous release can no longer be put back; off waits for dstnode upgrade "
                 + "finalize. Coordinators."
+        case .backupTarget:
+            "Where scheduled backups of the catalogue go: a directory, or s3://BUCKET/PREFIX. "
+                + "Without it, none are scheduled. Gateways."
+        case .backupInterval: "Time between scheduled backups."
+        case .backupKeep:
+            "Number of scheduled backups to keep, 1 to 500. Deleted objects take up space until "
+                + "the backups from before their deletion are pruned."
+        case .backupS3Endpoint: "URL of the S3 service that holds the backups."
+        case .backupS3Region: "Region to sign for at BACKUP_S3_ENDPOINT."
+        case .backupS3AccessKey: "Access key for BACKUP_S3_ENDPOINT."
+        case .backupS3SecretKey: "Secret key for BACKUP_S3_ENDPOINT."
         case .logLevel: "trace, debug, info, notice, warning (or warn), error or critical."
         case .logFormat:
             "text, json, or auto: text on a terminal and in the journal, JSON otherwise."

@@ -34,6 +34,13 @@ package enum Setting: String, CaseIterable, Sendable {
     case sweepAge = "SWEEP_AGE"
     case staleUploadsExpiry = "STALE_UPLOADS_EXPIRY"
     case upgradeFinalizeAfter = "UPGRADE_FINALIZE_AFTER"
+    case backupTarget = "BACKUP_TARGET"
+    case backupInterval = "BACKUP_INTERVAL"
+    case backupKeep = "BACKUP_KEEP"
+    case backupS3Endpoint = "BACKUP_S3_ENDPOINT"
+    case backupS3Region = "BACKUP_S3_REGION"
+    case backupS3AccessKey = "BACKUP_S3_ACCESS_KEY"
+    case backupS3SecretKey = "BACKUP_S3_SECRET_KEY"
     case logLevel = "LOG_LEVEL"
     case logFormat = "LOG_FORMAT"
 
@@ -68,14 +75,16 @@ package enum Setting: String, CaseIterable, Sendable {
     /// Shown to nobody, and never a flag.
     package var isSecret: Bool {
         switch self {
-        case .clusterSecret, .joinToken, .rootSecretKey, .encryptionKey: true
+        case .clusterSecret, .joinToken, .rootSecretKey, .encryptionKey, .backupS3SecretKey: true
         default: false
         }
     }
 
     /// May also be given as `…_FILE`: the path of a file that holds it. An access key is no secret,
     /// but lives beside one.
-    package var mayBeInFile: Bool { isSecret || self == .rootAccessKey }
+    package var mayBeInFile: Bool {
+        isSecret || self == .rootAccessKey || self == .backupS3AccessKey
+    }
 
     /// Values separated by commas, or a YAML list.
     var isList: Bool {
@@ -113,11 +122,15 @@ package enum Setting: String, CaseIterable, Sendable {
         case .sweepAge: "24h"
         case .staleUploadsExpiry: "7d"
         case .upgradeFinalizeAfter: "24h"
+        case .backupInterval: "24h"
+        case .backupKeep: "7"
+        case .backupS3Region: "us-east-1"
         case .logLevel: "info"
         case .logFormat: "auto"
         case .nodeType, .nodeID, .advertiseAddress, .seedNodes, .capacity, .clusterSecret,
             .joinToken, .rootAccessKey, .rootSecretKey, .encryptionKey, .s3Region, .s3Domain,
-            .discoveryDNSNames, .discoveryDNSServer, .discoveryAzureClientID:
+            .discoveryDNSNames, .discoveryDNSServer, .discoveryAzureClientID, .backupTarget,
+            .backupS3Endpoint, .backupS3AccessKey, .backupS3SecretKey:
             nil
         }
     }

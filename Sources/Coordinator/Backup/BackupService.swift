@@ -1,12 +1,26 @@
 import Wire
 
+/// A coordinator's part in backups: it sends snapshots to gateways, and ends leases and pins.
 struct BackupService: Sendable {
-    let context: CoordinatorContext
+    private let context: CoordinatorContext
+    private let snapshots: BackupSnapshots
 
-    init(_ context: CoordinatorContext) { self.context = context }
+    init(_ context: CoordinatorContext) {
+        self.context = context
+        snapshots = BackupSnapshots(context)
+    }
 
-    func addRoutes(to routes: inout WireRoutes) {}
+    func addRoutes(to routes: inout WireRoutes) {
+        routes.on(.backup) { call in call.run { try await snapshots.send($0) } }
+    }
 
     /// Goes on until cancelled.
-    func run() async throws {}
+    func run() async throws {
+        defer { snapshots.stop() }
+        var controller = PinController(context)
+        while true {
+            try await context.clocks.sleep(for: PinController.pause)
+            await controller.round()
+        }
+    }
 }

@@ -33,8 +33,11 @@ enum CatalogueAccess {
     private static func senders(of kind: ProtoSystemCommand.OneOf_Kind?) -> [NodeRole] {
         switch kind {
         case .createBucket, .putAccessKey, .setAccessKeyEnabled, .deleteAccessKey, .putJoinToken,
-            .revokeJoinToken, .setHold, .releaseHold:
+            .revokeJoinToken, .setHold, .releaseHold, .beginBackup, .endBackupSchedule:
             [.gateway]
+        // Only the leader releases a pin, because of its expiry or for space.
+        case .changeBackup(let command):
+            if case .releasePin = command.change { [] } else { [.gateway] }
         // The leader of a range finishes a bucket deletion that a gateway began.
         case .deleteBucket: [.gateway, .coordinator]
         // Drain, undrain and remove, for the admin API. Only the leader marks a node lost.
@@ -47,11 +50,11 @@ enum CatalogueAccess {
     private static func senders(of kind: ProtoRangeCommand.OneOf_Kind?) -> [NodeRole] {
         switch kind {
         case .putObject, .deleteObjects, .replaceHead, .createUpload, .putPart, .completeUpload,
-            .abortUpload, .fenceBucket, .confirmFence:
+            .abortUpload, .fenceBucket, .confirmFence, .pinGarbage:
             [.gateway]
         // The system leader raises the data ranges before its own.
         case .raiseRules: [.coordinator]
-        case .garbageDone, .garbagePartsDone, .repairDone, .raiseSweepFence, nil: []
+        case .garbageDone, .garbagePartsDone, .repairDone, .raiseSweepFence, .unpinGarbage, nil: []
         }
     }
 
@@ -60,13 +63,15 @@ enum CatalogueAccess {
         case .getBucket, .listBuckets, .listJoinTokens: [.gateway]
         // The leader of a range reads the newest cluster map.
         case .getChanges: [.coordinator]
+        case .listBackups: [.gateway, .coordinator]
         case .getJoinToken, nil: []
         }
     }
 
     private static func senders(of kind: ProtoRangeQuery.OneOf_Kind?) -> [NodeRole] {
         switch kind {
-        case .getObject, .listObjects, .getUpload, .listParts, .readParts, .listUploads: [.gateway]
+        case .getObject, .listObjects, .getUpload, .listParts, .readParts, .listUploads, .listPins:
+            [.gateway]
         case .listGarbage, .listRepairs, .listFences, .usage, .findUnnamed, .listStaleUploads, nil:
             []
         }

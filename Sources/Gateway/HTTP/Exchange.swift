@@ -141,6 +141,7 @@ final class Exchange: @unchecked Sendable {
         switch reply.body {
         case .none, .omitted: try await writer.writeResponse(head)
         case .bytes(let bytes): try await send(head, bytes, by: writer)
+        case .stream(let produce): try await stream(head, produce)
         case .object(let body):
             // It holds the memory that its bytes were given.
             defer { withExtendedLifetime(body) {} }
@@ -205,6 +206,23 @@ final class Exchange: @unchecked Sendable {
         startWaiting()
         try await channel.writeAndFlush(HTTPResponsePart.body(ByteBuffer()))
         try await target.finish(nil)
+    }
+
+    private func stream(
+        _ head: HTTPResponse, _ produce: (@escaping Reply.Write) async throws -> Void
+    ) async throws {
+        try await channel.writeAndFlush(HTTPResponsePart.head(head))
+        stopWaiting()
+        try await produce { [self] pieces in
+            startWaiting()
+            defer { stopWaiting() }
+            for piece in pieces {
+                sentBytes += piece.readableBytes
+                channel.write(HTTPResponsePart.body(piece), promise: nil)
+            }
+            try await channel.writeAndFlush(HTTPResponsePart.body(ByteBuffer()))
+        }
+        channel.writeAndFlush(HTTPResponsePart.end(nil), promise: nil)
     }
 
     private func startWaiting() {

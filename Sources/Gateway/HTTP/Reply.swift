@@ -4,10 +4,15 @@ import ObjectStore
 
 /// The answer to a request, not yet sent.
 struct Reply {
+    typealias Write = @Sendable ([ByteBuffer]) async throws -> Void
+
     enum Body {
         case none
         case bytes(ByteBuffer)
         case object(ObjectBody)
+        /// Of unknown length. The closure passes its pieces to a function that returns once the
+        /// socket has taken them.
+        case stream(@Sendable (@escaping Write) async throws -> Void)
         /// To a HEAD: what the body would be long.
         case omitted(length: Int)
     }
@@ -41,6 +46,7 @@ struct Reply {
         case .none: status == 204 || status == 304 ? nil : 0
         case .bytes(let bytes): bytes.readableBytes
         case .object(let body): body.length
+        case .stream: nil
         case .omitted(let length): length
         }
     }

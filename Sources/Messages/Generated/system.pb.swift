@@ -170,6 +170,94 @@ package nonisolated enum ProtoHoldCause: SwiftProtobuf.Enum, Swift.CaseIterable 
 
 }
 
+package nonisolated enum ProtoBackupState: SwiftProtobuf.Enum, Swift.CaseIterable {
+  package typealias RawValue = Int
+
+  /// holds the cluster's one backup lease
+  case running // = 0
+  case complete // = 1
+
+  /// kept for scheduled backups only
+  case failed // = 2
+  case UNRECOGNIZED(Int)
+
+  package init() {
+    self = .running
+  }
+
+  package init?(rawValue: Int) {
+    switch rawValue {
+    case 0: self = .running
+    case 1: self = .complete
+    case 2: self = .failed
+    default: self = .UNRECOGNIZED(rawValue)
+    }
+  }
+
+  package var rawValue: Int {
+    switch self {
+    case .running: return 0
+    case .complete: return 1
+    case .failed: return 2
+    case .UNRECOGNIZED(let i): return i
+    }
+  }
+
+  // The compiler won't synthesize support with the UNRECOGNIZED case.
+  package static let allCases: [ProtoBackupState] = [
+    .running,
+    .complete,
+    .failed,
+  ]
+
+}
+
+package nonisolated enum ProtoPinState: SwiftProtobuf.Enum, Swift.CaseIterable {
+  package typealias RawValue = Int
+  case held // = 0
+  case expired // = 1
+
+  /// released because storage nodes were nearly full
+  case lowSpace // = 2
+
+  /// the backup failed
+  case none // = 3
+  case UNRECOGNIZED(Int)
+
+  package init() {
+    self = .held
+  }
+
+  package init?(rawValue: Int) {
+    switch rawValue {
+    case 0: self = .held
+    case 1: self = .expired
+    case 2: self = .lowSpace
+    case 3: self = .none
+    default: self = .UNRECOGNIZED(rawValue)
+    }
+  }
+
+  package var rawValue: Int {
+    switch self {
+    case .held: return 0
+    case .expired: return 1
+    case .lowSpace: return 2
+    case .none: return 3
+    case .UNRECOGNIZED(let i): return i
+    }
+  }
+
+  // The compiler won't synthesize support with the UNRECOGNIZED case.
+  package static let allCases: [ProtoPinState] = [
+    .held,
+    .expired,
+    .lowSpace,
+    .none,
+  ]
+
+}
+
 package nonisolated struct ProtoNode: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -615,6 +703,156 @@ package nonisolated struct ProtoBeginTimeline: Sendable {
   fileprivate var _soleCoordinator: ProtoNode? = nil
 }
 
+/// The leaders of the data ranges remove every garbage pin that has no record in PIN_STATE_HELD.
+/// Since feature version 3, like its commands.
+package nonisolated struct ProtoBackupRecord: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var id: String = String()
+
+  package var target: String = String()
+
+  package var isScheduled: Bool = false
+
+  /// of the schedule; 0: manual, or the schedule has ended
+  package var intervalMs: Int64 = 0
+
+  package var startedMs: Int64 = 0
+
+  package var finishedMs: Int64 = 0
+
+  package var state: ProtoBackupState = .running
+
+  package var failure: String = String()
+
+  package var bytes: UInt64 = 0
+
+  /// of the lease
+  package var renewals: UInt64 = 0
+
+  package var pin: ProtoPinState = .held
+
+  package var pinExpiresMs: Int64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+/// PRECONDITION_FAILED while another backup runs. A scheduled one also fails unless `previous` is
+/// the newest scheduled record, so that gateways that find it due together start only one.
+package nonisolated struct ProtoBeginBackup: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// id, target, is_scheduled, interval_ms, started_ms, pin_expires_ms
+  package var record: ProtoBackupRecord {
+    get {_record ?? ProtoBackupRecord()}
+    set {_record = newValue}
+  }
+  /// Returns true if `record` has been explicitly set.
+  package var hasRecord: Bool {self._record != nil}
+  /// Clears the value of `record`. Subsequent reads from it will return its default value.
+  package mutating func clearRecord() {self._record = nil}
+
+  package var previous: String = String()
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+
+  fileprivate var _record: ProtoBackupRecord? = nil
+}
+
+/// PRECONDITION_FAILED if the record is missing or in no state for the change.
+package nonisolated struct ProtoChangeBackup: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var id: String = String()
+
+  package var change: ProtoChangeBackup.OneOf_Change? = nil
+
+  package var renewLease: Bool {
+    get {
+      if case .renewLease(let v)? = change {return v}
+      return false
+    }
+    set {change = .renewLease(newValue)}
+  }
+
+  package var completeBytes: UInt64 {
+    get {
+      if case .completeBytes(let v)? = change {return v}
+      return 0
+    }
+    set {change = .completeBytes(newValue)}
+  }
+
+  /// the reason
+  package var fail: String {
+    get {
+      if case .fail(let v)? = change {return v}
+      return String()
+    }
+    set {change = .fail(newValue)}
+  }
+
+  package var extendPinMs: Int64 {
+    get {
+      if case .extendPinMs(let v)? = change {return v}
+      return 0
+    }
+    set {change = .extendPinMs(newValue)}
+  }
+
+  package var releasePin: ProtoPinState {
+    get {
+      if case .releasePin(let v)? = change {return v}
+      return .held
+    }
+    set {change = .releasePin(newValue)}
+  }
+
+  package var delete: Bool {
+    get {
+      if case .delete(let v)? = change {return v}
+      return false
+    }
+    set {change = .delete(newValue)}
+  }
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package nonisolated enum OneOf_Change: Equatable, Sendable {
+    case renewLease(Bool)
+    case completeBytes(UInt64)
+    /// the reason
+    case fail(String)
+    case extendPinMs(Int64)
+    case releasePin(ProtoPinState)
+    case delete(Bool)
+
+  }
+
+  package init() {}
+}
+
+/// No scheduled backup is expected any more, until the next one begins.
+package nonisolated struct ProtoEndBackupSchedule: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
 package nonisolated struct ProtoSystemCommand: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -756,6 +994,30 @@ package nonisolated struct ProtoSystemCommand: @unchecked Sendable {
     set {_uniqueStorage()._kind = .beginTimeline(newValue)}
   }
 
+  package var beginBackup: ProtoBeginBackup {
+    get {
+      if case .beginBackup(let v)? = _storage._kind {return v}
+      return ProtoBeginBackup()
+    }
+    set {_uniqueStorage()._kind = .beginBackup(newValue)}
+  }
+
+  package var changeBackup: ProtoChangeBackup {
+    get {
+      if case .changeBackup(let v)? = _storage._kind {return v}
+      return ProtoChangeBackup()
+    }
+    set {_uniqueStorage()._kind = .changeBackup(newValue)}
+  }
+
+  package var endBackupSchedule: ProtoEndBackupSchedule {
+    get {
+      if case .endBackupSchedule(let v)? = _storage._kind {return v}
+      return ProtoEndBackupSchedule()
+    }
+    set {_uniqueStorage()._kind = .endBackupSchedule(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Kind: Equatable, Sendable {
@@ -774,6 +1036,9 @@ package nonisolated struct ProtoSystemCommand: @unchecked Sendable {
     case setHold(ProtoSetHold)
     case releaseHold(ProtoReleaseHold)
     case beginTimeline(ProtoBeginTimeline)
+    case beginBackup(ProtoBeginBackup)
+    case changeBackup(ProtoChangeBackup)
+    case endBackupSchedule(ProtoEndBackupSchedule)
 
   }
 
@@ -809,6 +1074,9 @@ package nonisolated struct ProtoSystemResult: Sendable {
 
   /// as in RangeResult
   package var forgottenBeforeMs: Int64 = 0
+
+  /// renew_lease: the count after the command
+  package var backupRenewals: UInt64 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1010,6 +1278,28 @@ package nonisolated struct ProtoJoinTokenList: Sendable {
   package init() {}
 }
 
+package nonisolated struct ProtoListBackups: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+package nonisolated struct ProtoBackupList: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var backups: [ProtoBackupRecord] = []
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
 package nonisolated struct ProtoSystemQuery: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -1057,6 +1347,14 @@ package nonisolated struct ProtoSystemQuery: Sendable {
     set {kind = .listJoinTokens(newValue)}
   }
 
+  package var listBackups: ProtoListBackups {
+    get {
+      if case .listBackups(let v)? = kind {return v}
+      return ProtoListBackups()
+    }
+    set {kind = .listBackups(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Kind: Equatable, Sendable {
@@ -1065,6 +1363,7 @@ package nonisolated struct ProtoSystemQuery: Sendable {
     case getChanges(ProtoGetChanges)
     case getJoinToken(ProtoGetJoinToken)
     case listJoinTokens(ProtoListJoinTokens)
+    case listBackups(ProtoListBackups)
 
   }
 
@@ -1122,6 +1421,14 @@ package nonisolated struct ProtoSystemAnswer: Sendable {
     set {kind = .joinTokens(newValue)}
   }
 
+  package var backups: ProtoBackupList {
+    get {
+      if case .backups(let v)? = kind {return v}
+      return ProtoBackupList()
+    }
+    set {kind = .backups(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Kind: Equatable, Sendable {
@@ -1130,6 +1437,7 @@ package nonisolated struct ProtoSystemAnswer: Sendable {
     case changes(ProtoChanges)
     case joinToken(ProtoJoinToken)
     case joinTokens(ProtoJoinTokenList)
+    case backups(ProtoBackupList)
 
   }
 
@@ -1150,6 +1458,14 @@ nonisolated extension ProtoMembership: SwiftProtobuf._ProtoNameProviding {
 
 nonisolated extension ProtoHoldCause: SwiftProtobuf._ProtoNameProviding {
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0HOLD_CAUSE_OPERATOR\0\u{1}HOLD_CAUSE_ROLLBACK\0\u{1}HOLD_CAUSE_RESTORE\0\u{1}HOLD_CAUSE_RECOVER\0")
+}
+
+nonisolated extension ProtoBackupState: SwiftProtobuf._ProtoNameProviding {
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0BACKUP_STATE_RUNNING\0\u{1}BACKUP_STATE_COMPLETE\0\u{1}BACKUP_STATE_FAILED\0")
+}
+
+nonisolated extension ProtoPinState: SwiftProtobuf._ProtoNameProviding {
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0PIN_STATE_HELD\0\u{1}PIN_STATE_EXPIRED\0\u{1}PIN_STATE_LOW_SPACE\0\u{1}PIN_STATE_NONE\0")
 }
 
 nonisolated extension ProtoNode: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
@@ -2082,9 +2398,262 @@ nonisolated extension ProtoBeginTimeline: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
+nonisolated extension ProtoBackupRecord: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".BackupRecord"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}target\0\u{3}is_scheduled\0\u{3}interval_ms\0\u{3}started_ms\0\u{3}finished_ms\0\u{1}state\0\u{1}failure\0\u{1}bytes\0\u{1}renewals\0\u{1}pin\0\u{3}pin_expires_ms\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.id) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.target) }()
+      case 3: try { try decoder.decodeSingularBoolField(value: &self.isScheduled) }()
+      case 4: try { try decoder.decodeSingularInt64Field(value: &self.intervalMs) }()
+      case 5: try { try decoder.decodeSingularInt64Field(value: &self.startedMs) }()
+      case 6: try { try decoder.decodeSingularInt64Field(value: &self.finishedMs) }()
+      case 7: try { try decoder.decodeSingularEnumField(value: &self.state) }()
+      case 8: try { try decoder.decodeSingularStringField(value: &self.failure) }()
+      case 9: try { try decoder.decodeSingularUInt64Field(value: &self.bytes) }()
+      case 10: try { try decoder.decodeSingularUInt64Field(value: &self.renewals) }()
+      case 11: try { try decoder.decodeSingularEnumField(value: &self.pin) }()
+      case 12: try { try decoder.decodeSingularInt64Field(value: &self.pinExpiresMs) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.id.isEmpty {
+      try visitor.visitSingularStringField(value: self.id, fieldNumber: 1)
+    }
+    if !self.target.isEmpty {
+      try visitor.visitSingularStringField(value: self.target, fieldNumber: 2)
+    }
+    if self.isScheduled != false {
+      try visitor.visitSingularBoolField(value: self.isScheduled, fieldNumber: 3)
+    }
+    if self.intervalMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.intervalMs, fieldNumber: 4)
+    }
+    if self.startedMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.startedMs, fieldNumber: 5)
+    }
+    if self.finishedMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.finishedMs, fieldNumber: 6)
+    }
+    if self.state != .running {
+      try visitor.visitSingularEnumField(value: self.state, fieldNumber: 7)
+    }
+    if !self.failure.isEmpty {
+      try visitor.visitSingularStringField(value: self.failure, fieldNumber: 8)
+    }
+    if self.bytes != 0 {
+      try visitor.visitSingularUInt64Field(value: self.bytes, fieldNumber: 9)
+    }
+    if self.renewals != 0 {
+      try visitor.visitSingularUInt64Field(value: self.renewals, fieldNumber: 10)
+    }
+    if self.pin != .held {
+      try visitor.visitSingularEnumField(value: self.pin, fieldNumber: 11)
+    }
+    if self.pinExpiresMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.pinExpiresMs, fieldNumber: 12)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoBackupRecord, rhs: ProtoBackupRecord) -> Bool {
+    if lhs.id != rhs.id {return false}
+    if lhs.target != rhs.target {return false}
+    if lhs.isScheduled != rhs.isScheduled {return false}
+    if lhs.intervalMs != rhs.intervalMs {return false}
+    if lhs.startedMs != rhs.startedMs {return false}
+    if lhs.finishedMs != rhs.finishedMs {return false}
+    if lhs.state != rhs.state {return false}
+    if lhs.failure != rhs.failure {return false}
+    if lhs.bytes != rhs.bytes {return false}
+    if lhs.renewals != rhs.renewals {return false}
+    if lhs.pin != rhs.pin {return false}
+    if lhs.pinExpiresMs != rhs.pinExpiresMs {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoBeginBackup: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".BeginBackup"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}record\0\u{1}previous\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularMessageField(value: &self._record) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.previous) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    try { if let v = self._record {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
+    } }()
+    if !self.previous.isEmpty {
+      try visitor.visitSingularStringField(value: self.previous, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoBeginBackup, rhs: ProtoBeginBackup) -> Bool {
+    if lhs._record != rhs._record {return false}
+    if lhs.previous != rhs.previous {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoChangeBackup: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".ChangeBackup"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}renew_lease\0\u{3}complete_bytes\0\u{1}fail\0\u{3}extend_pin_ms\0\u{3}release_pin\0\u{1}delete\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.id) }()
+      case 2: try {
+        var v: Bool?
+        try decoder.decodeSingularBoolField(value: &v)
+        if let v = v {
+          if self.change != nil {try decoder.handleConflictingOneOf()}
+          self.change = .renewLease(v)
+        }
+      }()
+      case 3: try {
+        var v: UInt64?
+        try decoder.decodeSingularUInt64Field(value: &v)
+        if let v = v {
+          if self.change != nil {try decoder.handleConflictingOneOf()}
+          self.change = .completeBytes(v)
+        }
+      }()
+      case 4: try {
+        var v: String?
+        try decoder.decodeSingularStringField(value: &v)
+        if let v = v {
+          if self.change != nil {try decoder.handleConflictingOneOf()}
+          self.change = .fail(v)
+        }
+      }()
+      case 5: try {
+        var v: Int64?
+        try decoder.decodeSingularInt64Field(value: &v)
+        if let v = v {
+          if self.change != nil {try decoder.handleConflictingOneOf()}
+          self.change = .extendPinMs(v)
+        }
+      }()
+      case 6: try {
+        var v: ProtoPinState?
+        try decoder.decodeSingularEnumField(value: &v)
+        if let v = v {
+          if self.change != nil {try decoder.handleConflictingOneOf()}
+          self.change = .releasePin(v)
+        }
+      }()
+      case 7: try {
+        var v: Bool?
+        try decoder.decodeSingularBoolField(value: &v)
+        if let v = v {
+          if self.change != nil {try decoder.handleConflictingOneOf()}
+          self.change = .delete(v)
+        }
+      }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if !self.id.isEmpty {
+      try visitor.visitSingularStringField(value: self.id, fieldNumber: 1)
+    }
+    switch self.change {
+    case .renewLease?: try {
+      guard case .renewLease(let v)? = self.change else { preconditionFailure() }
+      try visitor.visitSingularBoolField(value: v, fieldNumber: 2)
+    }()
+    case .completeBytes?: try {
+      guard case .completeBytes(let v)? = self.change else { preconditionFailure() }
+      try visitor.visitSingularUInt64Field(value: v, fieldNumber: 3)
+    }()
+    case .fail?: try {
+      guard case .fail(let v)? = self.change else { preconditionFailure() }
+      try visitor.visitSingularStringField(value: v, fieldNumber: 4)
+    }()
+    case .extendPinMs?: try {
+      guard case .extendPinMs(let v)? = self.change else { preconditionFailure() }
+      try visitor.visitSingularInt64Field(value: v, fieldNumber: 5)
+    }()
+    case .releasePin?: try {
+      guard case .releasePin(let v)? = self.change else { preconditionFailure() }
+      try visitor.visitSingularEnumField(value: v, fieldNumber: 6)
+    }()
+    case .delete?: try {
+      guard case .delete(let v)? = self.change else { preconditionFailure() }
+      try visitor.visitSingularBoolField(value: v, fieldNumber: 7)
+    }()
+    case nil: break
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoChangeBackup, rhs: ProtoChangeBackup) -> Bool {
+    if lhs.id != rhs.id {return false}
+    if lhs.change != rhs.change {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoEndBackupSchedule: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".EndBackupSchedule"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap()
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    // Load everything into unknown fields
+    while try decoder.nextFieldNumber() != nil {}
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoEndBackupSchedule, rhs: ProtoEndBackupSchedule) -> Bool {
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
 nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SystemCommand"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{1}initialize\0\u{3}put_node\0\u{3}set_membership\0\u{3}create_bucket\0\u{3}delete_bucket\0\u{3}put_access_key\0\u{3}set_access_key_enabled\0\u{3}delete_access_key\0\u{3}change_partitions\0\u{3}put_join_token\0\u{3}revoke_join_token\0\u{3}raise_rules\0\u{3}set_hold\0\u{3}release_hold\0\u{3}begin_timeline\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{1}initialize\0\u{3}put_node\0\u{3}set_membership\0\u{3}create_bucket\0\u{3}delete_bucket\0\u{3}put_access_key\0\u{3}set_access_key_enabled\0\u{3}delete_access_key\0\u{3}change_partitions\0\u{3}put_join_token\0\u{3}revoke_join_token\0\u{3}raise_rules\0\u{3}set_hold\0\u{3}release_hold\0\u{3}begin_timeline\0\u{3}begin_backup\0\u{3}change_backup\0\u{3}end_backup_schedule\0")
 
   fileprivate class _StorageClass {
     var _id: Data = Data()
@@ -2318,6 +2887,45 @@ nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._
             _storage._kind = .beginTimeline(v)
           }
         }()
+        case 18: try {
+          var v: ProtoBeginBackup?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .beginBackup(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .beginBackup(v)
+          }
+        }()
+        case 19: try {
+          var v: ProtoChangeBackup?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .changeBackup(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .changeBackup(v)
+          }
+        }()
+        case 20: try {
+          var v: ProtoEndBackupSchedule?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .endBackupSchedule(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .endBackupSchedule(v)
+          }
+        }()
         default: break
         }
       }
@@ -2397,6 +3005,18 @@ nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._
         guard case .beginTimeline(let v)? = _storage._kind else { preconditionFailure() }
         try visitor.visitSingularMessageField(value: v, fieldNumber: 17)
       }()
+      case .beginBackup?: try {
+        guard case .beginBackup(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 18)
+      }()
+      case .changeBackup?: try {
+        guard case .changeBackup(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 19)
+      }()
+      case .endBackupSchedule?: try {
+        guard case .endBackupSchedule(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 20)
+      }()
       case nil: break
       }
     }
@@ -2422,7 +3042,7 @@ nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension ProtoSystemResult: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SystemResult"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}epoch\0\u{1}revision\0\u{1}bucket\0\u{3}forgotten_before_ms\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}epoch\0\u{1}revision\0\u{1}bucket\0\u{3}forgotten_before_ms\0\u{3}backup_renewals\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2436,6 +3056,7 @@ nonisolated extension ProtoSystemResult: SwiftProtobuf.Message, SwiftProtobuf._M
       case 4: try { try decoder.decodeSingularUInt64Field(value: &self.revision) }()
       case 5: try { try decoder.decodeSingularMessageField(value: &self._bucket) }()
       case 6: try { try decoder.decodeSingularInt64Field(value: &self.forgottenBeforeMs) }()
+      case 7: try { try decoder.decodeSingularUInt64Field(value: &self.backupRenewals) }()
       default: break
       }
     }
@@ -2464,6 +3085,9 @@ nonisolated extension ProtoSystemResult: SwiftProtobuf.Message, SwiftProtobuf._M
     if self.forgottenBeforeMs != 0 {
       try visitor.visitSingularInt64Field(value: self.forgottenBeforeMs, fieldNumber: 6)
     }
+    if self.backupRenewals != 0 {
+      try visitor.visitSingularUInt64Field(value: self.backupRenewals, fieldNumber: 7)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -2474,6 +3098,7 @@ nonisolated extension ProtoSystemResult: SwiftProtobuf.Message, SwiftProtobuf._M
     if lhs.revision != rhs.revision {return false}
     if lhs._bucket != rhs._bucket {return false}
     if lhs.forgottenBeforeMs != rhs.forgottenBeforeMs {return false}
+    if lhs.backupRenewals != rhs.backupRenewals {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2868,9 +3493,58 @@ nonisolated extension ProtoJoinTokenList: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
+nonisolated extension ProtoListBackups: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".ListBackups"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap()
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    // Load everything into unknown fields
+    while try decoder.nextFieldNumber() != nil {}
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoListBackups, rhs: ProtoListBackups) -> Bool {
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoBackupList: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".BackupList"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}backups\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedMessageField(value: &self.backups) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.backups.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.backups, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoBackupList, rhs: ProtoBackupList) -> Bool {
+    if lhs.backups != rhs.backups {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
 nonisolated extension ProtoSystemQuery: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SystemQuery"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}get_bucket\0\u{3}list_buckets\0\u{3}get_changes\0\u{3}get_join_token\0\u{3}list_join_tokens\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}get_bucket\0\u{3}list_buckets\0\u{3}get_changes\0\u{3}get_join_token\0\u{3}list_join_tokens\0\u{3}list_backups\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2943,6 +3617,19 @@ nonisolated extension ProtoSystemQuery: SwiftProtobuf.Message, SwiftProtobuf._Me
           self.kind = .listJoinTokens(v)
         }
       }()
+      case 6: try {
+        var v: ProtoListBackups?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .listBackups(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .listBackups(v)
+        }
+      }()
       default: break
       }
     }
@@ -2974,6 +3661,10 @@ nonisolated extension ProtoSystemQuery: SwiftProtobuf.Message, SwiftProtobuf._Me
       guard case .listJoinTokens(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
     }()
+    case .listBackups?: try {
+      guard case .listBackups(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
+    }()
     case nil: break
     }
     try unknownFields.traverse(visitor: &visitor)
@@ -2988,7 +3679,7 @@ nonisolated extension ProtoSystemQuery: SwiftProtobuf.Message, SwiftProtobuf._Me
 
 nonisolated extension ProtoSystemAnswer: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SystemAnswer"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}bucket\0\u{1}buckets\0\u{1}changes\0\u{3}join_token\0\u{3}join_tokens\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}bucket\0\u{1}buckets\0\u{1}changes\0\u{3}join_token\0\u{3}join_tokens\0\u{1}backups\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -3063,6 +3754,19 @@ nonisolated extension ProtoSystemAnswer: SwiftProtobuf.Message, SwiftProtobuf._M
           self.kind = .joinTokens(v)
         }
       }()
+      case 8: try {
+        var v: ProtoBackupList?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .backups(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .backups(v)
+        }
+      }()
       default: break
       }
     }
@@ -3099,6 +3803,10 @@ nonisolated extension ProtoSystemAnswer: SwiftProtobuf.Message, SwiftProtobuf._M
     case .joinTokens?: try {
       guard case .joinTokens(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
+    }()
+    case .backups?: try {
+      guard case .backups(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
     }()
     case nil: break
     }

@@ -1,6 +1,7 @@
 import AsyncHTTPClient
 import Cloud
 import NIOCore
+import NIOHTTP1
 
 /// HTTP for the CLI. It reports an unreachable endpoint within 5 s, and gives a slow operation a
 /// minute: while a response is late, a second request shows whether the server responds at all.
@@ -47,6 +48,35 @@ struct EndpointConnection: Sendable {
             defer { group.cancelAll() }
             for try await case let response? in group { return response }
             throw CancellationError()
+        }
+    }
+
+    /// Passes the body of a 200 to `receive` without keeping it.
+    ///
+    /// - Throws: ``Unreachable``, or what `receive` throws.
+    func stream(
+        _ request: HTTPClientRequest, receive: (ByteBuffer) async throws -> Void
+    ) async throws -> SignedClient.Response {
+        var isReceiving = false
+        do {
+            let response = try await Self.client.execute(request, timeout: Self.requestTimeout)
+            guard response.status == .ok else {
+                let bytes = try await response.body.collect(upTo: Self.responseBytesMax)
+                return .init(status: Int(response.status.code), body: Array(buffer: bytes))
+            }
+            for try await piece in response.body {
+                isReceiving = true
+                try await receive(piece)
+                isReceiving = false
+            }
+            return .init(status: 200, body: [])
+        } catch {
+            if isReceiving { throw error }
+            let isCut = error as? HTTPParserError == .invalidEOFState
+            throw Unreachable(
+                endpoint: endpoint,
+                reason: isCut ? "the server closed the connection" : ConnectionFailure.reason(error)
+            )
         }
     }
 

@@ -46,6 +46,23 @@ struct SignedClient: Sendable {
     func send(
         _ method: String, _ target: String, body: [UInt8] = [], headers: [(String, String)] = []
     ) async throws -> Response {
+        try await EndpointConnection(endpoint: endpoint)
+            .execute(request(method, target, body: body, headers: headers))
+    }
+
+    /// Passes the body of a successful response to `receive`, piece by piece.
+    ///
+    /// - Returns: The status, and the body of an error.
+    func stream(
+        _ method: String, _ target: String, receive: (ByteBuffer) async throws -> Void
+    ) async throws -> Response {
+        try await EndpointConnection(endpoint: endpoint)
+            .stream(request(method, target, body: [], headers: []), receive: receive)
+    }
+
+    private func request(
+        _ method: String, _ target: String, body: [UInt8], headers: [(String, String)]
+    ) -> HTTPClientRequest {
         var head = S3RequestHead(
             method: method, target: target, headers: S3Headers([("host", host)] + headers))
         let hash = Hex.encode(Digest.of(body, .sha256))
@@ -54,7 +71,7 @@ struct SignedClient: Sendable {
         request.method = .init(rawValue: method)
         for (name, value) in head.headers { request.headers.add(name: name, value: value) }
         if !body.isEmpty { request.body = .bytes(ByteBuffer(bytes: body)) }
-        return try await EndpointConnection(endpoint: endpoint).execute(request)
+        return request
     }
 
     /// Sends and reads JSON; an S3 error ends the command with its words.

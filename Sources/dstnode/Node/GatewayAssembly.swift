@@ -1,3 +1,5 @@
+import AdminAPI
+import Backup
 import Core
 import Gateway
 import Messages
@@ -16,6 +18,12 @@ enum GatewayAssembly {
         settings.memoryBytesMax = configuration.gatewayMemoryBytes
         settings.rootKey = configuration.rootKey.map { ($0.accessKey, $0.secretKey.value) }
         settings.sealKeys = base.sealKeys
+        settings.monitorsBackups = true
+        let backup = configuration.backup
+        settings.backupSchedule = try backup.target.map {
+            BackupSchedule(
+                target: try $0.target(s3: backup.s3), interval: backup.interval, keep: backup.keep)
+        }
         var foundation = Gateway.Foundation(
             directory: directory.path,
             pool: base.pool, addresses: base.addresses, clocks: base.clocks,
@@ -25,6 +33,7 @@ enum GatewayAssembly {
             metrics: metrics, metricsText: { metrics.text })
         foundation.problems = base.problems
         let gateway = Gateway(settings, on: foundation)
+        metrics.add { [weak gateway] in gateway?.backupStatus.map(samples) ?? [] }
         try await base.serve(
             NodeChecks(
                 isOpen: { true }, problem: { gateway.problem },
@@ -34,6 +43,14 @@ enum GatewayAssembly {
         ) {
             try await gateway.run()
         }
+    }
+
+    private static func samples(of backups: BackupStatus) -> [MetricRegistry.Sample] {
+        let age = backups.ageSeconds.map { MetricRegistry.Sample("dst_backup_age_seconds", [], $0) }
+        return (age.map { [$0] } ?? []) + [
+            .init("dst_backup_pinned_bytes", [], backups.pinnedBytes),
+            .init("dst_backup_problems", [], backups.problems.count),
+        ]
     }
 
     private static func node(_ base: NodeBase) -> ProtoNode {

@@ -1,0 +1,88 @@
+/// The backups at a location, as far as their manifests tell without a key.
+package struct BackupInventory: Sendable {
+    package enum State: Sendable {
+        case complete(StoredBackup)
+        /// There is no manifest: the backup is in progress or was interrupted.
+        case incomplete
+        /// The manifest cannot be used.
+        case unreadable(BackupError)
+    }
+
+    package struct Entry: Sendable {
+        /// The ID, or the location if that is one backup's directory with an unreadable manifest.
+        package let name: String
+        package let state: State
+
+        package var backup: StoredBackup? {
+            if case .complete(let backup) = state { backup } else { nil }
+        }
+    }
+
+    package let location: BackupLocation
+    /// Oldest first.
+    package private(set) var entries: [Entry] = []
+
+    /// - Parameters:
+    ///   - target: Holds backups, or is the directory of one.
+    ///   - id: Reads only this backup.
+    package init(of target: any BackupTarget, only id: BackupID? = nil) async throws {
+        location = target.location
+        let root = try await target.list("")
+        let ids = root.directories.compactMap(BackupID.init).sorted()
+        let hasSnapshots = root.files.keys.contains { $0.hasSuffix(BackupManifest.File.suffix) }
+        if ids.isEmpty, hasSnapshots || root.files[ManifestFile.name] != nil {
+            let state = try await Self.state(of: "", root, in: target)
+            var name = "\(location)"
+            if case .complete(let backup) = state { name = "\(backup.manifest.id)" }
+            if id == nil || name == id?.description { entries = [Entry(name: name, state: state)] }
+        }
+        for found in ids where id == nil || found == id {
+            let name = "\(found)"
+            let state = try await Self.state(of: name, try await target.list(name), in: target)
+            entries.append(Entry(name: name, state: state))
+        }
+    }
+
+    private static func state(
+        of directory: String, _ listing: TargetListing, in target: any BackupTarget
+    ) async throws -> State {
+        guard let size = listing.files[ManifestFile.name] else { return .incomplete }
+        let name = (directory.isEmpty ? "" : directory + "/") + ManifestFile.name
+        let path = target.location.path(of: name)
+        guard size <= BackupLimits.manifestBytesMax else {
+            return .unreadable(.altered(file: path, detail: "is too large for a manifest"))
+        }
+        let bytes = try await target.read(name, 0..<size)
+        do throws(BackupError) {
+            let file = try ManifestFile(bytes, path: path)
+            guard directory.isEmpty || directory == "\(file.manifest.id)" else {
+                throw .altered(file: path, detail: "belongs to backup \(file.manifest.id)")
+            }
+            return .complete(
+                StoredBackup(target: target, directory: directory, file: file, sizes: listing.files)
+            )
+        } catch {
+            return .unreadable(error)
+        }
+    }
+
+    /// The newest backup that has a manifest. If that manifest is damaged, this fails instead of
+    /// falling back to an older backup.
+    package func newest() throws(BackupError) -> StoredBackup {
+        if Set(entries.compactMap { $0.backup?.manifest.cluster }).count > 1 {
+            throw .ambiguous(location: "\(location)")
+        }
+        for entry in entries.reversed() {
+            switch entry.state {
+            case .complete(let backup): return backup
+            case .unreadable(let error): throw error
+            case .incomplete: continue
+            }
+        }
+        guard let last = entries.last else {
+            throw .notFound("no backup found at \(location); check the location")
+        }
+        let directory = BackupID(last.name) == nil ? last.name : location.path(of: last.name)
+        throw .truncated(file: directory, detail: "is incomplete: its manifest is missing")
+    }
+}

@@ -1,0 +1,30 @@
+import Core
+
+/// Sizes, counts and timeouts of backups.
+package enum BackupLimits {
+    /// Plaintext bytes of one authenticated block. Part of format 1.
+    package static let blockBytes = 256 << 10
+    static let encryptedBlockBytes = blockBytes + BlockCipher.tagBytes
+    /// Blocks that one read of a target returns.
+    static let blocksPerRead = 16
+    static let manifestBytesMax = 1 << 20
+    /// Of one range's snapshot, as between coordinators.
+    static let snapshotBytesMax = 1 << 40
+    /// Names in one directory of a target.
+    static let entriesMax = 100_000
+    static let locationBytesMax = 900
+
+    /// The smallest part of a multipart upload. Larger files use larger parts.
+    static let partBytesMin = 8 << 20
+    static let partsMax = 10_000
+    static let listingBytesMax = 4 << 20
+    static let requestTimeout = Duration.seconds(50)
+    static let requestAttemptsMax = 4
+    /// Doubles after each attempt.
+    static let retryPause = Duration.milliseconds(400)
+
+    /// For each step that ends a backup.
+    static let cleanUpTimeout = Duration.seconds(15)
+    /// How often the writer of a backup renews its lease.
+    static let leaseRenewal = Duration.seconds(10)
+}

@@ -1,0 +1,64 @@
+import Core
+import NIOCore
+
+/// Where backups are kept: one directory for each, named by its ``BackupID``.
+///
+/// Names are relative to the location. Every method throws ``BackupError`` or `CancellationError`.
+package protocol BackupTarget: Sendable {
+    var location: BackupLocation { get }
+
+    /// - Parameter directory: Empty for the location itself. A missing directory is empty.
+    func list(_ directory: String) async throws -> TargetListing
+
+    /// - Returns: Fewer bytes than asked for only at the end of the file.
+    func read(_ name: String, _ range: Range<Int>) async throws -> [UInt8]
+
+    /// Begins a new file of `bytes` bytes, and its directory.
+    func create(_ name: String, bytes: Int) async throws -> any TargetUpload
+
+    /// Writes a small file atomically and durably, and creates its directory.
+    func write(_ name: String, _ bytes: [UInt8]) async throws
+
+    /// A missing file is no error.
+    func remove(_ name: String) async throws
+
+    /// Removes a directory if it is empty.
+    func removeDirectory(_ name: String) async throws
+}
+
+package struct TargetListing: Equatable, Sendable {
+    /// Sizes by name.
+    package var files: [String: Int] = [:]
+    package var directories: [String] = []
+}
+
+/// A file that is being written. One call at a time.
+package protocol TargetUpload: Sendable {
+    func append(_ bytes: ByteBuffer) async throws
+    /// The file is durable when this returns.
+    func finish() async throws
+    /// Discards what was written.
+    func abort() async throws
+}
+
+extension BackupTarget {
+    /// The IDs of all backups, complete or not, oldest first.
+    package func backupIDs() async throws -> [BackupID] {
+        try await list("").directories.compactMap(BackupID.init).sorted()
+    }
+
+    /// Removes the manifest first, so that an interrupted removal leaves no backup that looks
+    /// complete. Files that no backup would contain stay.
+    ///
+    /// - Returns: Whether there were any files.
+    @discardableResult
+    package func removeBackup(_ id: BackupID) async throws -> Bool {
+        let names = try await list("\(id)").files.keys
+        let own =
+            names.filter { $0 == ManifestFile.name || $0 == ManifestFile.name + ".new" }
+            + names.filter { $0.hasSuffix(BackupManifest.File.suffix) }
+        for name in own { try await remove("\(id)/\(name)") }
+        try await removeDirectory("\(id)")
+        return !own.isEmpty
+    }
+}

@@ -1,0 +1,68 @@
+import Core
+import Foundation
+
+/// An open file on this machine, closed with its last reference. All calls block.
+final class LocalFile: Sendable {
+    /// Runs the blocking calls of all backups in the process.
+    static let thread = DiskThread(name: "backup-files", jobCountMax: 64)
+
+    private let path: String
+    private let descriptor: Int32
+
+    private init(_ path: String, flags: Int32) throws(BackupError) {
+        let descriptor = open(path, flags | O_CLOEXEC, 0o600)
+        guard descriptor >= 0 else { throw Self.failure(path) }
+        self.path = path
+        self.descriptor = descriptor
+    }
+
+    deinit { close(descriptor) }
+
+    static func reading(_ path: String) throws(BackupError) -> LocalFile {
+        try LocalFile(path, flags: O_RDONLY)
+    }
+
+    /// Fails if the file exists.
+    static func creating(_ path: String) throws(BackupError) -> LocalFile {
+        try LocalFile(path, flags: O_WRONLY | O_CREAT | O_EXCL)
+    }
+
+    static func failure(_ path: String, code: Int32 = errno) -> BackupError {
+        [ENOSPC, EDQUOT, EFBIG].contains(code)
+            ? .full(location: path)
+            : .refused(location: path, reason: String(cString: strerror(code)).lowercased())
+    }
+
+    static func remove(_ path: String) throws(BackupError) {
+        guard unlink(path) == 0 || errno == ENOENT else { throw failure(path) }
+    }
+
+    static func syncDirectory(_ path: String) throws(BackupError) {
+        do { try DurableFile.syncDirectory(path) } catch { throw failure(path, code: error.code) }
+    }
+
+    func read(_ range: Range<Int>) throws -> [UInt8] {
+        try [UInt8](unsafeUninitializedCapacity: range.count) { buffer, count in
+            while count < range.count, let base = buffer.baseAddress {
+                let offset = off_t(range.lowerBound + count)
+                let result = pread(descriptor, base + count, range.count - count, offset)
+                if result == 0 { return }
+                if result < 0, errno != EINTR { throw Self.failure(path) }
+                count += max(0, result)
+            }
+        }
+    }
+
+    func append(_ bytes: UnsafeRawBufferPointer) throws(BackupError) {
+        var count = 0
+        while count < bytes.count, let base = bytes.baseAddress {
+            let result = write(descriptor, base + count, bytes.count - count)
+            if result < 0, errno != EINTR { throw Self.failure(path) }
+            count += max(0, result)
+        }
+    }
+
+    func sync() throws(BackupError) {
+        guard fsync(descriptor) == 0 else { throw Self.failure(path) }
+    }
+}

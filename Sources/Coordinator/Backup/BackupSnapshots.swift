@@ -1,0 +1,135 @@
+import Catalogue
+import Core
+import Foundation
+import Messages
+import NIOCore
+import Synchronization
+import Wire
+
+/// Answers `catalogue.backup`: copies a range to a temporary file and streams it, one at a time.
+///
+/// Streaming from the live file instead would hold a read transaction, and with it the write-ahead
+/// log, for as long as the slowest target takes.
+final class BackupSnapshots: Sendable {
+    /// For the replica to apply the backup's pin, and for an abandoned snapshot to end.
+    private static let replicaWait = Duration.seconds(10)
+    private static let turnWait = Duration.seconds(60)
+    private static let pollInterval = Duration.milliseconds(10)
+
+    private let context: CoordinatorContext
+    private let isBusy = Atomic(false)
+    private let thread = DiskThread(name: "backup-copy", jobCountMax: 4)
+    private let checker = DiskThread(name: "backup-check", jobCountMax: 4)
+
+    init(_ context: CoordinatorContext) { self.context = context }
+
+    func stop() {
+        thread.stop()
+        checker.stop()
+    }
+
+    func send(_ call: ServerCall) async throws {
+        let request: ProtoSnapshotRequest = try call.decode()
+        let range = RangeID(rawValue: request.range)
+        guard let store = context.consensus.store(of: range) else {
+            throw WireFailure(.badRequest, "there is no \(range)")
+        }
+        if request.followersOnly, context.consensus.isLeader(range) {
+            throw WireFailure(.unavailable, "it leads \(range)")
+        }
+        try await wait(Self.replicaWait, or: "its replica has not applied the backup's start") {
+            try await isCurrent(for: request)
+        }
+        try await wait(Self.turnWait, or: "it is writing another snapshot") {
+            !isBusy.exchange(true, ordering: .acquiringAndReleasing)
+        }
+        defer { isBusy.store(false, ordering: .releasing) }
+        do {
+            try await send(store, by: call)
+        } catch let error as CatalogueError {
+            context.logger.error(
+                "cannot write a snapshot for a backup",
+                metadata: ["range": "\(range)", "error": "\(error)"])
+            throw WireFailure(.internalError, "\(error)")
+        }
+        call.finish()
+    }
+
+    private func send(_ store: any CatalogueStore, by call: ServerCall) async throws {
+        let (directory, name) = (context.directory + "/snapshots", "backup")
+        let path = directory + "/" + name
+        let sent: Result<Void, any Error>
+        do {
+            let (snapshot, file) = try await thread.run { [self] in
+                try checkFreeSpace(for: store.byteCount, in: directory)
+                let snapshot = try store.writeUncheckedSnapshot(to: path)
+                return (snapshot, try SnapshotFile.open(name, in: directory))
+            }
+            async let check: Void = checker.run { try CatalogueSnapshot.check(at: path) }
+            call.startReply(
+                ProtoSnapshotReply.with {
+                    $0.appliedIndex = snapshot.appliedIndex
+                    $0.bytes = UInt64(file.size)
+                    $0.featureVersion = UInt32(store.rules)
+                })
+            while let piece = try await thread.run({ try file.next() }) {
+                try await call.send(piece)
+            }
+            sent = .success(try await check)
+        } catch {
+            sent = .failure(error)
+        }
+        try await thread.run { try RangeStore.remove(path: path) }
+        try sent.get()
+    }
+
+    /// The copy must not take the space that keeps the catalogue writable. Blocks.
+    private func checkFreeSpace(for bytes: Int, in directory: String) throws {
+        guard let reserved = context.consensus.room?.reservedBytes else { return }
+        let attributes = try FileManager.default.attributesOfFileSystem(forPath: directory)
+        guard let free = (attributes[.systemFreeSize] as? NSNumber)?.intValue,
+            free - bytes < reserved
+        else { return }
+        let shortage = NoRoomForSnapshot(bytes: bytes, freeBytes: free, logBytes: reserved)
+        throw WireFailure(.unavailable, "\(shortage)")
+    }
+
+    private func isCurrent(for request: ProtoSnapshotRequest) async throws -> Bool {
+        let range = RangeID(rawValue: request.range)
+        guard range == .system else {
+            return try await context.consensus.localPins(of: range).contains {
+                $0.backup == request.backup
+            }
+        }
+        return try await context.consensus.localBackups().contains {
+            $0.id == request.backup && $0.renewals >= request.renewals
+        }
+    }
+
+    private func wait(
+        _ limit: Duration, or reason: String, until condition: () async throws -> Bool
+    ) async throws {
+        let deadline = context.clocks.monotonic.milliseconds + limit.wholeMilliseconds
+        while try await !condition() {
+            guard context.clocks.monotonic.milliseconds < deadline else {
+                throw WireFailure(.unavailable, reason)
+            }
+            try await context.clocks.sleep(for: Self.pollInterval)
+        }
+    }
+}
+
+/// From what this node has applied, which may be old.
+extension Consensus {
+    func localPins(of range: RangeID) async throws -> [ProtoGarbagePin] {
+        let query = ProtoRangeQuery.with { $0.listPins = ProtoListPins() }
+        let answer = try await localAnswer(range, try query.serializedBytes())
+        return try ProtoRangeAnswer(serializedBytes: answer).pins.pins
+    }
+
+    func localBackups() async throws -> [ProtoBackupRecord] {
+        let query = ProtoSystemQuery.with { $0.listBackups = ProtoListBackups() }
+        let answer = try await localAnswer(.system, try query.serializedBytes())
+        return try ProtoSystemAnswer(serializedBytes: answer).backups.backups
+    }
+}

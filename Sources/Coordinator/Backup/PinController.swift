@@ -1,0 +1,112 @@
+import ClusterView
+import Core
+import Messages
+import NIOCore
+
+/// Keeps the garbage pins of the data ranges in line with the backup records of the system range.
+///
+/// The system leader changes the records by ``PinPlan``. The leader of each data range removes the
+/// pins that no record holds, so a writer that dies at any point leaves nothing behind.
+struct PinController {
+    static let pause = Duration.seconds(2)
+    private static let callDeadline = TimeAmount.seconds(10)
+
+    private let context: CoordinatorContext
+    private let client: CatalogueClient
+    private var plan = PinPlan()
+
+    private var consensus: any RunningConsensus { context.consensus }
+
+    init(_ context: CoordinatorContext) {
+        self.context = context
+        client = context.client
+    }
+
+    mutating func round() async {
+        do {
+            if consensus.isLeader(.system) { try await reviewRecords() } else { plan = PinPlan() }
+            try await removeUnheldPins()
+        } catch {
+            context.logger.info(
+                "background task failed; retrying later",
+                metadata: ["work": "backup pins", "reason": "\(error)"])
+        }
+    }
+
+    private mutating func reviewRecords() async throws {
+        let records = try await consensus.localBackups()
+        let now = context.clocks.monotonic
+        if let id = plan.abandoned(in: records, at: now),
+            await change(id, .fail("its writer stopped or lost contact with the cluster"))
+        {
+            context.logger.warning(
+                "backup failed: its lease expired", metadata: ["backup": "\(id)"])
+        }
+        guard context.mirror.allowsDeletion, records.contains(where: { $0.pin == .held }) else {
+            return
+        }
+        for id in PinPlan.expired(in: records, at: context.clocks.wall) {
+            guard await change(id, .releasePin(.expired)) else { return }
+            context.logger.notice("backup pin expired", metadata: ["backup": "\(id)"])
+        }
+        guard isNearlyFull else { return }
+        var heldBytes: [String: UInt64] = [:]
+        for range in consensus.ranges where range != .system {
+            for pin in try await consensus.localPins(of: range) {
+                heldBytes[pin.backup, default: 0] += pin.heldBytes
+            }
+        }
+        for id in plan.releasedForSpace(in: records, heldBytes: heldBytes, at: now) {
+            guard await change(id, .releasePin(.lowSpace)) else { return }
+            context.logger.warning(
+                "backup pin released: storage nodes are nearly full",
+                metadata: ["backup": "\(id)", "bytes": "\(heldBytes[id] ?? 0)"])
+        }
+    }
+
+    private var isNearlyFull: Bool {
+        guard context.follower.isFresh else { return false }
+        let state = context.follower.state
+        let disks = state.nodes(of: .storage).filter(\.isMember)
+            .compactMap { state.liveness[$0.id] }.filter { $0.state == .up }
+            .map { PinPlan.Disk(usedBytes: $0.usedBytes, freeBytes: $0.freeBytes) }
+        return PinPlan.isNearlyFull(disks, replicationFactor: state.replicationFactor)
+    }
+
+    private func change(_ id: String, _ change: ProtoChangeBackup.OneOf_Change) async -> Bool {
+        let result = await SystemProposal.propose(consensus, context.clocks, context.logger) {
+            $0.changeBackup.id = id
+            $0.changeBackup.change = change
+        }
+        return result?.failure == ProtoCatalogueFailure.none
+    }
+
+    /// A record is committed before its pins. So a pin that is read first, and has no record in a
+    /// linearizable read afterwards, never will have one.
+    private func removeUnheldPins() async throws {
+        var pins: [(range: RangeID, backup: String)] = []
+        for range in consensus.ranges where range != .system && consensus.isLeader(range) {
+            pins += try await consensus.localPins(of: range).map { (range, $0.backup) }
+        }
+        guard !pins.isEmpty else { return }
+        let known = Self.held(in: try await consensus.localBackups())
+        guard pins.contains(where: { !known.contains($0.backup) }) else { return }
+        let answer: ProtoSystemAnswer = try await client.query(
+            ProtoSystemQuery.with { $0.listBackups = ProtoListBackups() }, of: .system,
+            deadline: client.now + Self.callDeadline)
+        guard case .backups(let list) = answer.kind else {
+            throw CatalogueClientError.malformed("no list of backups: \(answer.detail)")
+        }
+        let held = Self.held(in: list.backups)
+        for (range, backup) in pins where !held.contains(backup) {
+            // Repeated in the next round if it does not get through.
+            _ = await SystemProposal.propose(range, consensus, context.clocks, context.logger) {
+                $0.unpinGarbage.backup = backup
+            }
+        }
+    }
+
+    private static func held(in records: [ProtoBackupRecord]) -> Set<String> {
+        Set(records.filter { $0.pin == .held }.map(\.id))
+    }
+}

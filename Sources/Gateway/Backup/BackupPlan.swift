@@ -1,0 +1,65 @@
+import Backup
+import Core
+import Messages
+
+/// The schedule of a gateway: `BACKUP_TARGET`, `BACKUP_INTERVAL` and `BACKUP_KEEP`.
+package struct BackupSchedule: Sendable {
+    let target: any BackupTarget
+    let plan: BackupPlan
+
+    package init(target: any BackupTarget, interval: Duration, keep: Int) {
+        self.target = target
+        plan = BackupPlan(intervalMilliseconds: Int64(interval.wholeMilliseconds), keep: keep)
+    }
+}
+
+/// Decides when a scheduled backup is due, and which ones are kept. Pure.
+struct BackupPlan: Sendable {
+    /// Doubles with each failure in a row.
+    private static let retryMilliseconds: Int64 = 60_000
+    private static let pinMillisecondsMin: Int64 = 7 * 86_400_000
+    /// A record further in the future came from a wrong clock, and delays nothing.
+    private static let skewMillisecondsMax: Int64 = 15 * 60_000
+
+    let intervalMilliseconds: Int64
+    let keep: Int
+
+    /// Pins outlive a schedule that was removed, or gateways that are down, by at most this long.
+    var pinMilliseconds: Int64 { max(Self.pinMillisecondsMin, 2 * intervalMilliseconds) }
+
+    func isDue(_ records: [ProtoBackupRecord], at now: WallTime) -> Bool {
+        if records.contains(where: { $0.state == .running }) { return false }
+        let scheduled = records.filter(\.isScheduled)
+        guard let last = scheduled.last else { return true }
+        if last.startedMs > now.milliseconds + Self.skewMillisecondsMax { return true }
+        let failures = scheduled.reversed().prefix { $0.state == .failed }.count
+        let retry = Self.retryMilliseconds << min(max(0, failures - 1), 4)
+        let pause = failures == 0 ? intervalMilliseconds : min(intervalMilliseconds, retry)
+        return now.milliseconds >= last.startedMs + pause
+    }
+
+    /// The kept backups whose pins have used up a part of their term.
+    ///
+    /// - Parameter isOnHold: Nothing is pruned then, so all are kept.
+    func pinsToExtend(_ records: [ProtoBackupRecord], at now: WallTime, isOnHold: Bool) -> [String]
+    {
+        records.filter { $0.isScheduled && $0.state == .complete }.suffix(isOnHold ? .max : keep)
+            .filter {
+                $0.pin == .held && $0.pinExpiresMs < now.milliseconds + pinMilliseconds / 8 * 7
+            }.map(\.id)
+    }
+
+    /// - Parameters:
+    ///   - stored: This cluster's scheduled backups in the target. After a restore, the records
+    ///     lack some of them.
+    ///   - newest: The backup that was just completed. It stays, whatever the clocks said.
+    func pruned(_ records: [ProtoBackupRecord], stored: [BackupID], newest: BackupID) -> [BackupID]
+    {
+        let recorded = records.filter { $0.isScheduled && $0.state == .complete }
+            .compactMap { BackupID($0.id) }
+        // Another gateway may have begun the next backup since.
+        let later = records.drop { $0.id != "\(newest)" }.compactMap { BackupID($0.id) }
+        let older = Set(recorded + stored).subtracting(later + [newest])
+        return Array(older.sorted().dropLast(keep - 1))
+    }
+}

@@ -1,0 +1,93 @@
+import AdminAPI
+import Core
+import Messages
+
+/// The backup records as operators and metrics see them. Pure.
+package struct BackupSummary: Sendable {
+    /// A backup may be late by half of its interval, and at least by this.
+    private static let graceMillisecondsMin: Int64 = 5 * 60_000
+
+    let records: [ProtoBackupRecord]
+    /// By backup.
+    let pinnedBytes: [String: UInt64]
+
+    var reports: [BackupReport] { records.map(report) }
+
+    package func status(at now: WallTime) -> BackupStatus {
+        let last = records.last { $0.state == .complete }
+        let age = last.map { max(0, now.milliseconds - $0.startedMs) }
+        // The oldest pin holds all that the others do.
+        let pinned = pinnedBytes.values.max() ?? 0
+        var parts = ["backup: none"]
+        if let last, let age {
+            parts = ["backup: last good one \(Self.text(age)) ago, to \(last.target)"]
+            if last.pin == .expired { parts.append("its pin has expired") }
+        }
+        if records.contains(where: { $0.state == .running }) { parts.append("one is in progress") }
+        if pinned > 0 {
+            parts.append("pins hold \(ByteSize.format(Int(clamping: pinned))) of deleted data")
+        }
+        let released = records.count { $0.pin == .lowSpace }
+        if released > 0 { parts.append("pins released for space: \(released)") }
+        var problems = scheduleProblem(at: now).map { [$0] } ?? []
+        if let last, last.pin == .lowSpace {
+            problems.append(
+                "the pin of the last backup, \(last.id), was released because storage nodes were "
+                    + "nearly full, so it cannot restore objects that were deleted or overwritten "
+                    + "since: add capacity and create a new backup")
+        }
+        return BackupStatus(
+            summary: parts.joined(separator: "; "), lastGood: last.map(report),
+            ageSeconds: age.map { $0 / 1000 }, pinnedBytes: pinned, problems: problems)
+    }
+
+    private func scheduleProblem(at now: WallTime) -> String? {
+        let scheduled = records.filter(\.isScheduled)
+        guard let newest = scheduled.last, newest.intervalMs > 0 else { return nil }
+        let ending = "; if the schedule was removed, run `dstnode backup end-schedule`"
+        let finished = scheduled.last { $0.state != .running }
+        if let finished, finished.state == .failed {
+            return "the last scheduled backup failed and is retried: \(finished.failure)" + ending
+        }
+        let age = now.milliseconds - (finished ?? newest).startedMs
+        let grace = max(newest.intervalMs / 2, Self.graceMillisecondsMin)
+        guard age > newest.intervalMs + grace else { return nil }
+        return "the scheduled backup is overdue: none has completed in \(Self.text(age)), with "
+            + "BACKUP_INTERVAL=\(DurationText.format(.milliseconds(newest.intervalMs))); check "
+            + "that a gateway with BACKUP_TARGET is running" + ending
+    }
+
+    private func report(_ record: ProtoBackupRecord) -> BackupReport {
+        let state =
+            switch record.state {
+            case .running: "running"
+            case .complete: "complete"
+            case .failed, .UNRECOGNIZED: "failed"
+            }
+        var report = BackupReport(
+            id: record.id, target: record.target, isScheduled: record.isScheduled, state: state,
+            createdMilliseconds: record.startedMs)
+        report.failure = record.state == .failed ? record.failure : nil
+        report.bytes = record.bytes
+        switch record.pin {
+        case .held:
+            report.pin = "held"
+            report.pinExpiresMilliseconds = record.pinExpiresMs
+            report.pinnedBytes = pinnedBytes[record.id] ?? 0
+        case .expired: report.pin = "expired"
+        case .lowSpace: report.pin = "low-space"
+        case .none, .UNRECOGNIZED: break
+        }
+        return report
+    }
+
+    /// In the largest unit of which there are at least two.
+    private static func text(_ milliseconds: Int64) -> String {
+        let seconds = milliseconds / 1000
+        for (unit, size) in [("d", Int64(86_400)), ("h", 3_600), ("m", 60)]
+        where seconds >= 2 * size {
+            return "\(seconds / size)\(unit)"
+        }
+        return "\(seconds)s"
+    }
+}

@@ -1,0 +1,81 @@
+import Backup
+import Core
+
+/// The `BACKUP_…` settings.
+extension NodeConfiguration {
+    package struct BackupSettings: Sendable, Equatable {
+        /// Gateways write scheduled backups to it; `nil`: there is no schedule.
+        package var target: BackupLocation?
+        package var interval: Duration
+        package var keep: Int
+        package var s3: S3TargetSettings
+    }
+
+    /// What a tool needs to write or read a backup.
+    package struct BackupAccess: Sendable {
+        package var s3: S3TargetSettings
+        /// Empty unless `ENCRYPTION_KEY` is set.
+        package var encryptionKeys: [Redacted<[UInt8]>]
+    }
+
+    /// - Throws: ``ConfigurationProblems`` of these settings alone.
+    package static func loadBackupAccess(_ sources: ConfigurationSources) throws -> BackupAccess {
+        var reader = SettingReader(sources)
+        let access = BackupAccess(
+            s3: readS3Target(&reader), encryptionKeys: reader.hexKeys(.encryptionKey, countMax: 8))
+        guard reader.problems.isEmpty else {
+            throw ConfigurationProblems(problems: reader.problems, warnings: reader.warnings)
+        }
+        return access
+    }
+
+    static func readBackup(_ reader: inout SettingReader, _ role: NodeRole?) -> BackupSettings {
+        let month = Duration.seconds(30 * 86400)
+        let settings = BackupSettings(
+            target: readBackupTarget(&reader),
+            interval: reader.duration(.backupInterval, in: .seconds(1)...month) ?? month,
+            keep: reader.whole(.backupKeep, in: 1...500) ?? 1, s3: readS3Target(&reader))
+        guard role == .gateway else { return settings }
+        if case .s3 = settings.target {
+            for setting in [Setting.backupS3Endpoint, .backupS3AccessKey, .backupS3SecretKey] {
+                reader.miss(
+                    setting, "is not set, but BACKUP_TARGET is an S3 location",
+                    "set it; the AWS_ variables are not used for backups")
+            }
+        }
+        for setting in [Setting.backupInterval, .backupKeep]
+        where reader.values[.backupTarget] == nil && reader.values[setting]?.origin != .standard {
+            reader.warn(
+                setting, "has no effect, so no backups are scheduled", "set BACKUP_TARGET too")
+        }
+        return settings
+    }
+
+    private static func readBackupTarget(_ reader: inout SettingReader) -> BackupLocation? {
+        guard let text = reader.text(.backupTarget) else { return nil }
+        if text.hasPrefix("/") || text.contains("://"), let location = try? BackupLocation(text) {
+            return location
+        }
+        reader.refuse(
+            .backupTarget, "'\(text)' is not a backup location",
+            "use an absolute path, or s3://BUCKET/PREFIX with a valid bucket name")
+        return nil
+    }
+
+    private static func readS3Target(_ reader: inout SettingReader) -> S3TargetSettings {
+        let settings = S3TargetSettings(
+            endpoint: reader.text(.backupS3Endpoint), region: reader.label(.backupS3Region) ?? "",
+            accessKey: reader.text(.backupS3AccessKey), secretKey: reader.text(.backupS3SecretKey))
+        if let endpoint = settings.endpoint, !S3TargetSettings.isEndpoint(endpoint) {
+            reader.refuse(
+                .backupS3Endpoint, "is not the URL of an S3 service",
+                "use http://host:port or https://host, without a path or credentials")
+        }
+        if settings.accessKey?.utf8.allSatisfy({ (0x21...0x7E).contains($0) }) == false {
+            reader.refuse(
+                .backupS3AccessKey, "is not a valid access key",
+                "use printable ASCII characters without spaces")
+        }
+        return settings
+    }
+}

@@ -1,0 +1,93 @@
+import AdminAPI
+import Backup
+import Core
+import Foundation
+import NIOCore
+import S3
+
+/// A backup that a gateway produces for this process, through the admin API.
+struct AdminBackupSource: BackupSource {
+    /// Longer than the lease of a backup whose writer was killed.
+    private static let leaseWait = Duration.seconds(90)
+    private static let finishAttemptsMax = 3
+
+    let client: SignedClient
+    let id: BackupID
+    let record: BackupReport
+
+    private var path: String { "\(AdminPaths.backups)/\(id)" }
+
+    /// Takes the cluster's backup lease, and waits a while if another backup has it.
+    static func begin(_ request: NewBackup, by client: SignedClient) async throws -> Self {
+        let deadline = ContinuousClock.now + leaseWait
+        let body = Array(try JSONEncoder().encode(request))
+        var hasWaited = false
+        while true {
+            let response = try await client.send("POST", AdminPaths.backups, body: body)
+            guard response.status == 409, ContinuousClock.now < deadline else {
+                try check(response, of: client)
+                guard
+                    let record = try? JSONDecoder().decode(
+                        BackupReport.self, from: Data(response.body))
+                else { throw BackupError.source("\(client.endpoint) is not a dstorage gateway") }
+                return Self(client: client, id: try BackupID(parsing: record.id), record: record)
+            }
+            if !hasWaited { Terminal.complain("waiting for another backup to finish") }
+            hasWaited = true
+            try await Task.sleep(for: .milliseconds(500))
+        }
+    }
+
+    func hasObject(bucket: String, key: String) async throws -> Bool {
+        let path = "/\(bucket)/" + PercentCoding.encoded(key, keepsSlash: true)
+        let response = try await client.send("HEAD", path)
+        if response.status == 404 { return false }
+        try Self.check(response, of: client)
+        return true
+    }
+
+    func stream(_ emit: @escaping @Sendable (BackupEvent) async throws -> Void) async throws {
+        var buffer = ByteBuffer()
+        let response = try await client.stream("POST", path + "/stream") { piece in
+            buffer.writeImmutableBuffer(piece)
+            while let event = try BackupEvent.take(from: &buffer) { try await emit(event) }
+            buffer.discardReadBytes()
+        }
+        try Self.check(response, of: client)
+    }
+
+    func renewLease() async throws {
+        try Self.check(try await client.send("POST", path + "/renew"), of: client)
+    }
+
+    func complete(bytes: Int) async throws {
+        try Self.check(try await finish(BackupOutcome(bytes: UInt64(bytes))), of: client)
+    }
+
+    func fail(reason: String) async throws {
+        let response = try await finish(BackupOutcome(failure: String(reason.prefix(1000))))
+        // The gateway ends the backup itself when its stream breaks.
+        if response.status != 409 { try Self.check(response, of: client) }
+    }
+
+    private func finish(_ outcome: BackupOutcome) async throws -> SignedClient.Response {
+        let body = Array(try JSONEncoder().encode(outcome))
+        for _ in 1..<Self.finishAttemptsMax {
+            let response = try await client.send("POST", path + "/finish", body: body)
+            if response.status < 500 { return response }
+            try await Task.sleep(for: .seconds(1))
+        }
+        return try await client.send("POST", path + "/finish", body: body)
+    }
+
+    static func check(_ response: SignedClient.Response, of client: SignedClient) throws {
+        guard !response.isFine else { return }
+        if response.status == 405 {
+            throw BackupError.source(
+                "the gateway at \(client.endpoint) runs an older release, which has no backups: "
+                    + "finish the upgrade")
+        }
+        throw BackupError.source(
+            "\(client.endpoint): \(response.status) \(SignedClient.errorText(response.text))")
+    }
+}

@@ -1,0 +1,208 @@
+import AdminAPI
+import ArgumentParser
+import Backup
+import Core
+import Foundation
+import NodeConfiguration
+
+/// The subcommands that read a target, which need no running cluster.
+extension BackupCommand {
+    struct LocationOptions: ParsableArguments {
+        @Argument(help: "A directory or s3://BUCKET/PREFIX: a target, or one backup in it.")
+        var location: String?
+        @Option(
+            name: [.customLong("from"), .customLong("to")], help: "The location, as an option.")
+        var from: String?
+
+        func validate() throws {
+            if location != nil, from != nil { throw ValidationError("give only one location") }
+        }
+
+        var text: String? { location ?? from }
+    }
+
+    struct List: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "List the backups at a location, or the cluster's records of its backups.")
+
+        @OptionGroup var place: LocationOptions
+        @Flag(help: "Print JSON.")
+        var json = false
+        @OptionGroup var options: ClientOptions
+
+        private struct Stored: Encodable {
+            let id: String
+            /// `complete`, `incomplete` or `unusable`.
+            var state: String
+            var problem: String?
+            var cluster: ClusterID?
+            var clusterName: String?
+            var createdMilliseconds: Int64?
+            var isScheduled: Bool?
+            var bytes: Int?
+
+            init(_ entry: BackupInventory.Entry) {
+                id = entry.name
+                state = "complete"
+                do throws(BackupError) {
+                    switch entry.state {
+                    case .incomplete: state = "incomplete"
+                    case .unreadable(let error): throw error
+                    case .complete(let backup):
+                        let manifest = backup.manifest
+                        (cluster, clusterName) = (manifest.cluster, manifest.clusterName)
+                        createdMilliseconds = manifest.createdMilliseconds
+                        (isScheduled, bytes) = (manifest.isScheduled, manifest.bytes)
+                        try backup.checkUsable()
+                    }
+                } catch {
+                    (state, problem) = ("unusable", "\(error)")
+                }
+            }
+        }
+
+        func run() async throws {
+            guard let text = place.text else { return try await listRecords() }
+            try await reporting { try await list(at: try BackupLocation(text)) }
+        }
+
+        private func list(at location: BackupLocation) async throws {
+            let target = try location.target(s3: try access().s3)
+            let backups = try await BackupInventory(of: target).entries.map(Stored.init)
+            if json { return try Terminal.sayJSON(["backups": backups]) }
+            guard !backups.isEmpty else { return Terminal.say("no backups at \(location)") }
+            var table = TextTable(["ID", "CREATED", "STATE", "KIND", "SIZE", "CLUSTER"])
+            for backup in backups {
+                table.append([
+                    backup.id, backup.createdMilliseconds.map(time) ?? "-", backup.state,
+                    backup.isScheduled.map { $0 ? "scheduled" : "manual" } ?? "-",
+                    backup.bytes.map(ByteSize.format) ?? "-",
+                    backup.cluster.map { "\(backup.clusterName ?? "") (\($0))" } ?? "-",
+                ])
+            }
+            Terminal.say(table.text)
+            for problem in backups.compactMap(\.problem) { Terminal.say(problem.printable) }
+        }
+
+        private func listRecords() async throws {
+            let list = try await options.client().jsonOfNewRoute(
+                "GET", AdminPaths.backups, as: BackupList.self)
+            if json { return try Terminal.sayJSON(list) }
+            guard !list.backups.isEmpty else { return Terminal.say("the cluster has no backups") }
+            var table = TextTable([
+                "ID", "CREATED", "STATE", "KIND", "SIZE", "PIN", "PINNED", "TARGET",
+            ])
+            for backup in list.backups {
+                let pin = backup.pin == "low-space" ? "released for space" : backup.pin
+                table.append([
+                    backup.id, time(backup.createdMilliseconds), backup.state,
+                    backup.isScheduled ? "scheduled" : "manual",
+                    backup.bytes > 0 ? ByteSize.format(Int(clamping: backup.bytes)) : "-",
+                    backup.pinExpiresMilliseconds.map { "until \(time($0))" } ?? pin,
+                    ByteSize.format(Int(clamping: backup.pinnedBytes)), backup.target,
+                ])
+            }
+            Terminal.say(table.text)
+            for backup in list.backups {
+                if let failure = backup.failure {
+                    Terminal.say("\(backup.id): \(failure)".printable)
+                }
+            }
+        }
+    }
+
+    struct Verify: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Read a backup and check that it is intact.",
+            discussion: """
+                Always compares sizes and checksums. With ENCRYPTION_KEY or ENCRYPTION_KEY_FILE, \
+                it also authenticates the manifest and decrypts every block. Without the key, a \
+                gateway authenticates the manifest if one is configured and reachable.
+                """)
+
+        @OptionGroup var place: LocationOptions
+        @Option(help: "The backup to check. Default: the newest complete one.")
+        var id: String?
+        @Flag(help: "Print JSON.")
+        var json = false
+        @OptionGroup var options: ClientOptions
+
+        private struct Verified: Encodable {
+            let id: BackupID
+            let location: String
+            let bytes: Int
+            let createdMilliseconds: Int64
+            let isAuthenticated: Bool
+            let isDecrypted: Bool
+        }
+
+        func run() async throws {
+            guard let text = place.text else {
+                throw ValidationError("give a location: a directory or s3://BUCKET/PREFIX")
+            }
+            try await reporting { try await verify(try BackupLocation(text)) }
+        }
+
+        private func verify(_ location: BackupLocation) async throws {
+            let access = try access()
+            let backup = try await StoredBackup.open(
+                location, id: try id.map { try BackupID(parsing: $0) }, s3: access.s3)
+            let keys = access.encryptionKeys.map(\.value)
+            let reader = keys.isEmpty ? nil : try backup.authenticate(with: keys)
+            let isAuthenticated = reader == nil ? try await isAuthenticByGateway(backup) : true
+            let (manifest, progress) = (backup.manifest, BackupProgress("verifying"))
+            for file in manifest.files {
+                let show: StoredBackup.Progress = {
+                    progress.show(RangeID(rawValue: file.range), $0, of: $1)
+                }
+                if let reader {
+                    try await reader.verify(file, progress: show)
+                } else {
+                    try await backup.verifyChecksum(of: file, progress: show)
+                }
+            }
+            Terminal.endProgress()
+            let verified = Verified(
+                id: manifest.id, location: backup.location, bytes: manifest.bytes,
+                createdMilliseconds: manifest.createdMilliseconds,
+                isAuthenticated: isAuthenticated, isDecrypted: reader != nil)
+            if json { try Terminal.sayJSON(verified) } else { Terminal.say(Self.text(verified)) }
+        }
+
+        private static func text(_ verified: Verified) -> String {
+            let checked =
+                if verified.isDecrypted {
+                    "Checked: sizes and checksums; the manifest and every block are authentic and "
+                        + "decrypt with ENCRYPTION_KEY."
+                } else if verified.isAuthenticated {
+                    "Checked: sizes and checksums; the gateway authenticated the manifest. Not "
+                        + "decrypted: set ENCRYPTION_KEY to authenticate every block."
+                } else {
+                    "Checked: sizes and checksums only. Not authenticated or decrypted: set "
+                        + "ENCRYPTION_KEY for that."
+                }
+            return "backup \(verified.id) is intact: \(ByteSize.format(verified.bytes)) in "
+                + "\(verified.location)\n\(checked)"
+        }
+
+        /// - Returns: `false` if no gateway could be asked.
+        private func isAuthenticByGateway(_ backup: StoredBackup) async throws -> Bool {
+            guard options.namesGateway(SettingText.environment) else { return false }
+            let body = Array(try JSONEncoder().encode(backup.signature))
+            let response: SignedClient.Response
+            do {
+                let client = try options.client()
+                response = try await client.send("POST", AdminPaths.authenticateBackup, body: body)
+                if !response.text.contains("<Code>BadDigest</Code>") {
+                    try AdminBackupSource.check(response, of: client)
+                    return true
+                }
+            } catch {
+                Terminal.complain("warning: no gateway authenticated the manifest: \(error)")
+                return false
+            }
+            throw BackupError.source(
+                "the gateway rejects \(backup.location): \(SignedClient.errorText(response.text))")
+        }
+    }
+}
