@@ -189,6 +189,9 @@ package final class Coordinator: Service {
         return NodeCount.all(in: follower.state)
     }
 
+    /// The cluster's state as the system leader last sent it; `nil` while that is out of date.
+    package var clusterState: ClusterState? { follower.isFresh ? follower.state : nil }
+
     /// Copies of chunks that are missing and wait for repair, of the ranges that this node leads:
     /// the sum over all coordinators is the cluster's.
     package var missingCopies: UInt64 {

@@ -38,13 +38,15 @@ import Wire
             .deleteAccessKey(.init()), .putJoinToken(.init()), .revokeJoinToken(.init()),
             .setMembership(.with { $0.membership = .draining }),
             .setMembership(.with { $0.membership = .member }),
-            .setMembership(.with { $0.membership = .left }),
+            .setMembership(.with { $0.membership = .left }), .setHold(.init()),
+            .releaseHold(.init()),
         ]
         for kind in administration { #expect(try senders(system: kind) == [.gateway], "\(kind)") }
         #expect(try senders(system: .deleteBucket(.init())) == [.gateway, .coordinator])
         let ofLeader: [ProtoSystemCommand.OneOf_Kind] = [
             .initialize(.init()), .putNode(.init()), .changePartitions(.init()),
             .raiseRules(.init()), .setMembership(.with { $0.membership = .lost }),
+            .beginTimeline(.init()),
         ]
         for kind in ofLeader { #expect(try senders(system: kind).isEmpty, "\(kind)") }
     }
@@ -58,8 +60,9 @@ import Wire
         for kind in objects { #expect(try senders(range: kind) == [.gateway], "\(kind)") }
         let ofLeader: [ProtoRangeCommand.OneOf_Kind] = [
             .garbageDone(.init()), .garbagePartsDone(.init()), .repairDone(.init()),
-            .raiseSweepFence(.init()), .raiseRules(.init()),
+            .raiseSweepFence(.init()),
         ]
+        #expect(try senders(range: .raiseRules(.init())) == [.coordinator])
         for kind in ofLeader { #expect(try senders(range: kind).isEmpty, "\(kind)") }
     }
 
@@ -90,7 +93,7 @@ import Wire
 
     @Test func `a command is judged as the state machine would decode it`() throws {
         let allowed = try ProtoRangeCommand.with { $0.putObject = .init() }.serializedData()
-        let refused = try ProtoRangeCommand.with { $0.raiseRules.version = 9 }.serializedData()
+        let refused = try ProtoRangeCommand.with { $0.raiseSweepFence.beforeS = 9 }.serializedData()
         // Of two kinds in one message, the last counts.
         #expect(senders(command: allowed + refused, range: 1).isEmpty)
         // In the system range the same field number initializes the cluster.

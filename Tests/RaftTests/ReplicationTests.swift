@@ -63,6 +63,27 @@ import Testing
         #expect(group[3].forgotten == nil)
     }
 
+    @Test func `a survivor does not follow two members restored from older disks`() throws {
+        var group = Group(voters: 3)
+        group.elect(1)
+        try group.propose(1, "a")
+        group.deliver()
+        let older = [group.members[1].disk, group.members[2].disk]
+        for command in ["b", "c", "d"] { try group.propose(1, command) }
+        group.deliver()
+        group.run(milliseconds: 500)
+        let last = group[1].lastPosition
+        for number in 1...3 { group.crash(number) }
+        (group.members[1].disk, group.members[2].disk) = (older[0], older[1])
+        for number in 2...3 { group.restart(number) }
+        group.run(milliseconds: 5_000)
+        group.restart(1)
+        group.run(milliseconds: 2_000)
+        #expect(group[1].diverged != nil)
+        #expect(group[1].lastPosition == last)
+        #expect(group[2].diverged == nil && group[3].diverged == nil)
+    }
+
     @Test func `3.5: two logs that differ for long agree after a few messages`() throws {
         var group = Group(voters: 3) { $0.appendBytesMax = 200 }
         group.elect(1)

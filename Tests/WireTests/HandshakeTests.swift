@@ -118,6 +118,23 @@ import Testing
         await server.stop()
     }
 
+    @Test(arguments: [true, false])
+    func `only probes pass to and from a coordinator of an earlier incarnation`(
+        oldOneCalls: Bool
+    ) async throws {
+        var routes = CallTests.echo()
+        routes.on(.formationProbe) { $0.reply(ProtoProbeReply()) }
+        try await withPair(routes: routes, serverRole: .coordinator, clientRole: .coordinator) {
+            server, client in
+            #expect(await refusal(server: server, client: client) == nil)
+            // Also on a connection that is open already.
+            (oldOneCalls ? server.server.incarnation : client.pool.incarnation).raise(to: 5)
+            let error = await refusal(server: server, client: client)
+            #expect("\(String(describing: error))".contains("superseded"))
+            #expect(await refusal(server: server, client: client, method: .formationProbe) == nil)
+        }
+    }
+
     @Test func `before formation only formation is answered; after it, all`() async throws {
         var routes = CallTests.echo()
         routes.on(.formationProbe) { $0.reply(ProtoProbeReply()) }

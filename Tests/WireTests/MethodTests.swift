@@ -14,15 +14,16 @@ import Testing
     private static let calls: [NodeRole: Set<Wire.Method>] = [
         .storage: [
             .formationProbe, .watch, .heartbeat, .sweep, .chunkRead, .chunkList, .chunkPull,
+            .chunkProbe,
         ],
         .gateway: [
             .formationProbe, .watch, .heartbeat, .status, .propose, .query, .chunkWrite, .chunkRead,
-            .chunkDelete, .chunkPull,
+            .chunkDelete, .chunkPull, .backup, .unreferenced, .control, .chunkOwners,
         ],
         .coordinator: [
             .formationProbe, .formationPropose, .formationDecide, .formationWithdraw, .watch,
             .heartbeat, .raft, .raftSnapshot, .propose, .query, .chunkDelete, .chunkPull,
-            .partitionPull,
+            .partitionPull, .compare,
         ],
     ]
 
@@ -46,7 +47,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [0, 3, 34, 56, .max] as [UInt16])
+    @Test(arguments: [0, 3, 34, 200, .max] as [UInt16])
     func `a number that no method has is unknown`(number: UInt16) {
         #expect(MethodRule.of(Wire.Method(rawValue: number)) == nil)
     }

@@ -24,6 +24,8 @@ actor RollbackDetector {
 
     /// The marks that this replica lacks, merged. Most often the replica merely lags.
     private var suspect: ProtoCatalogueMark?
+    /// By range: an index that this replica lacked and another one had.
+    private var heldElsewhere: [UInt32: UInt64] = [:]
     /// Not `nil`: the rollback is certain, and unresolved.
     private var finding: RollbackPlan.Finding?
     /// Why no timeline could begin although no coordinator stands in the way.
@@ -86,12 +88,13 @@ actor RollbackDetector {
         guard let survey = await history.survey(seen.positions) else {
             throw WireFailure(.unavailable, "the node is stopping")
         }
-        let isLater = seen.timeline > changes.timeline
-        if isLater || !survey.lacking.isEmpty, !Mutation.isOn(.rollbackUnnoticed) {
+        if seen.timeline > changes.timeline || !survey.lacking.isEmpty,
+            !Mutation.isOn(.rollbackUnnoticed)
+        {
             suspect = suspect.map { RollbackPlan.merged($0, seen) } ?? seen
-            if isLater || survey.lacking.contains(where: consensus.isLeader) {
-                throw WireFailure(.unavailable, unresolved ?? Self.lead)
-            }
+            guard seen.timeline == changes.timeline, finding == nil,
+                await isMerelyLagging(behind: seen, survey)
+            else { throw WireFailure(.unavailable, unresolved ?? Self.lead) }
         }
         if let unresolved { throw WireFailure(.unavailable, unresolved) }
         return RollbackPlan.advanced(seen, by: survey, featureVersion: changes.featureVersion)
@@ -112,7 +115,8 @@ actor RollbackDetector {
         guard let finding, let suspect else {
             return "the cluster is not waiting for a decision about an older catalogue"
         }
-        return await beginTimeline(after: suspect, removing: finding.holders.union(finding.absent))
+        return await beginTimeline(
+            after: suspect, removing: finding.holders.union(finding.absent), isForced: true)
     }
 
     private func investigate(_ mark: ProtoCatalogueMark) async {
@@ -132,7 +136,7 @@ actor RollbackDetector {
         let before = unresolved
         finding = found
         if found.holders.isEmpty, found.absent.isEmpty {
-            obstacle = await beginTimeline(after: mark, removing: [])
+            obstacle = await beginTimeline(after: mark, removing: [], isForced: false)
         }
         if let unresolved, unresolved != before {
             logger.error("catalogue rollback detected", metadata: ["state": "\(unresolved)"])
@@ -144,11 +148,32 @@ actor RollbackDetector {
         _ = await compare(stop, on: found.holders.intersection(replies.keys))
     }
 
+    /// Whether other replicas have the entries of the mark that this one lacks. It does not wait
+    /// for the ranges' leaders, so a failover takes no longer for it.
+    private func isMerelyLagging(behind mark: ProtoCatalogueMark, _ survey: LogSurvey) async -> Bool
+    {
+        if survey.lacking.contains(where: consensus.isLeader) { return false }
+        let positions = mark.positions.filter {
+            survey.lacking.contains(RangeID(rawValue: $0.range))
+                && heldElsewhere[$0.range, default: 0] < $0.index
+        }
+        if positions.isEmpty { return true }
+        let isHeld: @Sendable ([NodeID: ProtoCompareReply]) -> Bool = { replies in
+            Set(replies.values.flatMap(\.present)).isSuperset(of: positions.map(\.range))
+        }
+        let others = survey.voters.union(mark.voters.compactMap { NodeID(bytes: $0) })
+        guard isHeld(await compare(.with { $0.positions = positions }, on: others, until: isHeld))
+        else { return false }
+        for position in positions { heldElsewhere[position.range] = position.index }
+        return true
+    }
+
     private func forget() { (suspect, finding, obstacle) = (nil, nil, nil) }
 
     /// - Returns: The replies of those that answered.
     private func compare(
-        _ request: ProtoCompareRequest, on nodes: Set<NodeID>
+        _ request: ProtoCompareRequest, on nodes: Set<NodeID>,
+        until isEnough: @Sendable ([NodeID: ProtoCompareReply]) -> Bool = { _ in false }
     ) async -> [NodeID: ProtoCompareReply] {
         let deadline = pool.now + Self.compareDeadline
         return await withTaskGroup(of: (NodeID, ProtoCompareReply?).self) { group in
@@ -163,22 +188,26 @@ actor RollbackDetector {
                 }
             }
             var replies: [NodeID: ProtoCompareReply] = [:]
-            for await (node, reply) in group { replies[node] = reply }
+            for await (node, reply) in group {
+                replies[node] = reply
+                if isEnough(replies) { group.cancelAll() }
+            }
             return replies
         }
     }
 
+    /// - Parameter isForced: Finalize a pending upgrade even if that shuts out old nodes.
     /// - Returns: Why it is not known to be done.
     private func beginTimeline(
-        after mark: ProtoCatalogueMark, removing removed: Set<NodeID>
+        after mark: ProtoCatalogueMark, removing removed: Set<NodeID>, isForced: Bool
     ) async -> String? {
         if consensus.rules(of: .system) < FeatureVersion.recovery {
             // If the lost history had finalized the upgrade, this catalogue's versions are stale.
             let wasFinal = mark.featureVersion >= FeatureVersion.recovery
-            if let refusal = await upgrade.finalize(ignoring: { wasFinal || removed.contains($0) })
-            {
-                return "requests are refused until the cluster is on hold, so finish the upgrade: "
-                    + refusal
+            if let refusal = await upgrade.finalize(isForced: isForced || wasFinal) {
+                return "requests are refused until the cluster is on hold, for which the upgrade "
+                    + "must be finished (\(refusal)). To shut old nodes out instead, run "
+                    + "`dstnode hold set --accept-rollback`"
             }
         }
         let timeline = max(

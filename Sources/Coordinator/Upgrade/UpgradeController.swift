@@ -47,15 +47,14 @@ struct UpgradeController: Sendable {
 
     /// Raises the version now; does nothing if it is the newest already.
     ///
-    /// - Parameter excluded: Nodes whose version does not matter.
+    /// - Parameter isForced: Also if that shuts out nodes with an older binary.
     /// - Returns: Why it was not raised.
-    func finalize(ignoring excluded: (NodeID) -> Bool = { _ in false }) async -> String? {
+    func finalize(isForced: Bool = false) async -> String? {
         guard let plan = await plan() else { return "the leader changed: try again" }
         if plan.target == plan.active { return nil }
-        let blockers = plan.blockers.filter { !excluded($0) }
-        guard blockers.isEmpty else {
+        guard plan.blockers.isEmpty || isForced else {
             return "these nodes do not support feature version \(plan.target): "
-                + "\(mirror.state.names(of: blockers)). Upgrade them, or remove them if they "
+                + "\(mirror.state.names(of: plan.blockers)). Upgrade them, or remove them if they "
                 + "are gone"
         }
         return await raise(to: min(plan.target, newest))
