@@ -37,6 +37,7 @@ import Core
 
         /// Detected by about one run of a short cluster scenario, or twenty of a core.
         private static let quick: KeyValuePairs<String, [Mutation]> = [
+            "rollback": [.rollbackUnnoticed],
             "calm": [
                 .skipIfNoneMatch, .listSkipsAtBorder, .overwriteLeaksChunks,
                 .overwriteQueuesNewChunks, .usageKeepsRemoved, .reuseCommandID, .sparsePartsDropped,

@@ -35,6 +35,8 @@ package struct Scenario: Sendable {
     package var clients = ClientSettings()
     /// The cluster's size and timers.
     package var settings = ClusterWorld.Settings()
+    /// Played instead of random faults.
+    var recovery: RecoveryProcedure?
     var ambushes = Ambush.Settings()
     /// Draws whatever of all this each seed has of its own.
     var variation: (@Sendable (inout Scenario, inout SeededRandom) -> Void)?

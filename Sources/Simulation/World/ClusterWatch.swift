@@ -23,6 +23,7 @@ final class ClusterWatch: @unchecked Sendable {
     var rotten: Set<String> = []
     /// Nodes that are gone for good, and spare coordinators that have not been started.
     var lost: Set<String> = []
+    var checksLeaders = true
     /// Whether a clock was hours ahead.
     var wasAhead = false
     /// Chunks that objects named when somebody looked.
@@ -63,6 +64,7 @@ final class ClusterWatch: @unchecked Sendable {
     ///
     /// - Parameter applied: `nil`: nothing since it started, and what before is not known.
     func leads(_ range: RangeID, term: UInt64, applied: UInt64?, _ node: String) {
+        guard checksLeaders else { return }
         if let other = leaders[range]?[term], other != node {
             note("\(other) and \(node) both led \(range) in term \(term)")
         }

@@ -33,12 +33,15 @@ extension ClusterWorld {
         let trouble = WorldTrouble(
             time, network, nodes, scenario, watch,
             inspect: { [unowned self] in inspect(isDeep: $0) })
+        let drill = scenario.recovery.map { (procedure: $0, steps: RecoveryDrill(self)) }
         do {
+            if let drill { return try drill.steps.run(drill.procedure) }
             return try live(plan, trouble, milliseconds)
         } catch let broken as Broken {
             throw WorldViolation(
                 seed: seed, scenario: scenario.name, milliseconds: time.now / 1_000_000,
-                text: broken.text.replacing(home + "/", with: ""), diary: trouble.diary)
+                text: broken.text.replacing(home + "/", with: ""),
+                diary: drill?.steps.diary ?? trouble.diary)
         }
     }
 

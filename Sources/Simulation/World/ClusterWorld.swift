@@ -106,6 +106,9 @@ package final class ClusterWorld: @unchecked Sendable {
         watch.lost = Set(nodes.dropFirst(settings.coordinatorCount).map(\.name))
         add(.storage, settings.storageCount)
         add(.gateway, settings.gatewayCount)
+        // These checks assume one history, which a drill breaks on purpose.
+        watch.checksLeaders = scenario.recovery == nil
+        guard scenario.recovery == nil else { return }
         network.callListeners = CallListeners(
             checker: AnswerChecker(time, nodes, watch), drill: PowerDrill(time, nodes),
             ambushes: scenario.hasAmbushes ? Ambushes(time, scenario.ambushes) : nil)

@@ -54,6 +54,8 @@ final class SimulatedNode: @unchecked Sendable {
         self.settings = settings
         address = "\(name):9000"
         if role == .coordinator { network.coordinator(name, isAt: address) }
+        // Only coordinators apply commands, so the other roles may as well be upgraded first.
+        if settings.upgrades, role != .coordinator { rules = .simulatedNext }
         let drift = settings.driftMillionthsMax
         driftMillionths = .random(in: -drift...drift, using: &time.random)
         logDisk = SimulatedDisk()
@@ -147,6 +149,34 @@ final class SimulatedNode: @unchecked Sendable {
     }
 
     // MARK: The disk
+
+    /// A coordinator's disk as a volume snapshot has it.
+    struct DiskCopy {
+        let directory: String
+        let log: SimulatedDisk
+    }
+
+    func copyDisk() throws(PowerCutError) -> DiskCopy {
+        let copy = DiskCopy(directory: home + "/copy", log: logDisk.syncedCopy())
+        try SimulatedFiles.copy(from: directory, to: copy.directory)
+        return copy
+    }
+
+    /// For a coordinator whose process has ended.
+    func replaceDisk(with copy: DiskCopy) throws(PowerCutError) {
+        generation += 1
+        try SimulatedFiles.copy(from: copy.directory, to: directory)
+        logDisk = copy.log
+    }
+
+    /// Runs an offline tool on a coordinator's directory; the tool fills a new log disk.
+    func rebuildDisk(by tool: (_ directory: String, _ log: SimulatedDisk) throws -> Void) throws {
+        try FileManager.default.createDirectory(
+            atPath: directory, withIntermediateDirectories: true)
+        let log = SimulatedDisk()
+        try tool(directory, log)
+        logDisk = log
+    }
 
     func fillDisk() {
         chunkDisk.fill()

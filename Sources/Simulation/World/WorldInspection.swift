@@ -106,7 +106,7 @@ struct WorldInspection {
             return
         }
         if byApplied.count > 1 { unfinished.append("\(range): not all have applied all entries") }
-        let known = nodes.filter { $0.role == .coordinator }.map(\.rules.newest).min() ?? 1
+        let known = nodes.map(\.rules.newest).min() ?? 1
         if newest.rules < known {
             unfinished.append("\(range): version \(known) of the rules is not in force yet")
         }
