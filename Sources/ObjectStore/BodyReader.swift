@@ -112,12 +112,17 @@ final class BodyReader {
             door: reading.chunks)
     }
 
-    private func candidates(_ chunk: ChunkID) -> [NodeID] {
+    private func candidates(_ chunk: ChunkID, isFirstRound: Bool = true) -> [NodeID] {
         if let stray, stray.chunk == chunk { return [stray.node] }
         let now = reading.clocks.monotonic
-        let all = ReadOrder.candidates(
-            reading.cluster.snapshot, chunk.partition,
-            avoiding: reading.avoided.current(now: now), spread: chunk.low)
+        let snapshot = reading.cluster.snapshot
+        var all = ReadOrder.candidates(
+            snapshot, chunk.partition, avoiding: reading.avoided.current(now: now),
+            spread: chunk.low)
+        // Each replaced node could cost a timeout before the nodes that have the chunk are asked.
+        if snapshot.wasRestored, isFirstRound {
+            all.removeAll { snapshot.health[$0]?.state ?? .down == .down }
+        }
         guard let failed, failed.chunk == chunk else { return all }
         if Mutation.isOn(.readOneCopy) { return [] }
         return all.filter { !failed.nodes.contains($0) }
@@ -167,7 +172,9 @@ final class BodyReader {
     private func nextNode(
         for chunk: ChunkID, _ search: inout CopySearch
     ) async throws(ObjectStoreError) -> NodeID? {
-        if let holder = candidates(chunk).first { return holder }
+        if let holder = candidates(chunk, isFirstRound: search.rounds == 1).first {
+            return holder
+        }
         switch search.next(in: reading.cluster.snapshot, now: reading.clocks.monotonic) {
         case .ask(let node): return node
         case .giveUp(let error): throw error

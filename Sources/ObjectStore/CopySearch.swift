@@ -9,6 +9,9 @@ import Core
 /// The only copies can be on nodes that hold the partition no more: they were given up before a
 /// missing copy was made, and the partition moved on without the chunk (decision 32). The holders
 /// come last, for such a node drops its copy once they have theirs.
+///
+/// A restored map may name only nodes that were replaced long ago. Then the other nodes are asked
+/// after the first round, also if no holder has answered.
 struct CopySearch {
     enum Step: Equatable {
         /// This node is no holder, and may have a copy all the same.
@@ -20,7 +23,7 @@ struct CopySearch {
 
     private let chunk: ChunkID
     private var random: Randomness
-    private var rounds = 1
+    private(set) var rounds = 1
     /// Of holders, in the order in which they came.
     private var failures: [(node: NodeID, failure: ChunkFetchFailure)] = []
     /// Nodes that are no holders and are yet to be asked; `nil` until it is their turn.
@@ -51,7 +54,7 @@ struct CopySearch {
 
     /// For when each holder has failed once more.
     mutating func next(in snapshot: ClusterSnapshot, now: MonotonicTime) -> Step {
-        if rounds == ObjectStoreLimits.readRoundsMax - 1,
+        if rounds == (snapshot.wasRestored ? 1 : ObjectStoreLimits.readRoundsMax - 1),
             let node = nextStranger(in: snapshot, now: now)
         {
             stranger = node
@@ -65,7 +68,8 @@ struct CopySearch {
     private mutating func nextStranger(in snapshot: ClusterSnapshot, now: MonotonicTime) -> NodeID?
     {
         // Where no holder answers, nothing says that the copies are anywhere else.
-        if isDeleted || lacking.isEmpty || Mutation.isOn(.onlyHoldersAsked) { return nil }
+        let mayBeElsewhere = !lacking.isEmpty || snapshot.wasRestored
+        if isDeleted || !mayBeElsewhere || Mutation.isOn(.onlyHoldersAsked) { return nil }
         if unasked == nil {
             let others = snapshot.health.filter { node, health in
                 !health.hasLeft && !failures.contains { $0.node == node }

@@ -79,6 +79,9 @@ package struct ClusterSnapshot: Sendable {
     /// ``PartitionID/count`` of them, by number; none before the map exists.
     package var partitions: [Partition]
     package var health: [NodeID: Health]
+    /// The catalogue went on from an older state, and so did the map: partitions may have moved
+    /// since, to nodes that it does not name for them.
+    package var wasRestored = false
 
     package init(
         epoch: Epoch, replicationFactor: Int, partitions: [Partition],

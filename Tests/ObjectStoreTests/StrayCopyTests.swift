@@ -120,6 +120,30 @@ import Testing
         #expect(fetches(from: others) == [0, 0, 0, 0])
     }
 
+    @Test(arguments: [ClusterSnapshot.Health.State.up, .down])
+    func `a restored map that names only replaced nodes hides no copy`(
+        state: ClusterSnapshot.Health.State
+    ) async throws {
+        leaveCopies(on: [others[2]])
+        for node in holders { world.chunks.set(.unreachable, on: node) }
+        world.cluster.update { snapshot in
+            snapshot.wasRestored = true
+            for node in holders { snapshot.health[node]?.state = state }
+        }
+        #expect(try await world.get("k") == bytes)
+        #expect(fetches(from: holders) == (state == .down ? [0, 0, 0] : [1, 1, 1]))
+    }
+
+    @Test func `after a restore, holders that count as down are still asked in the end`()
+        async throws
+    {
+        world.cluster.update { snapshot in
+            snapshot.wasRestored = true
+            for node in holders { snapshot.health[node]?.state = .down }
+        }
+        #expect(try await world.get("k") == bytes)
+    }
+
     @Test func `what was deleted is neither looked for nor reported`() async {
         world.chunks.discard([chunk], on: holders)
         world.cluster.update { $0.health[others[0]]?.state = .down }

@@ -52,6 +52,7 @@ package final class ClusterByWatch: ClusterDoor {
         }
         new.snapshot.epoch = cluster.epoch
         new.snapshot.replicationFactor = cluster.replicationFactor
+        new.snapshot.wasRestored = cluster.timeline > 0
         new.snapshot.health = health(cluster)
         state.withLock { [new] in $0 = new }
     }
