@@ -153,7 +153,8 @@ package final class ChunkStore: Sendable {
                 problems.append(
                     "\(state.counters.lostChunks) chunks lost their segment file, or were found "
                         + "corrupt during an index rebuild: they are copied from other nodes "
-                        + "within half an hour; if this recurs, give the node an empty disk")
+                        + "within half an hour; if this recurs, drain the node and replace its "
+                        + "disk")
             }
             if state.counters.unreadablePages > 0 {
                 problems.append(

@@ -14,6 +14,8 @@ package enum Limits {
     package static let sealedChunkBytesMax = chunkBytesMax / blockBytes * sealedBlockBytes
     /// Sealed owner record that travels with a chunk, at most.
     package static let ownerRecordBytesMax = 2048
+    /// Owner records that a gateway asks a storage node for at once.
+    package static let ownerRecordsPerRequest = 100
     /// Sealed bytes of an object that lives inline in the catalogue, at most.
     package static let inlineBytesMax = 8 << 10
     /// Object keys: bytes of UTF-8 (S3 API, "Creating object key names").

@@ -15,7 +15,8 @@ package struct ChunkService: WireService {
     let logger: Logger
 
     package static let methods: [Method] = [
-        .chunkWrite, .chunkRead, .chunkDelete, .chunkList, .chunkPull, .partitionPull,
+        .chunkWrite, .chunkRead, .chunkDelete, .chunkList, .chunkPull, .partitionPull, .chunkProbe,
+        .chunkOwners,
     ]
 
     package func receive(_ call: ServerCall) {
@@ -26,12 +27,20 @@ package struct ChunkService: WireService {
         case .chunkList: call.respond { try await list(try $0.decode()) }
         case .chunkPull: call.respond { try await puller.pull(try $0.decode()) }
         case .partitionPull: call.respond { try await puller.pullPartition(try $0.decode()) }
+        case .chunkProbe: call.respond { try await inventory.probe(try $0.decode()) }
+        case .chunkOwners: call.respond { try await inventory.owners(try $0.decode()) }
         default: call.fail(WireFailure(.unknownMethod))
         }
     }
 
+    private var inventory: ChunkInventory { ChunkInventory(store: store) }
+
     private func delete(_ call: ServerCall) {
         do throws(WireFailure) {
+            // A gateway discards only its own uncommitted chunks, whatever the catalogue says.
+            if call.peer.role != .gateway, gate.map.hold.isSet {
+                throw WireFailure(.unavailable, "the cluster is on hold")
+            }
             let request: ProtoDeleteChunksRequest = try call.decode()
             let chunks = request.chunks.compactMap { ChunkID(bytes: $0) }
             guard chunks.count == request.chunks.count else {

@@ -4,22 +4,41 @@ import Core
 import Logging
 import Messages
 import NIOCore
+import Synchronization
 
 /// Removes this node's copies of chunks that no catalogue names: left by gateways that died between
 /// writing and naming them, by commits that nobody knows the outcome of, by discards that did not
-/// get through. Slow, and one batch in memory at a time.
+/// get through. Slow, and in bounded memory.
 ///
 /// A chunk goes only if the leader of every range has said that nothing there names it, and that
 /// nothing will: see decision 7. Each holder of a chunk finds out by itself; tombstones keep a copy
 /// from being made again meanwhile.
+///
+/// The catalogue may be an older copy, so a round counts before it deletes (``SweepBrake``), and
+/// deletes only while this node knows that the cluster is not on hold.
 struct ChunkSweep: Sendable {
+    /// Why a round was abandoned.
+    enum Interruption: String, Error, CustomStringConvertible {
+        case stale = "no contact with the cluster leader"
+        case hold = "the cluster was put on hold"
+        case timeline = "the catalogue was restored or rolled back"
+
+        var description: String { rawValue }
+    }
+
+    let me: NodeID
     let store: ChunkStore
     let questions: any SweepAsking
+    let probe: any TombstoneProbing
     let map: @Sendable () -> ClusterState
+    /// Whether the leader has confirmed ``map`` within the last seconds.
+    let isFresh: @Sendable () -> Bool
     let pause: Duration
     let swept: ChunkCount
+    let lastCount: LastSweepCount
     let clocks: any Clocks
     let logger: Logger
+    var rememberedMax = StorageNodeLimits.sweepRememberedMax
 
     static func pause(age: Duration) -> Duration {
         min(max(age / 4, StorageNodeLimits.sweepPauseMin), StorageNodeLimits.sweepPauseMax)
@@ -41,14 +60,70 @@ struct ChunkSweep: Sendable {
         }
     }
 
-    /// Looks at all chunks here once, beginning at any partition.
+    /// Counts the unreferenced chunks here, then deletes them unless the brake engages. Only a
+    /// round that finds more than it can remember walks the chunks a second time.
     func round() async throws {
-        let ranges = map().ranges.map(\.range)
-        guard !ranges.isEmpty else { return }
+        guard isFresh() else { return }
+        let start = map()
+        guard !start.ranges.isEmpty, !start.hold.isSet else { return }
         var fence = UInt32.max
-        for range in ranges {
-            fence = min(fence, try await questions.unnamed([], in: range).fence)
+        for bounds in start.ranges {
+            fence = min(fence, try await questions.unnamed([], in: bounds.range).fence)
         }
+        let (brake, found) = try await count(bornBefore: fence, since: start)
+        lastCount.record(brake)
+        guard !brake.isEngaged else {
+            return logger.error(
+                "sweep brake engaged: too many chunks are unreferenced, so none is deleted",
+                metadata: [
+                    "unreferenced": "\(brake.unexplainedCount)", "stored": "\(brake.storedCount)",
+                ])
+        }
+        guard let found else {
+            return try await walk(bornBefore: fence, since: start) {
+                try await delete($0, since: start)
+            }
+        }
+        for first in stride(from: 0, to: found.count, by: StorageNodeLimits.sweepBatch) {
+            if first > 0 { try await clocks.sleep(for: StorageNodeLimits.sweepBatchPause) }
+            try await delete(
+                Array(found[first...].prefix(StorageNodeLimits.sweepBatch)), since: start)
+        }
+    }
+
+    /// - Returns: The count, and the unreferenced chunks unless they are too many to remember.
+    private func count(
+        bornBefore fence: UInt32, since start: ClusterState
+    ) async throws -> (SweepBrake, [ChunkID]?) {
+        var brake = SweepBrake(storedCount: store.usage.chunkCount, cluster: start)
+        var tombstones = ReplicaTombstones(me: me, probe: probe)
+        var found: [ChunkID]? = []
+        var unprobed: [ChunkID] = []
+        try await walk(bornBefore: fence, since: start) { chunks in
+            found?.append(contentsOf: chunks)
+            if found?.count ?? 0 > rememberedMax { found = nil }
+            for chunk in chunks where brake.counts(chunk) {
+                brake.unexplainedCount += 1
+                unprobed.append(chunk)
+                guard unprobed.count == StorageNodeLimits.chunksPerProbe else { continue }
+                brake.unexplainedCount -= await tombstones.count(among: unprobed, in: map())
+                unprobed = []
+            }
+        }
+        // The usual round finds few, and asks no other node.
+        if brake.isEngaged {
+            brake.unexplainedCount -= await tombstones.count(among: unprobed, in: map())
+        }
+        return (brake, found)
+    }
+
+    /// Looks at all chunks here once, beginning at any partition.
+    ///
+    /// - Parameter body: Gets the unreferenced ones of each batch.
+    private func walk(
+        bornBefore fence: UInt32, since start: ClusterState,
+        _ body: ([ChunkID]) async throws -> Void
+    ) async throws {
         var batch: [ChunkID] = []
         let partitions = store.partitions
         // A round that is broken off must not miss the same ones each time.
@@ -64,7 +139,7 @@ struct ChunkSweep: Sendable {
                 if batch.count >= StorageNodeLimits.sweepBatch {
                     let due = Array(batch.prefix(StorageNodeLimits.sweepBatch))
                     batch.removeFirst(due.count)
-                    try await sweep(due, asking: ranges)
+                    try await body(unreferenced(due, since: start))
                     try await clocks.sleep(for: StorageNodeLimits.sweepBatchPause)
                 }
             } while after != nil
@@ -73,7 +148,7 @@ struct ChunkSweep: Sendable {
             }
         }
         if Mutation.isOn(.sweepForgetsRest) { return }
-        try await sweep(batch, asking: ranges)
+        try await body(unreferenced(batch, since: start))
     }
 
     /// Ids of a partition are in the order of their birth, so what is too young ends the walk.
@@ -89,7 +164,11 @@ struct ChunkSweep: Sendable {
         return (Array(old), isMore ? old.last : nil)
     }
 
-    private func sweep(_ chunks: [ChunkID], asking ranges: [RangeID]) async throws {
+    private func unreferenced(
+        _ chunks: [ChunkID], since start: ClusterState
+    ) async throws -> [ChunkID] {
+        try checkCatalogue(since: start)
+        let ranges = start.ranges.map(\.range)
         var unnamed = chunks
         let asked = Mutation.isOn(.sweepAsksOneRange) ? ranges.prefix(1) : ranges[...]
         for range in asked where !unnamed.isEmpty {
@@ -103,12 +182,35 @@ struct ChunkSweep: Sendable {
             // An answer names no others; were it to, they are not for this node to remove.
             unnamed = unnamed.filter(Set(answer).contains)
         }
-        guard !unnamed.isEmpty else { return }
-        try await store.delete(unnamed)
-        swept.add(unnamed.count)
+        return unnamed
+    }
+
+    private func delete(_ chunks: [ChunkID], since start: ClusterState) async throws {
+        guard let first = chunks.first else { return }
+        guard isFresh() else { throw Interruption.stale }
+        try checkCatalogue(since: start)
+        try await store.delete(chunks)
+        swept.add(chunks.count)
         logger.notice(
             "sweep removed unreferenced chunks",
-            metadata: ["count": "\(unnamed.count)", "first": "\(unnamed[0])"])
+            metadata: ["count": "\(chunks.count)", "first": "\(first)"])
+    }
+
+    private func checkCatalogue(since start: ClusterState) throws(Interruption) {
+        let now = map()
+        guard now.timeline == start.timeline else { throw .timeline }
+        guard !now.hold.isSet else { throw .hold }
+    }
+}
+
+/// The count of the last complete round, for heartbeats and metrics.
+final class LastSweepCount: Sendable {
+    private let brake = Mutex<SweepBrake?>(nil)
+
+    func record(_ count: SweepBrake) { brake.withLock { $0 = count } }
+
+    func problem(in cluster: ClusterState) -> String? {
+        brake.withLock { $0 }?.problem(in: cluster)
     }
 }
 

@@ -87,6 +87,7 @@ package final class StorageNode: Service {
     private let departure = Mutex<String?>(nil)
     private let announcement: DepartureNote
     private let swept = ChunkCount()
+    private let lastSweep = LastSweepCount()
     private let scrubbed = ChunkCount()
     private let recovered = ChunkCount()
     private let isStopping = Atomic(false)
@@ -176,6 +177,8 @@ package final class StorageNode: Service {
 
     /// Chunks that this node has removed because nothing named them.
     package var sweptChunks: UInt64 { swept.chunks }
+    /// Whether the last round of the sweep found too many unreferenced chunks to delete any.
+    package var isSweepBraked: Bool { lastSweep.problem(in: gate.map) != nil }
     /// Copies that the scrub has read and found good.
     package var scrubbedChunks: UInt64 { scrubbed.chunks }
     /// Copies that were missing here, and were made again.
@@ -223,12 +226,7 @@ package final class StorageNode: Service {
         let corrupt = CorruptChunks(
             me: configuration.node, store: store, gate: gate, puller: puller,
             clocks: base.clocks)
-        let sweep = ChunkSweep(
-            store: store,
-            questions: SweepQuestions(
-                client: follower.client(), clocks: base.clocks),
-            map: { [gate] in gate.map }, pause: ChunkSweep.pause(age: configuration.sweepAge),
-            swept: swept, clocks: base.clocks, logger: base.logger)
+        let sweep = sweep(of: store)
         let heartbeats = Heartbeats(
             node: .of(configuration), pool: base.pool, follower: follower, logger: base.logger,
             report: { [self] in report(store) }, heard: { [gate] in gate.heard($0) })
@@ -281,6 +279,16 @@ package final class StorageNode: Service {
         }
     }
 
+    private func sweep(of store: ChunkStore) -> ChunkSweep {
+        ChunkSweep(
+            me: configuration.node, store: store,
+            questions: SweepQuestions(client: follower.client(), clocks: base.clocks),
+            probe: TombstoneProbe(pool: base.pool, logger: base.logger),
+            map: { [follower] in follower.state }, isFresh: { [follower] in follower.isFresh },
+            pause: ChunkSweep.pause(age: configuration.sweepAge), swept: swept,
+            lastCount: lastSweep, clocks: base.clocks, logger: base.logger)
+    }
+
     private func add(
         _ care: Care, for store: ChunkStore, _ corrupt: CorruptChunks, _ puller: ChunkPuller,
         to group: inout ThrowingTaskGroup<Void, any Error>
@@ -321,6 +329,7 @@ package final class StorageNode: Service {
         report.isBack = announcement.isThere && !isDeparting
         report.problems = store.problems + (DiskRoom.problem(usage).map { [$0] } ?? [])
         report.problems += base.problems()
+        if let problem = lastSweep.problem(in: gate.map) { report.problems.append(problem) }
         if let reason = departure.withLock({ $0 }) {
             report.problems.append("\(reason): \(keepsIt ?? "it is safe to terminate")")
         }

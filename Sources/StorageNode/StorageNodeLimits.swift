@@ -48,6 +48,15 @@ package enum StorageNodeLimits {
     static let sweepPauseMin = Duration.seconds(1)
     static let sweepPauseMax = Duration.seconds(6 * 3600)
     static let sweepDeadline = TimeAmount.seconds(15)
+    /// Unreferenced chunks that a round keeps in memory until it has counted all: 4 MiB.
+    static var sweepRememberedMax: Int { ProcessDoors.limit(262_144, tight: 2) }
+    /// The sweep brake engages at this many unreferenced chunks, if they are also this share of the
+    /// node's chunks. The longest interrupted PUT leaves 640 at full speed.
+    static let brakeChunksMin = 1_000
+    static let brakePercent = 1
+    /// Ids in one `chunk.probe`, and in one listing of `chunk.owners`.
+    static let chunksPerProbe = 1_000
+    static let chunksPerInventoryPage = 1_000
     /// After the comparison of a partition with what its other holders have.
     static let comparisonPause = Duration.milliseconds(50)
     /// The scrub leaves the rest of the disk to clients, also where it takes longer than it should.
@@ -73,6 +82,9 @@ package enum StorageNodeLimits {
         precondition(
             sweepBatch <= min(ChunkStoreLimits.deleteCountMax, ChunkStoreLimits.listCountMax),
             "a batch of a sweep is listed and deleted at once")
+        precondition(
+            brakeChunksMin > Limits.partBytesMax / Limits.chunkBytesMax,
+            "one interrupted PUT does not engage the brake")
         precondition(trustPercent < 100, "a node doubts its map before it is given up")
         precondition(sweepPauseMin <= sweepPauseMax, "sweeps have a pause")
         precondition(scrubPauseMin <= scrubPauseMax, "scrubs have a pause")

@@ -22,11 +22,14 @@ import Testing
 
         let ranges = Mutex<[RangeID: Range]>([:])
         let asked = Mutex<[[ChunkID]]>([])
+        /// Runs when a range is asked about chunks.
+        let onQuestion = Mutex<@Sendable () -> Void>({})
 
         func unnamed(
             _ chunks: [ChunkID], in range: RangeID
         ) async throws -> (chunks: [ChunkID], fence: UInt32) {
             asked.withLock { $0.append(chunks) }
+            if !chunks.isEmpty { onQuestion.withLock { $0 }() }
             let found = ranges.withLock { $0[range] } ?? Range()
             if found.isAway && !chunks.isEmpty { throw Away() }
             let unnamed = chunks.filter { $0.born < found.fence && !found.named.contains($0) }
@@ -34,6 +37,40 @@ import Testing
         }
     }
 
+    /// This node's view, and the one other replica node of every partition.
+    private final class Cluster: TombstoneProbing {
+        static let me = NodeID(high: 0, low: 1)
+        static let peer = NodeID(high: 0, low: 2)
+
+        let state = Mutex(ClusterState())
+        let isFresh = Atomic(true)
+        /// `nil`: the peer does not answer.
+        let tombstones = Mutex<Set<ChunkID>?>([])
+        let probeCount = Atomic(0)
+
+        func change(_ body: (inout ProtoChanges) -> Void) {
+            var changes = ProtoChanges()
+            changes.revision = 1
+            changes.ranges = ([1, 2] as [UInt32]).map { number in .with { $0.range = number } }
+            changes.partitions = PartitionID.all.map { partition in
+                .with {
+                    $0.partition = UInt32(partition.rawValue)
+                    $0.nodes = [Self.me.data, Self.peer.data]
+                }
+            }
+            body(&changes)
+            let isTaken = state.withLock { [changes] in $0.apply(changes) }
+            #expect(isTaken)
+        }
+
+        func tombstones(of chunks: [ChunkID], on node: NodeID) async -> [ChunkID]? {
+            #expect(node == Self.peer && chunks.count <= StorageNodeLimits.chunksPerProbe)
+            probeCount.add(1, ordering: .relaxed)
+            return tombstones.withLock { $0 }.map { chunks.filter($0.contains) }
+        }
+    }
+
+    private let cluster = Cluster()
     private let folder = FileManager.default.temporaryDirectory
         .appendingPathComponent("sweep-\(UUID().uuidString)").path
     private let ranges = Ranges()
@@ -45,16 +82,13 @@ import Testing
         defer { try? FileManager.default.removeItem(atPath: folder) }
         let store = try await ChunkStore.open(
             directory: folder, capacityBytes: 256 << 20, name: "sweep", clocks: SystemClocks())
-        var map = ClusterState()
-        let isTaken = map.apply(
-            .with {
-                $0.revision = 1
-                $0.ranges = ([1, 2] as [UInt32]).map { number in .with { $0.range = number } }
-            })
-        precondition(isTaken)
+        cluster.change { _ in }
         let sweep = ChunkSweep(
-            store: store, questions: ranges, map: { [map] in map }, pause: .seconds(1),
-            swept: counters, clocks: SystemClocks(), logger: Logger(label: "sweep"))
+            me: Cluster.me, store: store, questions: ranges, probe: cluster,
+            map: { cluster.state.withLock { $0 } },
+            isFresh: { cluster.isFresh.load(ordering: .relaxed) }, pause: .seconds(1),
+            swept: counters, lastCount: LastSweepCount(), clocks: SystemClocks(),
+            logger: Logger(label: "sweep"))
         do {
             try await body(store, sweep)
         } catch {
@@ -66,13 +100,19 @@ import Testing
 
     private func write(_ count: Int, born: UInt32, to store: ChunkStore) async throws -> [ChunkID] {
         var random = SeededRandom(seed: UInt64(born))
-        var chunks: [ChunkID] = []
-        for number in 0..<count {
+        let chunks = (0..<count).map { number in
             let partition = PartitionID(rawValue: UInt16(number * 37 % PartitionID.count))!
             let time = WallTime(milliseconds: Int64(born) * 1000)
-            let chunk = ChunkID(partition: partition, born: time, using: &random)
-            #expect(try await store.write(chunk, owner: [], payload: [1, 2, 3]) == .written)
-            chunks.append(chunk)
+            return ChunkID(partition: partition, born: time, using: &random)
+        }
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            for chunk in chunks {
+                group.addTask {
+                    let outcome = try await store.write(chunk, owner: [], payload: [1, 2, 3])
+                    #expect(outcome == .written)
+                }
+            }
+            try await group.waitForAll()
         }
         return chunks
     }
@@ -95,6 +135,7 @@ import Testing
             #expect(try stored(middle, in: store) == middle)
             #expect(try stored(young, in: store) == young)
             #expect(counters.chunks == 20)
+            #expect(cluster.probeCount.load(ordering: .relaxed) == 0)
             // For good: nobody writes or copies them here any more.
             #expect(try store.isDeleted(old[30]))
         }
@@ -116,6 +157,7 @@ import Testing
         try await withStore { store, sweep in
             let count = StorageNodeLimits.sweepBatch + 200
             let old = try await write(count, born: 500, to: store)
+            cluster.change { $0.hold.releasedMs = 600_000 }
             try await sweep.round()
             #expect(try stored(old, in: store) == [])
             let asked = ranges.asked.withLock { $0.map(\.count) }
@@ -143,11 +185,81 @@ import Testing
     @Test func `before the cluster has ranges nothing is swept`() async throws {
         try await withStore { store, sweep in
             let old = try await write(3, born: 500, to: store)
-            let early = ChunkSweep(
-                store: store, questions: ranges, map: { ClusterState() }, pause: .seconds(1),
-                swept: counters, clocks: SystemClocks(), logger: sweep.logger)
-            try await early.round()
+            cluster.state.withLock { $0 = ClusterState() }
+            try await sweep.round()
             #expect(try stored(old, in: store) == old)
+        }
+    }
+
+    private func interrupt(by cause: ChunkSweep.Interruption) {
+        switch cause {
+        case .stale: cluster.isFresh.store(false, ordering: .relaxed)
+        case .hold: cluster.change { $0.hold.isSet = true }
+        case .timeline: cluster.change { $0.timeline = 1_800_000_000_000 }
+        }
+    }
+
+    @Test(arguments: [ChunkSweep.Interruption.stale, .hold])
+    func `no round starts on hold or with a stale view`(cause: ChunkSweep.Interruption) async throws
+    {
+        try await withStore { store, sweep in
+            let old = try await write(3, born: 500, to: store)
+            interrupt(by: cause)
+            try await sweep.round()
+            #expect(ranges.asked.withLock { $0.isEmpty })
+            #expect(try stored(old, in: store) == old)
+        }
+    }
+
+    @Test(arguments: [ChunkSweep.Interruption.stale, .hold, .timeline])
+    func `a round whose answers may be obsolete deletes nothing`(
+        cause: ChunkSweep.Interruption
+    ) async throws {
+        try await withStore { store, sweep in
+            let old = try await write(3, born: 500, to: store)
+            ranges.onQuestion.withLock { $0 = { interrupt(by: cause) } }
+            await #expect(throws: cause) { try await sweep.round() }
+            #expect(try stored(old, in: store) == old)
+        }
+    }
+
+    @Test func `the brake keeps everything until the hold is released`() async throws {
+        try await withStore { store, sweep in
+            let old = try await write(1_050, born: 500, to: store)
+            cluster.tombstones.withLock { $0 = nil }
+            try await sweep.round()
+            #expect(try stored(old, in: store) == old)
+            #expect(cluster.probeCount.load(ordering: .relaxed) == 1, "asked once, in vain")
+            #expect(sweep.lastCount.problem(in: sweep.map())?.contains("1050 of 1050") == true)
+            cluster.change { $0.hold.releasedMs = 501_000 }
+            #expect(sweep.lastCount.problem(in: sweep.map()) == nil)
+            try await sweep.round()
+            #expect(try stored(old, in: store) == [])
+        }
+    }
+
+    @Test func `chunks that another replica node has deleted do not count`() async throws {
+        try await withStore { store, sweep in
+            let old = try await write(1_050, born: 500, to: store)
+            cluster.tombstones.withLock { $0 = Set(old[..<50]) }
+            try await sweep.round()
+            #expect(sweep.lastCount.problem(in: sweep.map())?.contains("1000 of 1050") == true)
+            cluster.tombstones.withLock { $0 = Set(old[..<51]) }
+            try await sweep.round()
+            #expect(sweep.lastCount.problem(in: sweep.map()) == nil)
+            #expect(try stored(old, in: store) == [])
+        }
+    }
+
+    @Test func `a round that finds more than it can remember walks twice`() async throws {
+        try await withStore { store, sweep in
+            let old = try await write(30, born: 500, to: store)
+            ranges.ranges.withLock { $0[RangeID(rawValue: 2)] = .init(named: Set(old[..<10])) }
+            var forgetful = sweep
+            forgetful.rememberedMax = 19
+            try await forgetful.round()
+            #expect(try stored(old, in: store) == Array(old[..<10]))
+            #expect(ranges.asked.withLock { $0.map(\.count) } == [0, 0, 30, 30, 30, 30])
         }
     }
 

@@ -26,6 +26,7 @@ enum StorageAssembly {
             return samples(usage, counters) + [
                 count("swept", node.sweptChunks), count("scrubbed", node.scrubbedChunks),
                 count("recovered", node.recoveredChunks),
+                MetricRegistry.Sample("sweep.brake.engaged", [], node.isSweepBraked ? 1 : 0),
             ]
         }
         try await base.serve(

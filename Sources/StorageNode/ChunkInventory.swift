@@ -1,0 +1,89 @@
+import ChunkStore
+import Core
+import Foundation
+import Messages
+import Wire
+
+/// Answers `chunk.probe` and `chunk.owners`: what is stored here, without the chunks' bytes.
+struct ChunkInventory: Sendable {
+    let store: ChunkStore
+
+    func probe(_ request: ProtoProbeChunksRequest) async throws -> ProtoProbeChunksReply {
+        let chunks = try Self.ids(request.chunks, atMost: StorageNodeLimits.chunksPerProbe)
+        let result = await store.onReadThread { () throws(ChunkStoreError) in
+            var presence: [ProtoChunkPresence] = []
+            for chunk in chunks {
+                if try store.contains(chunk) {
+                    presence.append(.present)
+                } else {
+                    presence.append(try store.isDeleted(chunk) ? .tombstone : .absent)
+                }
+            }
+            return presence
+        }
+        return .with { reply in
+            switch result {
+            case .success(let presence): (reply.status, reply.presence) = (.done, presence)
+            case .failure(let error):
+                let status = ChunkStatus(error)
+                (reply.status, reply.detail) = (status.status, status.detail)
+            }
+        }
+    }
+
+    func owners(_ request: ProtoChunkOwnersRequest) async throws -> ProtoChunkOwnersReply {
+        let chunks = try Self.ids(request.chunks, atMost: Limits.ownerRecordsPerRequest)
+        let after = try Self.ids(request.after.isEmpty ? [] : [request.after], atMost: 1).first
+        do throws(ChunkStoreError) {
+            return try await chunks.isEmpty ? list(after: after) : records(of: chunks)
+        } catch {
+            let status = ChunkStatus(error)
+            return .with { ($0.status, $0.detail) = (status.status, status.detail) }
+        }
+    }
+
+    /// An id begins with its partition, so the partitions in order give the ids in order.
+    private func list(after: ChunkID?) async throws(ChunkStoreError) -> ProtoChunkOwnersReply {
+        try await store.onReadThread { () throws(ChunkStoreError) in
+            var reply = ProtoChunkOwnersReply.with { $0.status = .done }
+            for partition in store.partitions where partition >= after?.partition ?? partition {
+                let page = try store.list(
+                    partition, after: partition == after?.partition ? after : nil,
+                    limit: StorageNodeLimits.chunksPerInventoryPage - reply.chunks.count)
+                reply.chunks += page.chunks.map { chunk in .with { $0.chunk = chunk.data } }
+                reply.isTruncated =
+                    page.isTruncated
+                    || reply.chunks.count >= StorageNodeLimits.chunksPerInventoryPage
+                if reply.isTruncated { break }
+            }
+            return reply
+        }.get()
+    }
+
+    private func records(
+        of chunks: [ChunkID]
+    ) async throws(ChunkStoreError) -> ProtoChunkOwnersReply {
+        var reply = ProtoChunkOwnersReply.with { $0.status = .done }
+        // One job each, so that clients' reads come in between.
+        for chunk in chunks {
+            let result = await store.onReadThread { () throws(ChunkStoreError) in
+                try store.open(chunk).owner
+            }
+            switch result {
+            case .success(let owner):
+                reply.chunks.append(.with { ($0.chunk, $0.owner) = (chunk.data, Data(owner)) })
+            case .failure(.notFound), .failure(.deleted), .failure(.corrupt): continue
+            case .failure(let error): throw error
+            }
+        }
+        return reply
+    }
+
+    private static func ids(_ bytes: [Data], atMost limit: Int) throws(WireFailure) -> [ChunkID] {
+        let chunks = bytes.compactMap { ChunkID(bytes: $0) }
+        guard chunks.count == bytes.count, chunks.count <= limit else {
+            throw WireFailure(.badRequest, "at most \(limit) chunk ids, of sixteen bytes each")
+        }
+        return chunks
+    }
+}
