@@ -5,8 +5,10 @@ import NIOCore
 
 /// Where a body belongs: what its chunks' owner records say.
 struct BodyOwner: Sendable {
-    let bucket: BucketID
+    let bucket: BucketInfo
     let key: ObjectKey
+    /// Of the object.
+    let headers: [ProtoNameValue]
     var upload: UploadID?
     var part = 0
 }
@@ -54,10 +56,12 @@ struct BodyWriter: Sendable {
         let dataKey = writing.random.bytes(BlockCipher.keyBytes)
         let wrapped = keys.wrap(dataKey, random: writing.random)
         var record = OwnerRecord(
-            bucket: owner.bucket, key: owner.key, write: writing.random.identifier(),
+            bucket: owner.bucket.id, key: owner.key, write: writing.random.identifier(),
             bodyBytes: 0, written: writing.clocks.wall, wrappedKey: wrapped)
         record.upload = owner.upload
         record.part = owner.part
+        record.bucketName = owner.bucket.name
+        record.contentType = owner.headers.first { $0.name == "content-type" }?.value ?? ""
         var series = ChunkSeries(writing, keys: keys, owner: record)
         do {
             let digests = try await send(pieces, dataKey: dataKey, to: &series, claims: claims)

@@ -73,7 +73,7 @@ extension ObjectService {
     }
 
     /// - Parameter hasMemory: Whether the caller holds what is needed.
-    private func putPart(
+    func putPart(
         _ request: PutPartRequest, body: sending some ByteSource, hasMemory: Bool
     ) async throws -> PartInfo {
         try Self.check(request.number)
@@ -94,7 +94,8 @@ extension ObjectService {
         let stored = try await writer.store(
             body, length: request.length,
             owner: BodyOwner(
-                bucket: bucket.id, key: key, upload: request.address.upload, part: request.number),
+                bucket: bucket, key: key, headers: upload.head.headers,
+                upload: request.address.upload, part: request.number),
             claims: BodyClaims(
                 contentMD5: request.contentMD5, checksum: actual ?? expected,
                 declared: request.declaredChecksum, needsDefaultCRC: expected == nil))

@@ -26,7 +26,8 @@ extension ObjectService {
         defer { withExtendedLifetime(reservation) {} }
         let stored = try await writer.store(
             body, length: request.length,
-            owner: BodyOwner(bucket: bucket.id, key: request.address.key),
+            owner: BodyOwner(
+                bucket: bucket, key: request.address.key, headers: request.attributes.headers),
             claims: BodyClaims(
                 contentMD5: request.contentMD5, checksum: request.checksum,
                 declared: request.declaredChecksum))

@@ -97,6 +97,9 @@ package enum ObjectStoreLimits {
         precondition(chunkWriteWanted * 10 <= chunkWrite, "a client may slow down meanwhile")
         precondition(readRoundsMax >= 2, "holders are asked before all other nodes, and after")
         precondition(fetch < copySearch, "one silent node does not end a search")
+        precondition(
+            OwnerRecord.bytesMax <= Limits.ownerRecordBytesMax,
+            "storage nodes of every release accept the longest owner record")
         precondition(writeGrace < writeStall && writeStall < writeAnswer)
         precondition(memoryBytesMax >= 32 * max(putStreamBytes, getStreamBytes))
         precondition(smallStreamBytesMin <= smallStreamBytesMax)

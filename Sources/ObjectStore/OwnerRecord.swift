@@ -7,7 +7,7 @@ import Messages
 ///
 /// | offset | bytes | field      |                                              |
 /// |-------:|------:|------------|----------------------------------------------|
-/// |      0 |     1 | version    | 1                                            |
+/// |      0 |     1 | version    | 2; release 0.1.0 wrote 1                     |
 /// |      1 |     8 | kek        | identifier of the key-encryption key         |
 /// |      9 |    12 | nonce      | random                                       |
 /// |     21 |     n | sealed     | AES-256-GCM of the fields below, 0..<21 authenticated |
@@ -25,14 +25,22 @@ import Messages
 /// |     60 |     8 | written      | milliseconds since 1970                    |
 /// |     68 |    12 | key nonce    | the wrapped data key of the body …         |
 /// |     80 |    48 | key sealed   | … under the same key-encryption key        |
-/// |    128 |  1024 | object key   | to the end                                 |
+/// |    128 |   1+n | bucket name  | length and UTF-8; not in version 1         |
+/// |        |   1+n | content type | the same; empty if none, or too long       |
+/// |        |  1024 | object key   | to the end                                 |
+///
+/// Release 0.1.0 stores and copies a record of either version, and never decrypts one.
 ///
 /// The sealing key is HKDF-SHA256 of the key-encryption key for ``keyPurpose``.
 package struct OwnerRecord: Hashable, Sendable {
     package static let keyPurpose = "dstorage owner record v1"
-    package static let version: UInt8 = 1
+    package static let version: UInt8 = 2
     static let headerBytes = 21
     static let fixedBytes = 128
+    static let textBytesMax = Int(UInt8.max)
+    static let bytesMax =
+        headerBytes + fixedBytes + 2 * (1 + textBytesMax) + Limits.objectKeyBytesMax
+        + BlockCipher.tagBytes
 
     package var bucket: BucketID
     package var write: CommandID
@@ -44,6 +52,9 @@ package struct OwnerRecord: Hashable, Sendable {
     package var written: WallTime
     package var wrappedKey: ProtoWrappedKey
     package var key: ObjectKey
+    /// Empty in a record of version 1, like ``contentType``.
+    package var bucketName = ""
+    package var contentType = ""
 
     package func sealed(by ring: KeyRing, random: Randomness) -> [UInt8] {
         guard let ownerKey = ring.ownerKey(wrappedKey.kek) else {
@@ -59,7 +70,7 @@ package struct OwnerRecord: Hashable, Sendable {
 
     private var plain: [UInt8] {
         var plain: [UInt8] = []
-        plain.reserveCapacity(Self.fixedBytes + key.bytes.count)
+        plain.reserveCapacity(Self.bytesMax)
         plain += bucket.rawValue.bigEndianBytes
         plain += write.bytes
         plain += (upload ?? UploadID(high: 0, low: 0)).bytes
@@ -71,7 +82,13 @@ package struct OwnerRecord: Hashable, Sendable {
         plain += wrappedKey.nonce
         plain += wrappedKey.sealed
         precondition(plain.count == Self.fixedBytes)
-        return plain + key.bytes
+        for text in [bucketName.utf8, contentType.utf8] {
+            let fits = text.count <= Self.textBytesMax
+            plain.append(fits ? UInt8(text.count) : 0)
+            if fits { plain += text }
+        }
+        plain += key.bytes
+        return plain
     }
 
     /// - Throws: ``ObjectStoreError/damaged(_:)`` for another version, an unknown key, or bytes
@@ -80,7 +97,7 @@ package struct OwnerRecord: Hashable, Sendable {
         guard record.count >= Self.headerBytes + BlockCipher.tagBytes else {
             throw .damaged("an owner record of \(record.count) bytes")
         }
-        guard record[0] == Self.version else {
+        guard (1...Self.version).contains(record[0]) else {
             throw .damaged("an owner record of version \(record[0])")
         }
         let header = Array(record[..<Self.headerBytes])
@@ -109,7 +126,22 @@ package struct OwnerRecord: Hashable, Sendable {
         self.wrappedKey.kek = kek
         self.wrappedKey.nonce = Data(plain[68..<80])
         self.wrappedKey.sealed = Data(plain[80..<128])
-        self.key = try ObjectKey(plain[128...])
+        var rest = plain[Self.fixedBytes...]
+        if record[0] >= 2 {
+            self.bucketName = try Self.takeText(from: &rest)
+            self.contentType = try Self.takeText(from: &rest)
+        }
+        self.key = try ObjectKey(rest)
+    }
+
+    private static func takeText(
+        from bytes: inout ArraySlice<UInt8>
+    ) throws(ObjectStoreError) -> String {
+        guard let count = bytes.popFirst().map(Int.init), count <= bytes.count,
+            let text = String(validating: bytes.prefix(count), as: UTF8.self)
+        else { throw .damaged("an owner record is malformed") }
+        bytes.removeFirst(count)
+        return text
     }
 
     private static func number(_ bytes: [UInt8], _ offset: Int, _ count: Int) -> UInt64 {

@@ -59,6 +59,8 @@ import Testing
         record.part = 7
         record.chunk = 2
         record.chunkBytes = 4 << 20
+        record.bucketName = "abc"
+        record.contentType = "a/b"
         return record
     }
 
@@ -66,10 +68,41 @@ import Testing
         let ring = KeyRing(current: first)
         let record = try record(ring)
         let sealed = record.sealed(by: ring, random: World.seeded(3))
-        #expect(sealed.count == 21 + 128 + 4 + 16)
-        #expect(sealed[0] == 1)
+        #expect(sealed.count == 21 + 128 + 4 + 4 + 4 + 16)
+        #expect(sealed[0] == 2)
         let opened = try OwnerRecord(opening: sealed, by: KeyRing(current: second, older: [first]))
         #expect(opened == record)
+    }
+
+    @Test func `an owner record of version 1 is still read`() throws {
+        let ring = KeyRing(current: first)
+        func open(_ version: UInt8) throws -> OwnerRecord {
+            let nonce = [UInt8](repeating: 0, count: BlockCipher.nonceBytes)
+            let header = [version] + ring.current.bigEndianBytes + nonce
+            var cipher = BlockCipher(key: try #require(ring.ownerKey(ring.current)))
+            let plain = [UInt8](repeating: 0, count: 128) + Array("key".utf8)
+            return try OwnerRecord(
+                opening: header + cipher.seal(plain, nonce: nonce, authenticating: header), by: ring
+            )
+        }
+        let record = try open(1)
+        #expect(record.key.description == "key")
+        #expect(record.bucketName.isEmpty && record.contentType.isEmpty)
+        #expect(throws: ObjectStoreError.damaged("an owner record is malformed")) { try open(2) }
+        #expect(throws: ObjectStoreError.damaged("an owner record of version 3")) { try open(3) }
+    }
+
+    @Test(arguments: [255, 256, 8_000])
+    func `the longest owner record fits the first release's limit`(typeBytes: Int) throws {
+        let ring = KeyRing(current: first)
+        var record = try record(ring)
+        record.key = try ObjectKey(String(repeating: "k", count: 1_024))
+        record.bucketName = String(repeating: "b", count: 63)
+        record.contentType = String(repeating: "t", count: typeBytes)
+        let sealed = record.sealed(by: ring, random: World.seeded(3))
+        #expect(sealed.count <= OwnerRecord.bytesMax && OwnerRecord.bytesMax <= 2_048)
+        if typeBytes > 255 { record.contentType = "" }
+        #expect(try OwnerRecord(opening: sealed, by: ring) == record)
     }
 
     @Test func `an owner record of fewer bytes than none is damaged`() throws {
@@ -116,7 +149,7 @@ import Testing
             + "00000000000000050000000000000006" + "00000007" + "00000002" + "00400000"
             + "0000000001400000" + "0000018bcfe5687b"
         #expect(text.hasPrefix(expected))
-        #expect(text.hasSuffix("c3a42f62"))
+        #expect(text.hasSuffix("03616263" + "03612f62" + "c3a42f62"))
         #expect(digest.count == 32)
     }
 }
