@@ -1,5 +1,88 @@
 import ArgumentParser
+import Backup
+import Coordinator
+import Core
+import Foundation
 
+/// `dstnode restore`: makes a new coordinator from a backup.
 struct RestoreCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "restore")
+    static let configuration = CommandConfiguration(
+        commandName: "restore",
+        abstract: "Fill an empty data directory from a backup, as the cluster's only voter.",
+        discussion: """
+            Run it on one coordinator, with the settings of `dstnode start` and the gateways' \
+            ENCRYPTION_KEY, while all coordinators are stopped. An S3 location needs the \
+            BACKUP_S3_… settings. If a coordinator's data directory has survived, `dstnode \
+            recover` loses less. Without --yes and without a terminal it changes nothing. It can \
+            be run again after an interruption, until the node has been started.
+            """)
+
+    @Option(
+        help: ArgumentHelp(
+            "A directory or s3://BUCKET/PREFIX: one backup, or a target that holds several.",
+            valueName: "location"))
+    var from: String
+
+    @Option(help: "The backup to restore. Default: the newest complete one.")
+    var id: String?
+
+    @OptionGroup var options: RebuildOptions
+    @OptionGroup(title: "Node settings") var flags: SettingFlags
+
+    func run() async throws {
+        try await OfflineRebuild.run(.restore, flags: flags, options: options) { rebuild in
+            let stored = try await StoredBackup.open(
+                try BackupLocation(from), id: try id.map { try BackupID(parsing: $0) },
+                s3: rebuild.configuration.backup.s3)
+            let manifest = stored.manifest
+            if let known = try rebuild.core.checkRestorable(), known != manifest.cluster {
+                throw RebuildError.otherCluster(found: manifest.cluster, directory: known)
+            }
+            try rebuild.checkCluster(manifest.cluster, name: manifest.clusterName)
+            let keys = rebuild.configuration.encryptionKeys.map(\.value)
+            guard !keys.isEmpty else {
+                throw CommandFailure(
+                    "ENCRYPTION_KEY is not set, and the backup is encrypted with it: give the "
+                        + "gateways' key, for example with --encryption-key-file")
+            }
+            let reader = try stored.authenticate(with: keys)
+            let time = Timestamp.iso8601(WallTime(milliseconds: manifest.createdMilliseconds))
+            rebuild.explain(summary(of: stored, createdAt: time))
+            try rebuild.confirm()
+            try await rebuild.commit(reason: "restored from backup \(manifest.id) of \(time)") {
+                try await extract(reader, into: rebuild.core)
+            }
+        }
+    }
+
+    private func extract(_ reader: BackupReader, into core: CatalogueRebuild) async throws {
+        let total = reader.manifest.bytes
+        try core.beginRestore(bytes: total)
+        defer { Terminal.endProgress() }
+        var finished = 0
+        for file in reader.manifest.files {
+            let path = core.stagedPath(of: RangeID(rawValue: file.range))
+            try await reader.extract(file, to: path) { [finished] done, _ in
+                Terminal.progress(
+                    "restoring: \(ByteSize.format(finished + done)) of \(ByteSize.format(total))")
+            }
+            finished += file.bytes
+        }
+    }
+
+    private func summary(of stored: StoredBackup, createdAt time: String) -> String {
+        let manifest = stored.manifest
+        return """
+            Backup \(stored.location.printable)
+            of cluster \(manifest.cluster) (\(manifest.clusterName.printable)), created \(time), \
+            \(ByteSize.format(manifest.bytes)).
+
+            This makes a new coordinator the cluster's only voter. All other coordinators are \
+            removed permanently, also if they are still running.
+            What may be lost: every change since \(time).
+              - Objects and buckets written since are missing.
+              - Objects deleted or overwritten since are listed again, and may be unreadable.
+              - Access keys and join tokens revoked since are valid again; newer ones are unknown.
+            """
+    }
 }
