@@ -4,7 +4,7 @@ import re
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent.parent
-PAGES = ["deploy/systemd.md", "operate/secrets.md", "operate/upgrade.md"]
+PAGES = ["deploy/systemd.md", "operate/secrets.md", "operate/upgrade.md", "operate/recovery.md"]
 BLOCK = re.compile(r"^<!-- run: (\w+) -->\n```sh\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 
 
