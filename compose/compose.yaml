@@ -53,6 +53,7 @@ x-coordinator-settings: &coordinator-settings
   REPAIR_DELAY: ${REPAIR_DELAY:-10m}
   GARBAGE_GRACE: ${GARBAGE_GRACE:-10m}
   STALE_UPLOADS_EXPIRY: ${STALE_UPLOADS_EXPIRY:-7d}
+  UPGRADE_FINALIZE_AFTER: ${UPGRADE_FINALIZE_AFTER:-}
 
 x-storage: &storage
   <<: *node
@@ -76,6 +77,14 @@ x-gateway-settings: &gateway-settings
   S3_REGION: ${S3_REGION:-}
   S3_DOMAIN: ${S3_DOMAIN:-}
   GATEWAY_MEMORY: ${GATEWAY_MEMORY:-}
+  # Scheduled backups. A directory as the target must be mounted into every gateway.
+  BACKUP_TARGET: ${BACKUP_TARGET:-}
+  BACKUP_INTERVAL: ${BACKUP_INTERVAL:-}
+  BACKUP_KEEP: ${BACKUP_KEEP:-}
+  BACKUP_S3_ENDPOINT: ${BACKUP_S3_ENDPOINT:-}
+  BACKUP_S3_REGION: ${BACKUP_S3_REGION:-}
+  BACKUP_S3_ACCESS_KEY: ${BACKUP_S3_ACCESS_KEY:-}
+  BACKUP_S3_SECRET_KEY: ${BACKUP_S3_SECRET_KEY:-}
 
 services:
   coordinator-1:
