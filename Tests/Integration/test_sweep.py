@@ -10,6 +10,7 @@ from cluster import Cluster, http_get, wait_until
 from cluster_case import ClusterCase
 from content import MIB, content
 from half_upload import HalfUpload
+from rollback import copy_coordinators, metric, put_coordinators_back, put_many, total
 from writers import Writers, verify
 
 
@@ -31,7 +32,7 @@ class Sweep(ClusterCase):
         total = 0
         for node in self.cluster.of("storage"):
             text = http_get(node.address, "/metrics")[1]
-            total += int(float(re.search(r"^dst_used_bytes\{.*\} (.+)$", text, re.M)[1]))
+            total += int(float(re.search(r"^dst_used_bytes\{.*\} (.+)$", text, re.MULTILINE)[1]))
         return total
 
     def settled(self):
@@ -115,6 +116,80 @@ class Sweep(ClusterCase):
         client.complete_multipart_upload(**named, MultipartUpload={"Parts": parts})
         got = client.get_object(Bucket=bucket, Key="m")["Body"].read()
         self.assertEqual(got == body, True)
+
+
+class Brake(ClusterCase):
+    # The brake engages at 1,000 chunks.
+    KEYS = [f"k{number}" for number in range(1020)]
+
+    @classmethod
+    def make_cluster(cls):
+        return Cluster(
+            "brake", coordinators=1, storage=3, gateways=1, SWEEP_AGE="10s", GARBAGE_GRACE="1s"
+        )
+
+    def brake_problems(self):
+        return self.cluster.dstnode("status").stdout.count("the sweep brake is engaged")
+
+    def test_an_undetected_rollback(self):
+        """the sweep deletes nothing and says why, until the operator releases the hold"""
+        cluster = self.cluster
+        bucket = self.bucket()
+        put_many(cluster, bucket, ["kept"])
+        copy_coordinators(cluster)
+        put_many(cluster, bucket, self.KEYS)
+        # The sweep fence must pass all of them at once, as it does for a copy older than a day.
+        time.sleep(12)
+        put_coordinators_back(cluster, detected=False)
+        wait_until("every node reports the brake", lambda: self.brake_problems() >= 3, 90, 0.5)
+        self.assertNotIn("hold", cluster.status())
+        self.assertEqual(cluster.status_code(), 2)
+        self.assertRegex(cluster.dstnode("status").stdout, r"10\d\d of 10\d\d chunks.*hold release")
+        self.assertEqual(total(cluster, "dst_sweep_brake_engaged"), 3)
+        self.assertEqual(total(cluster, "dst_chunks_swept_total"), 0)
+
+        # The advice of the problem. The results take more than one page.
+        self.assertEqual(cluster.dstnode("hold", "set").returncode, 0)
+        listed = cluster.dstnode("salvage", "--dry-run").stdout
+        self.assertEqual(
+            sorted(re.findall(r"^would copy: [^/]+/(k\d+)~", listed, re.MULTILINE)), sorted(self.KEYS)
+        )
+        self.assertEqual(cluster.dstnode("hold", "release").returncode, 0)
+        wait_until("the problem is gone", lambda: self.brake_problems() == 0, 20)
+        wait_until("the chunks are swept", lambda: total(cluster, "dst_chunks_stored") == 3, 90, 0.5)
+        body = cluster.s3().get_object(Bucket=bucket, Key="kept")["Body"].read()
+        self.assertEqual(body, content("kept", 9000))
+
+
+class ReturningNode(ClusterCase):
+    @classmethod
+    def make_cluster(cls):
+        return Cluster(
+            "returning", coordinators=1, storage=3, gateways=1, SWEEP_AGE="10s",
+            GARBAGE_GRACE="1s", REPAIR_DELAY="15s",
+        )
+
+    def test_missed_deletions(self):
+        """a node that missed many deletions sweeps them: the other nodes' tombstones explain them"""
+        cluster, returning = self.cluster, self.cluster.node("s3")
+        bucket = self.bucket()
+        put_many(cluster, bucket, Brake.KEYS)
+        wait_until("it has them", lambda: metric(returning, "dst_chunks_stored") >= len(Brake.KEYS))
+        returning.kill()
+        for keys in (Brake.KEYS[:1000], Brake.KEYS[1000:]):
+            cluster.s3().delete_objects(Bucket=bucket, Delete={"Objects": [{"Key": k} for k in keys]})
+        wait_until(
+            "it is marked lost",
+            lambda: any(node["membership"] == "lost" for node in cluster.status()["nodes"]),
+            90, 0.5,
+        )
+        wait_until("the others deleted them", lambda: total(cluster, "dst_chunks_stored") == 0)
+        # Garbage collection no longer waits for it, and empties its queue.
+        time.sleep(5)
+        cluster.start()
+        wait_until("it has swept them", lambda: metric(returning, "dst_chunks_stored") == 0, 90, 0.5)
+        self.assertGreaterEqual(metric(returning, "dst_chunks_swept_total"), 1000)
+        self.assertNotIn("sweep brake", returning.log.read_text())
 
 
 if __name__ == "__main__":

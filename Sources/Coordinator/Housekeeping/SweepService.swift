@@ -44,7 +44,7 @@ struct SweepService: Sendable {
         return result?.failure == ProtoCatalogueFailure.none
     }
 
-    private static func unnamed(_ bytes: [UInt8]) throws -> ProtoUnnamedChunks {
+    static func unnamed(_ bytes: [UInt8]) throws -> ProtoUnnamedChunks {
         let answer = try ProtoRangeAnswer(serializedBytes: bytes)
         guard answer.failure == .none else {
             throw WireFailure(.badRequest, answer.failure.summary(answer.detail))
@@ -52,7 +52,7 @@ struct SweepService: Sendable {
         return answer.unnamed
     }
 
-    private static func reply(_ found: ProtoUnnamedChunks) -> ProtoSweepReply {
+    static func reply(_ found: ProtoUnnamedChunks) -> ProtoSweepReply {
         .with {
             $0.status = .done
             $0.fenceS = found.fenceS
@@ -60,7 +60,7 @@ struct SweepService: Sendable {
         }
     }
 
-    private static func refusal(_ outcome: ConsensusOutcome) -> ProtoSweepReply {
+    static func refusal(_ outcome: ConsensusOutcome) -> ProtoSweepReply {
         .with { ($0.status, $0.leader) = outcome.statusAndLeader }
     }
 }

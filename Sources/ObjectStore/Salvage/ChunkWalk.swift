@@ -1,0 +1,54 @@
+import Core
+
+/// Merges the chunk lists of all storage nodes, so that each chunk comes once. It ignores the map,
+/// which may be outdated. Holds one page per node.
+struct ChunkWalk {
+    private struct Cursor {
+        let node: NodeID
+        var page: ArraySlice<ChunkID> = []
+        var after: ChunkID?
+        var hasMore = true
+    }
+
+    private let door: any SalvageDoor
+    private let observer: any SalvageObserver
+    private var cursors: [Cursor]
+
+    init(nodes: [NodeID], door: any SalvageDoor, observer: any SalvageObserver) {
+        self.door = door
+        self.observer = observer
+        cursors = nodes.map { Cursor(node: $0) }
+    }
+
+    /// - Returns: The next chunks with the nodes that have them; `nil` at the end.
+    mutating func next() async throws -> [ChunkID: [NodeID]]? {
+        for index in cursors.indices where cursors[index].page.isEmpty && cursors[index].hasMore {
+            try observer.checkRunning()
+            cursors[index] = await refilled(cursors[index])
+        }
+        cursors.removeAll { $0.page.isEmpty }
+        let share = max(1, SalvageLimits.copiesPerStep / max(1, cursors.count))
+        guard let last = cursors.compactMap({ $0.page.prefix(share).last }).min() else {
+            return nil
+        }
+        var holders: [ChunkID: [NodeID]] = [:]
+        for index in cursors.indices {
+            while let chunk = cursors[index].page.first, chunk <= last {
+                holders[chunk, default: []].append(cursors[index].node)
+                cursors[index].page.removeFirst()
+            }
+        }
+        return holders
+    }
+
+    private func refilled(_ cursor: Cursor) async -> Cursor {
+        do {
+            let (chunks, isTruncated) = try await door.chunks(on: cursor.node, after: cursor.after)
+            return Cursor(
+                node: cursor.node, page: chunks[...], after: chunks.last, hasMore: isTruncated)
+        } catch {
+            observer.note(.nodeSkipped(cursor.node, reason: "\(error)"))
+            return Cursor(node: cursor.node, hasMore: false)
+        }
+    }
+}

@@ -1,0 +1,112 @@
+import Core
+import Messages
+
+/// The unreferenced chunks of one body: a PUT, or one write of a part.
+struct LostBody: Sendable {
+    struct Chunk: Sendable {
+        let id: ChunkID
+        let index: Int
+        let bytes: Int
+    }
+
+    let part: Int
+    let written: WallTime
+    let wrappedKey: ProtoWrappedKey
+    /// 0 if the length was not announced and the last chunk is missing.
+    var bytes = 0
+    var chunks: [Chunk] = []
+
+    /// One for each position. A chunk that was sent again has the same bytes under a newer id.
+    private var ordered: [Chunk] {
+        Dictionary(chunks.map { ($0.index, $0) }) { $0.id.born >= $1.id.born ? $0 : $1 }
+            .values.sorted { $0.index < $1.index }
+    }
+
+    var foundBytes: Int { ordered.reduce(0) { $0 + $1.bytes } }
+
+    /// As the catalogue would have it; `nil` if a chunk is missing.
+    var whole: ProtoBody? {
+        let ordered = ordered
+        guard foundBytes == bytes, ordered.last?.index == ordered.count - 1 else { return nil }
+        return .with { body in
+            body.chunked.key = wrappedKey
+            body.chunked.chunks = ordered.map { chunk in
+                .with { ($0.id, $0.bytes) = (chunk.id.data, UInt32(chunk.bytes)) }
+            }
+        }
+    }
+
+    /// Whether all of its chunks were begun before `time`.
+    func precedes(_ time: WallTime) -> Bool {
+        written < time && chunks.allSatisfy { Int64($0.id.born) * 1000 < time.milliseconds }
+    }
+}
+
+/// The unreferenced chunks of one PUT or one multipart upload.
+struct LostWrite: Sendable {
+    /// The id of the PUT's body, or of the upload.
+    let id: CommandID
+    /// Of any of its chunks.
+    let owner: OwnerRecord
+    var bodies: [CommandID: LostBody] = [:]
+    var memoryBytes = 0
+    /// It alone exceeded the memory limit, and its chunks were dropped.
+    var isTooLarge = false
+}
+
+/// Groups unreferenced chunks by write during one pass of the scan. Pure.
+///
+/// Over the memory limit it drops the writes with the highest ids, and ignores their other chunks.
+/// So what it keeps lacks nothing, and the next pass goes on from ``next``.
+struct LostWrites {
+    private let first: CommandID?
+    private let memoryBytesMax: Int
+    private var writes: [CommandID: LostWrite] = [:]
+    private(set) var memoryBytes = 0
+    /// The lowest id that is left to a later pass.
+    private(set) var next: CommandID?
+
+    init(from first: CommandID?, memoryBytesMax: Int) {
+        self.first = first
+        self.memoryBytesMax = memoryBytesMax
+    }
+
+    var sorted: [LostWrite] { writes.values.sorted { $0.id < $1.id } }
+
+    mutating func add(_ chunk: ChunkID, _ owner: OwnerRecord) {
+        let id = owner.upload.map { CommandID(high: $0.high, low: $0.low) } ?? owner.write
+        if let first, id < first { return }
+        if let next, id >= next { return }
+        if writes[id]?.isTooLarge == true { return }
+        var write = writes.removeValue(forKey: id) ?? LostWrite(id: id, owner: owner)
+        var cost = SalvageLimits.chunkBytes
+        if write.bodies.isEmpty {
+            cost +=
+                SalvageLimits.writeBytes + owner.key.bytes.count + owner.contentType.utf8.count
+        }
+        if write.bodies[owner.write] == nil { cost += SalvageLimits.bodyBytes }
+        var body =
+            write.bodies.removeValue(forKey: owner.write)
+            ?? LostBody(part: owner.part, written: owner.written, wrappedKey: owner.wrappedKey)
+        body.bytes = max(body.bytes, owner.bodyBytes)
+        body.chunks.append(LostBody.Chunk(id: chunk, index: owner.chunk, bytes: owner.chunkBytes))
+        write.bodies[owner.write] = body
+        write.memoryBytes += cost
+        memoryBytes += cost
+        writes[id] = write
+        if memoryBytes > memoryBytesMax { shrink() }
+    }
+
+    /// Frees an eighth at once, since it sorts all ids.
+    private mutating func shrink() {
+        var ids = writes.keys.sorted()
+        while ids.count > 1, memoryBytes > memoryBytesMax - memoryBytesMax / 8 {
+            let last = ids.removeLast()
+            memoryBytes -= writes.removeValue(forKey: last)?.memoryBytes ?? 0
+            next = last
+        }
+        guard memoryBytes > memoryBytesMax, let only = writes.values.first else { return }
+        writes[only.id] = LostWrite(id: only.id, owner: only.owner, isTooLarge: true)
+        memoryBytes = 0
+    }
+}

@@ -1,0 +1,121 @@
+import Core
+import Messages
+import NIOCore
+
+/// Writes one assembled object through the usual PUT path, so that the copy has an ETag, a checksum
+/// and chunks of its own. The lost chunks are only read.
+struct SalvageCopy: Sendable {
+    let objects: ObjectService
+    let observer: any SalvageObserver
+    let plan: SalvagePlan
+    let address: ObjectAddress
+
+    /// - Returns: The condition of the write; `nil` if an earlier run has made the copy. Only a
+    ///   copy by salvage that has fewer parts than were found now is replaced.
+    func condition() async throws -> WriteConditions? {
+        let info: ObjectInfo
+        do {
+            info = try await objects.head(HeadRequest(address)).info
+        } catch {
+            guard error == .noSuchKey || error == .noSuchBucket else { throw error }
+            return WriteConditions(ifNoneMatchAny: true)
+        }
+        let isOurs = info.userMetadata.contains { $0.name == SalvagePlan.completenessName }
+        return isOurs && info.size < plan.result.size ? WriteConditions(ifMatch: info.etag) : nil
+    }
+
+    func write(if conditions: WriteConditions) async throws {
+        guard !plan.isMultipart else { return try await upload(if: conditions) }
+        var request = PutRequest(address, length: plan.result.size)
+        request.attributes = plan.attributes
+        request.conditions = conditions
+        request.checksum = .crc64nvme
+        _ = try await copying {
+            try await objects.put(request, body: source(plan.pieces), hasMemory: true)
+        }
+    }
+
+    /// An upload that fails stays open until the next run, or until it is stale.
+    private func upload(if conditions: WriteConditions) async throws {
+        try await abortEarlierUploads()
+        var create = CreateUploadRequest(address, owner: Salvage.owner)
+        create.attributes = plan.attributes
+        let upload = UploadAddress(address, upload: try await objects.createUpload(create).upload)
+        var parts: [CompleteUploadRequest.Part] = []
+        for pieces in plan.parts {
+            let request = PutPartRequest(
+                upload, number: parts.count + 1, length: pieces.reduce(0) { $0 + $1.size })
+            let part = try await copying {
+                try await objects.putPart(request, body: source(pieces), hasMemory: true)
+            }
+            parts.append(CompleteUploadRequest.Part(number: part.number, etag: part.etag))
+        }
+        var complete = CompleteUploadRequest(upload, parts: parts)
+        complete.conditions = conditions
+        _ = try await objects.completeUpload(complete)
+    }
+
+    private func abortEarlierUploads() async throws {
+        var request = ListUploadsRequest(bucket: address.bucket)
+        request.prefix = address.key.bytes
+        for earlier in try await objects.listUploads(request).uploads
+        where earlier.key == address.key && earlier.owner == Salvage.owner {
+            try await objects.abortUpload(UploadAddress(address, upload: earlier.upload))
+        }
+    }
+
+    /// Reserves the memory of a copy, and retries while the cluster is busy.
+    private func copying<Value>(_ body: () async throws -> Value) async throws -> Value {
+        var attempt = 1
+        while true {
+            do {
+                let reservation = try await objects.reserveMemory(
+                    ObjectStoreLimits.getStreamBytes + ObjectStoreLimits.putStreamBytes)
+                defer { withExtendedLifetime(reservation) {} }
+                return try await body()
+            } catch {
+                guard case .slowDown? = error as? ObjectStoreError,
+                    attempt < SalvageLimits.attemptsMax
+                else { throw error }
+            }
+            attempt += 1
+            try await objects.clocks.sleep(for: SalvageLimits.retryPause)
+        }
+    }
+
+    private func source(_ pieces: [SalvagePlan.Piece]) -> sending LostSource {
+        // Pieces are never multipart bodies, so no bucket is asked for their parts.
+        LostSource(pieces[...], reading: objects.reading(BucketID(rawValue: 0)), observer: observer)
+    }
+}
+
+/// The decrypted bytes of several bodies, one after the other.
+private struct LostSource: ByteSource {
+    private var pieces: ArraySlice<SalvagePlan.Piece>
+    private let reading: ChunkReading
+    private let observer: any SalvageObserver
+    private var reader: BodyReader?
+
+    init(
+        _ pieces: ArraySlice<SalvagePlan.Piece>, reading: ChunkReading,
+        observer: any SalvageObserver
+    ) {
+        self.pieces = pieces
+        self.reading = reading
+        self.observer = observer
+    }
+
+    mutating func next() async throws -> ByteBuffer? {
+        while true {
+            try observer.checkRunning()
+            if let bytes = try await reader?.next() {
+                observer.note(.copied(bytes: bytes.readableBytes))
+                return bytes
+            }
+            guard let piece = pieces.popFirst() else { return nil }
+            reader = BodyReader(
+                reading, try ReadCursor(piece.body, size: piece.size, range: 0..<piece.size),
+                blocksMax: ObjectStoreLimits.fetchBlocksMax)
+        }
+    }
+}

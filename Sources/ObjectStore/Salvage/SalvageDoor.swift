@@ -1,0 +1,83 @@
+import Core
+
+/// What salvage needs of the cluster besides the operations on objects.
+package protocol SalvageDoor: Sendable {
+    /// One page of the ids that a node stores, in order.
+    func chunks(
+        on node: NodeID, after: ChunkID?
+    ) async throws -> (chunks: [ChunkID], isTruncated: Bool)
+
+    /// - Parameter chunks: At most ``Limits/ownerRecordsPerRequest``.
+    /// - Returns: The encrypted owner records that the node can read.
+    func owners(of chunks: [ChunkID], on node: NodeID) async throws -> [ChunkID: [UInt8]]
+
+    /// - Parameter chunks: At most ``SalvageLimits/chunksPerQuery``.
+    /// - Returns: Those that no range references now, however young they are.
+    func unreferenced(_ chunks: [ChunkID]) async throws -> [ChunkID]
+}
+
+/// Receives the progress and the results of a salvage, and can stop it.
+package protocol SalvageObserver: Sendable {
+    /// Called often. What it throws ends the salvage.
+    func checkRunning() throws
+    /// May wait until there is space for the result.
+    func report(_ result: SalvageResult) async throws
+    func note(_ event: SalvageEvent)
+}
+
+package enum SalvageEvent: Hashable, Sendable {
+    /// A scan of all storage nodes begins.
+    case passBegan
+    case scanned(chunks: Int)
+    case copied(bytes: Int)
+    /// A node's chunks were not listed, or not all of them.
+    case nodeSkipped(NodeID, reason: String)
+    /// The owner record of an unreferenced chunk cannot be read.
+    case unreadableChunk(reason: String)
+    /// A write was in flight when the hold was set, or began later.
+    case leftOut
+}
+
+/// One lost write, and what was done with it.
+package struct SalvageResult: Hashable, Sendable {
+    package enum Completeness: String, Sendable {
+        case whole
+        /// A multipart upload without gaps. It may have had more parts, or never been completed.
+        case unconfirmed
+        case incomplete
+    }
+
+    package enum Action: String, Sendable {
+        case copied, wouldCopy, alreadyCopied, skipped, failed
+    }
+
+    package let bucket: String
+    package let key: ObjectKey
+    package let written: WallTime
+    /// Bytes that were found.
+    package var size = 0
+    package var completeness = Completeness.incomplete
+    package var action = Action.skipped
+    /// Of the copy; `nil` if there is nothing to copy.
+    package var destination: ObjectKey?
+    /// What is missing, and why a copy failed.
+    package var notes: [String] = []
+}
+
+package enum SalvageLimits {
+    /// Ids in one request to a range.
+    package static let chunksPerQuery = 1_000
+    /// Copies, over all nodes, that one step of the scan merges.
+    static let copiesPerStep = 10_000
+    /// Estimated memory for the lost writes of one pass, and what goes into the estimate.
+    package static let memoryBytesMax = 64 << 20
+    static let writeBytes = 1_024
+    static let bodyBytes = 384
+    static let chunkBytes = 64
+    static let copiesAtOnce = 4
+    /// Attempts to copy an object, or one part of it, while the cluster answers SlowDown.
+    static let attemptsMax = 3
+    static let retryPause = Duration.seconds(1)
+    /// Numbers that a note about missing parts lists.
+    static let listedGapsMax = 10
+}

@@ -1,0 +1,137 @@
+import Core
+import Messages
+import S3
+
+/// What can be assembled from one lost write, and the key of its copy. Pure.
+struct SalvagePlan: Sendable {
+    struct Piece: Sendable {
+        let body: ProtoBody
+        let size: Int
+    }
+
+    private(set) var result: SalvageResult
+    /// The bodies to copy, in order; none if the write is only reported.
+    private(set) var pieces: [Piece] = []
+    private(set) var attributes = ObjectAttributes()
+    let isMultipart: Bool
+
+    /// User metadata that every copy has.
+    static let completenessName = "salvage-completeness"
+
+    /// - Parameters:
+    ///   - known: The parts that the catalogue has of the upload.
+    ///   - hold: When the hold was set.
+    /// - Returns: `nil` if nothing that was written before the hold is lost.
+    init?(_ write: LostWrite, bucket: String, known: [ProtoPart], hold: WallTime) throws {
+        let owner = write.owner
+        isMultipart = owner.upload != nil
+        // An upload's id begins with its time, which stays the same whatever parts are found.
+        let written = owner.upload.map { WallTime(milliseconds: Int64($0.high >> 16)) }
+        result = SalvageResult(bucket: bucket, key: owner.key, written: written ?? owner.written)
+        if write.isTooLarge {
+            result.action = .failed
+            result.notes = ["it has too many chunks for the memory limit of salvage"]
+            return
+        }
+        let bodies = write.bodies.filter { $0.value.precedes(hold) }
+            .sorted { ($0.value.written, $0.key) < ($1.value.written, $1.key) }.map(\.value)
+        guard let first = bodies.first else { return nil }
+        if !isMultipart {
+            assemble(first)
+        } else if !assemble(bodies, known.filter { $0.modifiedMs < hold.milliseconds }) {
+            return nil
+        }
+        if !pieces.isEmpty { try name(write) }
+    }
+
+    private mutating func assemble(_ body: LostBody) {
+        result.size = body.foundBytes
+        guard let whole = body.whole else {
+            let total = body.bytes > 0 ? "\(body.bytes)" : "an unknown number of"
+            return result.notes.append("only \(result.size) of \(total) bytes were found")
+        }
+        pieces = [Piece(body: whole, size: body.bytes)]
+        result.completeness = .whole
+    }
+
+    /// - Parameter bodies: The oldest first.
+    /// - Returns: `false` if the catalogue has a newer write of each of these parts.
+    private mutating func assemble(_ bodies: [LostBody], _ known: [ProtoPart]) -> Bool {
+        let modified = Dictionary(known.map { (Int($0.number), $0.modifiedMs) }) { max($0, $1) }
+        let newer = bodies.filter { $0.written.milliseconds > modified[$0.part] ?? .min }
+        guard !newer.isEmpty else { return false }
+        var parts: [Int: Piece] = [:]
+        for part in known { parts[Int(part.number)] = Piece(body: part.body, size: Int(part.size)) }
+        var broken: Set<Int> = []
+        var hasLostPart = false
+        for body in newer {
+            guard let whole = body.whole else {
+                broken.insert(body.part)
+                continue
+            }
+            parts[body.part] = Piece(body: whole, size: body.bytes)
+            broken.remove(body.part)
+            hasLostPart = true
+        }
+        let numbers = parts.keys.sorted()
+        note("missing parts", (1..<max(1, numbers.last ?? 1)).filter { parts[$0] == nil })
+        note("parts whose newest write lacks chunks", broken.sorted())
+        note(
+            "parts too small to be followed by others",
+            numbers.dropLast().filter { parts[$0]?.size ?? 0 < Limits.partBytesMin })
+        guard hasLostPart else { return true }
+        pieces = numbers.compactMap { parts[$0] }
+        result.size = pieces.reduce(0) { $0 + $1.size }
+        if result.notes.isEmpty { result.completeness = .unconfirmed }
+        return true
+    }
+
+    private mutating func note(_ subject: String, _ numbers: [Int]) {
+        guard !numbers.isEmpty else { return }
+        let listed = numbers.prefix(SalvageLimits.listedGapsMax).map { "\($0)" }
+        let more = numbers.count > listed.count ? " and \(numbers.count - listed.count) more" : ""
+        result.notes.append("\(subject): \(listed.joined(separator: ", "))\(more)")
+    }
+
+    /// `BUCKET/KEY~TIME-ID`, so that the writes of one key are listed together, the oldest first.
+    private mutating func name(_ write: LostWrite) throws {
+        let fraction = String(1_000 + result.written.milliseconds % 1_000).suffix(3)
+        let time = "\(ISODate.formatBasic(result.written).dropLast()).\(fraction)Z"
+        let mark = result.completeness == .whole ? "" : ".\(result.completeness.rawValue)"
+        let prefix = Array("\(result.bucket)/".utf8)
+        let suffix = Array("~\(time)-\(Hex.encode(write.id.low.bigEndianBytes))\(mark)".utf8)
+        let key = result.key.bytes
+        var kept = min(key.count, Limits.objectKeyBytesMax - prefix.count - suffix.count)
+        // Not within a character.
+        while kept < key.count, key[kept] & 0xC0 == 0x80 { kept -= 1 }
+        result.destination = try ObjectKey(prefix + key[..<kept] + suffix)
+        attributes.userMetadata = [Self.pair(Self.completenessName, result.completeness.rawValue)]
+        if kept < key.count {
+            let rest = String(decoding: PercentCoding.encode(key[kept...]), as: UTF8.self)
+            attributes.userMetadata.append(Self.pair("salvage-key-rest", rest))
+        }
+        if !write.owner.contentType.isEmpty {
+            attributes.headers = [Self.pair("content-type", write.owner.contentType)]
+        }
+    }
+
+    /// The parts of the copy. They are the original ones, which gives the original ETag, except
+    /// that a part below S3's minimum is joined with the next.
+    var parts: [[Piece]] {
+        var parts: [[Piece]] = []
+        var size = Limits.partBytesMin
+        for piece in pieces {
+            if size >= Limits.partBytesMin {
+                parts.append([])
+                size = 0
+            }
+            parts[parts.count - 1].append(piece)
+            size += piece.size
+        }
+        return parts
+    }
+
+    private static func pair(_ name: String, _ value: String) -> ProtoNameValue {
+        .with { ($0.name, $0.value) = (name, value) }
+    }
+}
