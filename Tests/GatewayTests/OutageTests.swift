@@ -1,0 +1,130 @@
+import AdminAPI
+import ClusterView
+import Core
+import Foundation
+import Messages
+import S3
+import Testing
+
+@testable import Gateway
+
+/// What a gateway reports and serves while it has no contact with a leader.
+@Suite struct OutageTests {
+    private static func id(_ number: UInt64) -> Data { NodeID(high: 0, low: number).data }
+
+    /// Coordinators c1 to c3, and storage node s4.
+    private let changes = ProtoChanges.with { changes in
+        changes.revision = 5
+        changes.featureVersion = 3
+        changes.nodes = (1...UInt64(4)).map { number in
+            .with {
+                $0.id = id(number)
+                $0.role = number < 4 ? .coordinator : .storage
+                $0.label = (number < 4 ? "c" : "s") + "\(number)"
+                $0.address = "host\(number):9000"
+                $0.membership = .member
+                $0.rules = number == 4 ? 0 : 3
+            }
+        }
+    }
+
+    private func reply(from number: UInt64, leader: UInt64? = nil) -> ProtoStatusReply {
+        .with { reply in
+            reply.node = Self.id(number)
+            reply.isSystemLeader = number == leader
+            reply.state = changes
+            reply.groups = [
+                .with {
+                    $0.voters = [1, 2, 3].map(Self.id)
+                    $0.leader = leader.map(Self.id) ?? Data()
+                }
+            ]
+        }
+    }
+
+    private func problems(_ replies: [ProtoStatusReply]) -> String {
+        StatusReport.make(replies, state: ClusterState(), isFresh: false).problems
+            .joined(separator: "\n")
+    }
+
+    @Test func `a survivor tells a gateway without state who is missing`() {
+        let text = problems([reply(from: 1)])
+        #expect(text.contains("missing: c2 (host2:9000), c3 (host3:9000)"))
+        #expect(text.contains("`dstnode recover` on c1"))
+    }
+
+    @Test func `recovery is not advised while a quorum may exist`() {
+        let partitioned = problems([reply(from: 1, leader: 2)])
+        #expect(partitioned.contains("leader, c2 (host2:9000), does not answer"))
+        let electing = problems([reply(from: 1), reply(from: 2)])
+        #expect(electing.contains("a majority of its voters answers"))
+        #expect(!(partitioned + electing).contains("dstnode recover"))
+    }
+
+    @Test func `old liveness is not shown as current`() {
+        var state = ClusterState()
+        let isTaken = state.apply(changes)
+        #expect(isTaken)
+        state.apply(
+            (1...UInt64(4)).map { number in
+                ProtoNodeLiveness.with {
+                    ($0.node, $0.state, $0.isHeard) = (Self.id(number), .up, true)
+                }
+            })
+        let report = StatusReport.make([], state: state, isFresh: false)
+        #expect(report.isStale == true)
+        #expect(report.nodes.map(\.state) == ["down", "down", "down", "unknown"])
+        #expect(report.problems.last?.contains("`dstnode restore`") == true)
+    }
+
+    @Test func `a hold is a problem, with the next step for its cause`() {
+        var leader = reply(from: 1, leader: 1)
+        leader.state.hold = .with { ($0.isSet, $0.cause, $0.setMs) = (true, .restore, 86_400_000) }
+        let text = problems([leader])
+        #expect(text.contains("on hold since 1970-01-02T00:00:00Z: the catalogue was restored"))
+        #expect(text.contains("`dstnode salvage`"))
+        leader.unresolvedRollback = "older than nodes have seen"
+        #expect(problems([leader]).hasPrefix("older than nodes have seen"))
+        #expect(!problems([leader]).contains("requests are served"))
+    }
+
+    @Test func `an upgrade is reported under a leader of the first release`() throws {
+        var leader = reply(from: 1, leader: 1)
+        func report() -> UpgradeReport? {
+            StatusReport.make([leader], state: ClusterState(), isFresh: true).upgrade
+        }
+        #expect(report() == nil)
+        leader.state.featureVersion = 0
+        let upgrade = try #require(report())
+        #expect(upgrade.activeFeatureVersion == 2 && upgrade.isPending)
+        #expect(upgrade.blockers == ["s4"])
+        #expect(upgrade.binaries.map(\.nodes) == [["s4"], ["c1", "c2", "c3"]])
+    }
+
+    @Test func `a stale gateway serves the status report to the root key, and nothing else`()
+        async throws
+    {
+        try await GatewayWorld.with(domain: "s3.test") { world in
+            var key = ProtoAccessKey()
+            key.id = "USERKEY"
+            key.isEnabled = true
+            key.sealedSecret = try #require(
+                world.keys.seal(
+                    secret: "word", id: key.id, nonce: [UInt8](repeating: 3, count: 12)))
+            world.keys.update([key.id: key])
+            world.setFresh(false)
+            #expect(try await world.ask("GET", AdminPaths.status).status == 200)
+            for id in [key.id, GatewayWorld.rootKey.id, "UNKNOWN"] {
+                let signer = SigV4Signer(accessKey: id, secret: "word", region: "eu-test-1")
+                #expect(try await world.ask("GET", AdminPaths.status, signer: signer).status == 503)
+            }
+            #expect(try await world.ask("GET", AdminPaths.status, host: "b.s3.test").status == 503)
+            for (method, path) in [
+                ("GET", AdminPaths.keys), ("POST", AdminPaths.hold), ("DELETE", AdminPaths.hold),
+                ("POST", AdminPaths.finalizeUpgrade), ("GET", "/"),
+            ] {
+                #expect(try await world.ask(method, path).status == 503)
+            }
+        }
+    }
+}
