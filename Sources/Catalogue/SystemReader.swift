@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SwiftProtobuf
 
 /// Answers questions about the system range from one committed state.
 struct SystemReader {
@@ -114,39 +115,40 @@ struct SystemReader {
         return changes
     }
 
+    /// Assigns each list once: appending to a field of `ProtoChanges` copies the whole array.
     private func addRows(to changes: inout ProtoChanges, from: Int64) throws(SQLiteError) {
-        let nodes = try connection.statement(
-            "SELECT value FROM nodes WHERE revision > ?1 ORDER BY revision, id")
-        nodes.bind(1, from)
-        while try nodes.step() {
-            changes.nodes.append(try decode(ProtoNode.self, nodes.bytes(0)))
-        }
-        let partitions = try connection.statement(
+        changes.nodes = try values(
+            "SELECT value FROM nodes WHERE revision > ?1 ORDER BY revision, id", from: from)
+        let rows = try connection.statement(
             """
             SELECT partition, nodes, next FROM partitions
             WHERE revision > ?1 ORDER BY revision, partition
             """)
-        partitions.bind(1, from)
-        while try partitions.step() {
-            changes.partitions.append(
+        rows.bind(1, from)
+        var partitions: [ProtoPartitionNodes] = []
+        while try rows.step() {
+            partitions.append(
                 .with {
-                    $0.partition = UInt32(truncatingIfNeeded: partitions.integer(0))
-                    $0.nodes = Self.ids(partitions.bytes(1))
-                    $0.next = Self.ids(partitions.bytes(2))
+                    $0.partition = UInt32(truncatingIfNeeded: rows.integer(0))
+                    $0.nodes = Self.ids(rows.bytes(1))
+                    $0.next = Self.ids(rows.bytes(2))
                 })
         }
-        let buckets = try connection.statement(
-            "SELECT value FROM buckets WHERE revision > ?1 ORDER BY revision, name")
-        buckets.bind(1, from)
-        while try buckets.step() {
-            changes.buckets.append(try decode(ProtoBucket.self, buckets.bytes(0)))
-        }
-        let keys = try connection.statement(
-            "SELECT value FROM access_keys WHERE revision > ?1 ORDER BY revision, id")
-        keys.bind(1, from)
-        while try keys.step() {
-            changes.accessKeys.append(try decode(ProtoAccessKey.self, keys.bytes(0)))
-        }
+        changes.partitions = partitions
+        changes.buckets = try values(
+            "SELECT value FROM buckets WHERE revision > ?1 ORDER BY revision, name", from: from)
+        changes.accessKeys = try values(
+            "SELECT value FROM access_keys WHERE revision > ?1 ORDER BY revision, id", from: from)
+    }
+
+    private func values<Value: SwiftProtobuf.Message>(
+        _ sql: StaticString, from: Int64
+    ) throws(SQLiteError) -> [Value] {
+        let rows = try connection.statement(sql)
+        rows.bind(1, from)
+        var values: [Value] = []
+        while try rows.step() { values.append(try decode(Value.self, rows.bytes(0))) }
+        return values
     }
 
     private func addDeletions(to changes: inout ProtoChanges, from: Int64) throws(SQLiteError) {
@@ -155,17 +157,19 @@ struct SystemReader {
         rows.bind(1, from)
         // One that was made again after it was deleted is there.
         let present = Set(changes.accessKeys.map(\.id))
+        var (buckets, keys): ([UInt64], [String]) = ([], [])
         while try rows.step() {
             switch SystemDeletion(rawValue: rows.integer(0)) {
             case .bucket:
                 let id = rows.bytes(1).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
-                changes.deletedBuckets.append(id)
+                buckets.append(id)
             case .accessKey:
                 let id = rows.text(1)
-                if !present.contains(id) { changes.deletedAccessKeys.append(id) }
+                if !present.contains(id) { keys.append(id) }
             case nil: throw SQLiteError.damage("an unknown kind of deletion")
             }
         }
+        (changes.deletedBuckets, changes.deletedAccessKeys) = (buckets, keys)
     }
 
     private static func ids(_ bytes: [UInt8]) -> [Data] {
