@@ -245,7 +245,7 @@ let package = Package(
                 logging,
             ]),
         tests("Simulation", ["Simulation", "Core", "Messages", "Wire", grdb, nioCore]),
-        tests("NodeConfiguration", ["NodeConfiguration", "Core", logging]),
+        tests("NodeConfiguration", ["NodeConfiguration", "Backup", "Core", logging]),
         tests("Tidy", []),
         tests(
             "Node",

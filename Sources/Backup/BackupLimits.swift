@@ -7,6 +7,8 @@ package enum BackupLimits {
     static let encryptedBlockBytes = blockBytes + BlockCipher.tagBytes
     /// Blocks that one read of a target returns.
     static let blocksPerRead = 16
+    /// Written bytes of a local file that are handed to the disk together.
+    static let writebackBytes = 4 << 20
     static let manifestBytesMax = 1 << 20
     /// Of one range's snapshot, as between coordinators.
     static let snapshotBytesMax = 1 << 40

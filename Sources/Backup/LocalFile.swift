@@ -60,6 +60,19 @@ final class LocalFile: Sendable {
             if result < 0, errno != EINTR { throw Self.failure(path) }
             count += max(0, result)
         }
+        startWriteback(after: count)
+    }
+
+    /// Lets the disk work while the next bytes are produced, so that the final sync is short and
+    /// does not stall other writers. Only a hint: ``sync()`` reports errors.
+    private func startWriteback(after count: Int) {
+        #if os(Linux)
+            let step = BackupLimits.writebackBytes
+            let end = Int(lseek(descriptor, 0, SEEK_CUR))
+            let (first, last) = ((end - count) / step * step, end / step * step)
+            guard first >= 0, last > first else { return }
+            _ = posix_fadvise(descriptor, off_t(first), off_t(last - first), POSIX_FADV_DONTNEED)
+        #endif
     }
 
     func sync() throws(BackupError) {

@@ -29,7 +29,7 @@ struct JobTests {
         #expect(try await fixture.open(id).manifest.cluster.low == 1)
     }
 
-    private static let faults: [@Sendable ([BackupEvent]) -> [BackupEvent]] = [
+    private static let faults: [@Sendable ([BackupEvent]) -> ArraySlice<BackupEvent>] = [
         { $0.dropLast() },
         { $0.prefix(3) + [.failure("the coordinator stopped")] },
         { $0.prefix(2) + $0.dropFirst(3) },
@@ -42,7 +42,7 @@ struct JobTests {
         let earlier = FakeSource()
         try await fixture.write(earlier)
         let before = fixture.names
-        let source = FakeSource(second: 1) { $0.transit = Self.faults[fault] }
+        let source = FakeSource(second: 1) { $0.transit = { Array(Self.faults[fault]($0)) } }
         #expect(await cause { try await fixture.write(source) } == "source")
         #expect(source.outcome.withLock { $0 } == "failed")
         #expect(fixture.names == before)
@@ -50,7 +50,7 @@ struct JobTests {
     }
 
     @Test func `a range that is sent again replaces the first attempt`() async throws {
-        let source = FakeSource { $0.transit = { $0.prefix(3) + $0 } }
+        let source = FakeSource { $0.transit = { Array($0.prefix(3)) + $0 } }
         try await fixture.write(source)
         #expect(try await fixture.restore() == source.snapshots)
     }

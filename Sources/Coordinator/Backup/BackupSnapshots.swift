@@ -14,6 +14,7 @@ final class BackupSnapshots: Sendable {
     /// For the replica to apply the backup's pin, and for an abandoned snapshot to end.
     private static let replicaWait = Duration.seconds(10)
     private static let turnWait = Duration.seconds(60)
+    private static let checkNiceness: Int32 = 10
     private static let pollInterval = Duration.milliseconds(10)
 
     private let context: CoordinatorContext
@@ -65,7 +66,7 @@ final class BackupSnapshots: Sendable {
                 let snapshot = try store.writeUncheckedSnapshot(to: path)
                 return (snapshot, try SnapshotFile.open(name, in: directory))
             }
-            async let check: Void = checker.run { try CatalogueSnapshot.check(at: path) }
+            async let check: Void = checker.run { try Self.check(path) }
             call.startReply(
                 ProtoSnapshotReply.with {
                     $0.appliedIndex = snapshot.appliedIndex
@@ -81,6 +82,18 @@ final class BackupSnapshots: Sendable {
         }
         try await thread.run { try RangeStore.remove(path: path) }
         try sent.get()
+    }
+
+    /// The check takes most of a backup's CPU time and holds no lock, so it yields to client
+    /// requests. On Linux the priority is that of the calling thread.
+    private static func check(_ path: String) throws(CatalogueError) {
+        #if os(Linux)
+            if ProcessDoors.replacement == nil {
+                // Without the permission, the check runs at the normal priority.
+                _ = setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, checkNiceness)
+            }
+        #endif
+        try CatalogueSnapshot.check(at: path)
     }
 
     /// The copy must not take the space that keeps the catalogue writable. Blocks.

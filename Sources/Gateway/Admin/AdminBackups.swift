@@ -117,7 +117,13 @@ final class AdminBackups: AdminRoute {
         let producer = producer(id, record)
         let body = Reply.Body.stream { [logger = context.logger] write in
             do {
-                try await producer.stream { try await write($0.frame) }
+                try await producer.stream { event in
+                    do {
+                        try await write(event.frame)
+                    } catch {
+                        throw BackupError.source("the client closed the connection")
+                    }
+                }
             } catch {
                 logger.warning("backup failed", metadata: ["backup": "\(id)", "error": "\(error)"])
                 // The client may be gone, and this task cancelled. The next backup need not wait
