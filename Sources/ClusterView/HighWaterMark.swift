@@ -4,8 +4,8 @@ import Logging
 import Messages
 import Synchronization
 
-/// The newest state of the catalogue that this storage node or gateway has seen. Every watch
-/// carries it, so that a leader finds out if its catalogue is older.
+/// The newest state of the catalogue that this node has seen. Every watch of a storage node or
+/// gateway carries it, so that a leader finds out if its catalogue is older.
 ///
 /// It is kept in the file `catalogue-mark`, which is at most a few seconds behind:
 ///
@@ -62,15 +62,20 @@ package final class HighWaterMark: Sendable {
     ///
     /// - Returns: Why the reply must not be used; `nil` if it may.
     func advance(by reply: ProtoWatchReply, at now: MonotonicTime) -> String? {
-        let (refusal, due) = state.withLock { state -> (String?, ProtoCatalogueMark?) in
-            if let refusal = Self.refusal(of: reply, after: state.mark) { return (refusal, nil) }
-            if reply.hasMark { state.mark = reply.mark }
-            guard Self.isSaveDue(state, at: now) else { return (nil, nil) }
+        if let refusal = Self.refusal(of: reply, after: value) { return refusal }
+        if reply.hasMark { record(reply.mark, at: now) }
+        return nil
+    }
+
+    /// Replaces the mark, and begins to write it if that is due. Called by one task.
+    package func record(_ mark: ProtoCatalogueMark, at now: MonotonicTime) {
+        let isDue = state.withLock { state in
+            state.mark = mark
+            guard Self.isSaveDue(state, at: now) else { return false }
             (state.isSaving, state.savedAt) = (true, now)
-            return (nil, state.mark)
+            return true
         }
-        if let due, !thread.offer({ self.save(due) }) { state.withLock { $0.isSaving = false } }
-        return refusal
+        if isDue, !thread.offer({ self.save(mark) }) { state.withLock { $0.isSaving = false } }
     }
 
     private static func refusal(

@@ -96,6 +96,9 @@ package struct RaftNode: Hashable, Sendable {
         }
         written = log.last.index
         durable = log.last.index
+        if log.term(at: recovery.committed.index) == recovery.committed.term {
+            commit = max(commit, recovery.committed.index)
+        }
         precondition(applied <= durable, "the state machine is not ahead of the log")
         precondition(hardState.term >= log.last.term, "a term is stored before its entries")
         // This node may have answered a leader just before it stopped; the lease holds (6.4.1).

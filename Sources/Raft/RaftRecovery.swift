@@ -16,6 +16,8 @@ package struct RaftRecovery: Hashable, Sendable {
     package var entries: [RaftEntry]
     /// What the state machine has applied, durably. Between `start.index` and the last entry.
     package var applied: LogIndex
+    /// An entry that is known to be committed. Ignored unless the log has it.
+    package var committed = LogPosition.zero
 
     /// A new group, or (with ``Membership/none``) a node that will join one.
     package init(first membership: Membership) {

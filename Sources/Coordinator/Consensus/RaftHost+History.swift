@@ -1,4 +1,5 @@
 import Catalogue
+import ClusterView
 import Core
 import Messages
 import Raft
@@ -39,10 +40,8 @@ extension RaftHost: LogHistory {
                     })
             }
             for position in positions {
-                let entry = LogPosition(
-                    index: LogIndex(rawValue: position.index), term: Term(rawValue: position.term))
                 let range = RangeID(rawValue: position.range)
-                if loop.group(range)?.look({ $0.contains(entry) }) == false {
+                if loop.group(range)?.look({ $0.contains(LogPosition(position)) }) == false {
                     survey.lacking.insert(range)
                 }
             }
@@ -62,4 +61,24 @@ extension RaftHost: LogHistory {
     }
 
     package func store(of range: RangeID) -> (any CatalogueStore)? { handles[range]?.store }
+}
+
+extension RaftHost {
+    /// Keeps the applied positions on disk, until cancelled.
+    ///
+    /// A power cut takes the stores back to their last checkpoint, and the log does not say which
+    /// of its entries are committed. A leader restored from an older copy could then replace them
+    /// as if they were not.
+    func recordCommitted() async {
+        let pause = Duration.milliseconds(ClusterViewLimits.markSaveMilliseconds)
+        while (try? await clocks.sleep(for: pause)) != nil, let survey = await survey([]) {
+            mark.record(.with { $0.positions = survey.applied }, at: clocks.monotonic)
+        }
+    }
+}
+
+extension LogPosition {
+    init(_ position: ProtoRangePosition) {
+        self.init(index: LogIndex(rawValue: position.index), term: Term(rawValue: position.term))
+    }
 }

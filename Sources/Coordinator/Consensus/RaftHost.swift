@@ -1,4 +1,5 @@
 import Catalogue
+import ClusterView
 import Core
 import Foundation
 import Logging
@@ -83,6 +84,8 @@ package final class RaftHost: Sendable {
     let receiver: SnapshotReceiver
     let me: NodeID
     let eventLoop: any EventLoop
+    /// What this node has applied; see ``recordCommitted()``.
+    let mark: HighWaterMark
     /// Coordinators whose disks have too little room for more objects, and the bytes left there.
     let cramped = Mutex<[NodeID: UInt64]>([:])
     private let loop: NIOLoopBoundBox<HostLoop?>
@@ -103,6 +106,7 @@ package final class RaftHost: Sendable {
         counters = parts.counters
         receiver = parts.receiver
         me = parts.me
+        mark = parts.mark
         eventLoop = parts.eventLoop
         loop = parts.loop
         log = parts.log
@@ -128,6 +132,7 @@ package final class RaftHost: Sendable {
         var failure: RaftHostError?
         await withTaskGroup(of: Void.self) { group in
             group.addTask { [sender, snapshotJobs] in await sender.run(snapshotJobs) }
+            group.addTask { await self.recordCommitted() }
             for await error in failures {
                 failure = error
                 break
@@ -164,6 +169,7 @@ package final class RaftHost: Sendable {
 /// What a host is made of.
 private struct Parts: Sendable {
     var me: NodeID
+    var mark: HighWaterMark
     var opened: [OpenedGroup]
     var handles: [RangeID: GroupHandle]
     var inbox: HostInbox
@@ -219,7 +225,9 @@ extension RaftHost {
             of: RaftHostError.self, bufferingPolicy: .bufferingOldest(1))
         let directory = configuration.directory + "/snapshots"
         let parts = Parts(
-            me: configuration.me, opened: opened, handles: handles, inbox: inbox,
+            me: configuration.me,
+            mark: HighWaterMark(directory: configuration.directory, logger: logger), opened: opened,
+            handles: handles, inbox: inbox,
             readers: ReaderPool(
                 count: configuration.readerCount, eventLoop: eventLoop, inbox: inbox),
             clocks: clocks,
@@ -293,8 +301,14 @@ extension RaftHost {
             let now = parts.clocks.monotonic
             let groups = parts.opened.compactMap { group -> GroupRunner? in
                 guard let handle = parts.handles[group.range] else { return nil }
+                var recovery = group.recovery
+                if let known = parts.mark.value.positions.first(where: {
+                    $0.range == group.range.rawValue
+                }) {
+                    recovery.committed = LogPosition(known)
+                }
                 let node = RaftNode(
-                    configuration: settings, recovery: group.recovery,
+                    configuration: settings, recovery: recovery,
                     seed: configuration.seed ^ UInt64(group.range.rawValue)
                         &* 0x9E37_79B9_7F4A_7C15,
                     now: now)

@@ -29,6 +29,7 @@ final class DrillClients: @unchecked Sendable {
     private var nextNumber = 0
     private var isStopped = false
     private(set) var runningCount = 0
+    private(set) var isReadingAll = false
     private(set) var problem: String?
     /// Writes that were acknowledged in this period may be lost.
     var losable: Range<UInt64> = 0..<0
@@ -79,7 +80,15 @@ final class DrillClients: @unchecked Sendable {
     func undoDeletes() { deleted = [] }
 
     /// Reads every object that must exist.
-    func readAll() async {
+    func beginReadingAll() {
+        isReadingAll = true
+        Task {
+            await self.readAll()
+            self.isReadingAll = false
+        }
+    }
+
+    private func readAll() async {
         for write in writes where mustExist(write) && problem == nil {
             if let error = await retry({ try await self.read(write, through: $0) }) {
                 problem = problem ?? "object \(write.number) cannot be read: \(error)"

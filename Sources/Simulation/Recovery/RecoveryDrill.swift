@@ -9,7 +9,8 @@ import Core
 final class RecoveryDrill {
     typealias Broken = ClusterWorld.Broken
 
-    private static let readyMilliseconds: UInt64 = 90_000
+    /// For each step. With the tightest limits, a run transfers only a few KiB a second.
+    private static let stepMilliseconds: UInt64 = 600_000
     /// Several times SWEEP_AGE and a sweep's pause.
     private static let holdMilliseconds: UInt64 = 60_000
     private static let settleMilliseconds: UInt64 = 1_200_000
@@ -187,10 +188,8 @@ final class RecoveryDrill {
     }
 
     private func readAll() throws {
-        guard world.answer({ [clients] in await clients.readAll() }) != nil else {
-            throw Broken(text: "liveness: reading everything hangs")
-        }
-        try check()
+        time.perform { clients.beginReadingAll() }
+        try expect("all objects are read") { !self.clients.isReadingAll }
     }
 
     // MARK: Steps
@@ -209,7 +208,7 @@ final class RecoveryDrill {
     /// - Returns: Milliseconds until the condition held.
     @discardableResult
     func expect(_ what: String, _ condition: () -> Bool) throws -> UInt64 {
-        let took = world.runUntil(atMost: Self.readyMilliseconds, asking: 100, condition)
+        let took = world.runUntil(atMost: Self.stepMilliseconds, asking: 100, condition)
         try check()
         guard let took else {
             throw Broken(text: "liveness: timed out until \(what): \(world.complaints())")
