@@ -168,6 +168,7 @@ package final class ClusterFollower: Sendable {
     /// Follows until cancelled.
     package func run() async {
         var search = LeaderSearch(hint: nil)
+        var slow: NodeID?
         while !Task.isCancelled {
             guard let node = search.next(among: coordinators) else {
                 if await askSeeds() { reportTroubles() }
@@ -176,8 +177,13 @@ package final class ClusterFollower: Sendable {
                 try? await clocks.sleep(for: .milliseconds(pause))
                 continue
             }
-            switch await watch(node) {
+            switch await watch(node, isSlow: slow == node && !isFresh) {
+            case .timedOut(let problem):
+                slow = node
+                search.failed(node)
+                note(node, problem)
             case .heard:
+                slow = nil
                 search = LeaderSearch(hint: node)
                 reportHearing()
             case .redirected(let leader):
@@ -216,10 +222,14 @@ package final class ClusterFollower: Sendable {
     private enum Outcome {
         case heard
         case redirected(NodeID?)
+        case timedOut(String)
         case failed(String)
     }
 
-    private func watch(_ node: NodeID) async -> Outcome {
+    /// - Parameter isSlow: The last watch timed out. When all nodes reload the whole state at once,
+    ///   each answer can take longer than the usual deadline, and retries would keep it so.
+    private func watch(_ node: NodeID, isSlow: Bool) async -> Outcome {
+        let timeout = isSlow ? ClusterViewLimits.slowWatchDeadline : ClusterViewLimits.watchDeadline
         let askedAt = clocks.monotonic
         let request = shared.withLock { shared in
             ProtoWatchRequest.with {
@@ -231,9 +241,10 @@ package final class ClusterFollower: Sendable {
                 if let mark { $0.seen = mark.value }
             }
         }
+        let deadline = pool.now + timeout
         do {
             let reply = try await pool.call(
-                .watch, to: node, request, deadline: pool.now + ClusterViewLimits.watchDeadline,
+                .watch, to: node, request, deadline: deadline,
                 as: ProtoWatchReply.self)
             switch reply.status {
             case .done:
@@ -252,7 +263,12 @@ package final class ClusterFollower: Sendable {
             default: return .failed("unexpected response status \(reply.status.rawValue)")
             }
         } catch {
-            return .failed("\(error)")
+            switch error {
+            case .deadlinePassed: return .timedOut("\(error)")
+            case .remote(let failure) where failure.code == .deadlinePassed:
+                return .timedOut("\(error)")
+            default: return .failed("\(error)")
+            }
         }
     }
 

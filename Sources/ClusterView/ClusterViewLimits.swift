@@ -5,10 +5,12 @@ package enum ClusterViewLimits {
     /// How long the leader may hold a watch that has nothing to say.
     package static let watchWaitMilliseconds: UInt32 = 1_000
     static let watchDeadline = TimeAmount.milliseconds(2_500)
+    /// After a watch that timed out, while the view is stale anyway.
+    static let slowWatchDeadline = TimeAmount.seconds(10)
     /// A view older than this is stale: gateways refuse requests, storage nodes writes.
     package static let staleAfterMilliseconds: UInt64 = 5_000
     /// The least time between two writes of the high-water mark.
-    static let markSaveMilliseconds: UInt64 = 1_500
+    package static let markSaveMilliseconds: UInt64 = 1_500
     static let heartbeatPause = Duration.seconds(1)
     static let heartbeatDeadline = TimeAmount.milliseconds(2_000)
     /// How long a node that stops looks for a leader to say goodbye to, and between two tries.

@@ -51,26 +51,23 @@ final class WatchService: Sendable {
                 past: generation, atMost: .milliseconds(wait), on: call.eventLoop)
             picture = await nodes.picture
         }
-        let query = ProtoSystemQuery.with { $0.getChanges.since = request.revision }
-        let outcome = await consensus.query(
-            .system, try query.serializedBytes(), deadline: call.deadline)
-        guard case .done(let bytes) = outcome else { return await notLeader() }
-        let answer = try ProtoSystemAnswer(serializedBytes: bytes)
-        guard answer.failure == .none else {
-            throw WireFailure(.internalError, answer.failure.summary(answer.detail))
+        // The whole state is costly to read, and a refused node asks again at once.
+        let known = mirror.own.revision
+        if known > 0, request.revision == 0 || request.revision > known {
+            guard let recent = try await changes(since: known, call) else {
+                return await notLeader()
+            }
+            _ = try await admit(request, from: call.peer.role, to: recent)
         }
-        // The heartbeat's refusal alone would let an old gateway serve for a moment at each start.
-        let version = max(FeatureVersion.firstRelease, Int(request.featureVersion))
-        if let refusal = nodes.refusal(ofVersion: version) {
-            throw WireFailure(.forbidden, refusal)
+        guard let changes = try await changes(since: request.revision, call) else {
+            return await notLeader()
         }
-        let mark =
-            call.peer.role == .coordinator ? nil : try await review(request.seen, answer.changes)
+        let mark = try await admit(request, from: call.peer.role, to: changes)
         return .with { reply in
             reply.status = .done
             if let mark { reply.mark = mark }
-            if answer.changes.revision != request.revision || answer.changes.isFull {
-                reply.changes = answer.changes
+            if changes.revision != request.revision || changes.isFull {
+                reply.changes = changes
             }
             if request.livenessVersion != picture.version || request.leaderTerm != picture.term {
                 reply.liveness = picture.entries.map { .of($0, $1) }
@@ -78,6 +75,32 @@ final class WatchService: Sendable {
             reply.livenessVersion = picture.version
             reply.leaderTerm = picture.term
         }
+    }
+
+    /// - Returns: `nil` if this node does not lead.
+    private func changes(since revision: UInt64, _ call: ServerCall) async throws -> ProtoChanges? {
+        let query = ProtoSystemQuery.with { $0.getChanges.since = revision }
+        let outcome = await consensus.query(
+            .system, try query.serializedBytes(), deadline: call.deadline)
+        guard case .done(let bytes) = outcome else { return nil }
+        let answer = try ProtoSystemAnswer(serializedBytes: bytes)
+        guard answer.failure == .none else {
+            throw WireFailure(.internalError, answer.failure.summary(answer.detail))
+        }
+        return answer.changes
+    }
+
+    /// - Returns: The caller's next mark; `nil` for a coordinator.
+    /// - Throws: If the caller's binary is too old, or it has seen a newer catalogue.
+    private func admit(
+        _ request: ProtoWatchRequest, from role: NodeRole, to changes: ProtoChanges
+    ) async throws -> ProtoCatalogueMark? {
+        // The heartbeat's refusal alone would let an old gateway serve for a moment at each start.
+        let version = max(FeatureVersion.firstRelease, Int(request.featureVersion))
+        if let refusal = nodes.refusal(ofVersion: version) {
+            throw WireFailure(.forbidden, refusal)
+        }
+        return role == .coordinator ? nil : try await review(request.seen, changes)
     }
 
     /// Waits until each gateway has applied `revision` or has a stale view, which takes no longer
