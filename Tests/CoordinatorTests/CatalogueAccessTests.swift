@@ -39,7 +39,7 @@ import Wire
             .setMembership(.with { $0.membership = .draining }),
             .setMembership(.with { $0.membership = .member }),
             .setMembership(.with { $0.membership = .left }), .setHold(.init()),
-            .releaseHold(.init()),
+            .releaseHold(.init()), .beginBackup(.init()), .endBackupSchedule(.init()),
         ]
         for kind in administration { #expect(try senders(system: kind) == [.gateway], "\(kind)") }
         #expect(try senders(system: .deleteBucket(.init())) == [.gateway, .coordinator])
@@ -56,11 +56,12 @@ import Wire
             .putObject(.init()), .deleteObjects(.init()), .replaceHead(.init()),
             .createUpload(.init()), .putPart(.init()), .completeUpload(.init()),
             .abortUpload(.init()), .fenceBucket(.init()), .confirmFence(.init()),
+            .pinGarbage(.init()),
         ]
         for kind in objects { #expect(try senders(range: kind) == [.gateway], "\(kind)") }
         let ofLeader: [ProtoRangeCommand.OneOf_Kind] = [
             .garbageDone(.init()), .garbagePartsDone(.init()), .repairDone(.init()),
-            .raiseSweepFence(.init()),
+            .raiseSweepFence(.init()), .unpinGarbage(.init()),
         ]
         #expect(try senders(range: .raiseRules(.init())) == [.coordinator])
         for kind in ofLeader { #expect(try senders(range: kind).isEmpty, "\(kind)") }

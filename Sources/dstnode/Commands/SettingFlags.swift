@@ -85,6 +85,24 @@ struct SettingFlags: ParsableArguments {
     var sweepAge: String?
     @Option(help: "\(Setting.staleUploadsExpiry.summary)")
     var staleUploadsExpiry: String?
+    @Option(help: "\(Setting.upgradeFinalizeAfter.summary)")
+    var upgradeFinalizeAfter: String?
+    @Option(help: "\(Setting.backupTarget.summary)")
+    var backupTarget: String?
+    @Option(help: "\(Setting.backupInterval.summary)")
+    var backupInterval: String?
+    @Option(help: "\(Setting.backupKeep.summary)")
+    var backupKeep: String?
+    @Option(name: .customLong("backup-s3-endpoint"), help: "\(Setting.backupS3Endpoint.summary)")
+    var backupS3Endpoint: String?
+    @Option(name: .customLong("backup-s3-region"), help: "\(Setting.backupS3Region.summary)")
+    var backupS3Region: String?
+    @Option(name: .customLong("backup-s3-access-key"), help: "\(Setting.backupS3AccessKey.summary)")
+    var backupS3AccessKey: String?
+    @Option(
+        name: .customLong("backup-s3-secret-key-file"),
+        help: "A file with BACKUP_S3_SECRET_KEY. \(Setting.backupS3SecretKey.summary)")
+    var backupS3SecretKeyFile: String?
     @Option(help: "\(Setting.logLevel.summary)")
     var logLevel: String?
     @Option(help: "\(Setting.logFormat.summary)")
@@ -109,7 +127,11 @@ struct SettingFlags: ParsableArguments {
             (.logLevel, logLevel), (.logFormat, logFormat),
             (.discoveryDNSNames, discoveryDNSNames), (.discoveryDNSServer, discoveryDNSServer),
             (.discoveryPort, discoveryPort), (.discoveryAzureClientID, discoveryAzureClientId),
-            (.lifecycle, lifecycle),
+            (.lifecycle, lifecycle), (.upgradeFinalizeAfter, upgradeFinalizeAfter),
+            (.backupTarget, backupTarget), (.backupInterval, backupInterval),
+            (.backupKeep, backupKeep), (.backupS3Endpoint, backupS3Endpoint),
+            (.backupS3Region, backupS3Region), (.backupS3AccessKey, backupS3AccessKey),
+            (.backupS3SecretKey, backupS3SecretKeyFile),
         ]
         return Dictionary(
             uniqueKeysWithValues: all.compactMap { setting, text in
