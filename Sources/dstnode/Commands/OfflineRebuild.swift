@@ -183,8 +183,8 @@ struct OfflineRebuild {
         var text = """
 
             Done: \(configuration.label.printable) is now the only voter of cluster \
-            \(report.cluster), incarnation \(report.incarnation). The cluster is on hold: it serves \
-            requests, and background work deletes nothing.
+            \(report.cluster), incarnation \(report.incarnation). The cluster is on hold: it \
+            serves requests, and background work deletes nothing.
 
             """
         if report.finalizedUpgrade { text += "The pending upgrade was finalized.\n" }

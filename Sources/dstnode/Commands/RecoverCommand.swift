@@ -30,7 +30,7 @@ struct RecoverCommand: AsyncParsableCommand {
             let label = rebuild.configuration.label
             rebuild.explain(summary(of: survivor, named: label))
             try rebuild.confirm()
-            try await rebuild.commit(reason: "recovered from coordinator \(label)") {
+            try await rebuild.commit(reason: "survivor \(label)") {
                 try rebuild.core.stageSurvivor(survivor)
             }
         }
@@ -55,11 +55,10 @@ struct RecoverCommand: AsyncParsableCommand {
 
             This makes it the only voter, and removes all other coordinators permanently. If a \
             majority of them can still be started, start them instead.
-            What may be lost: changes that had not reached this coordinator, such as all since it \
-            last ran.
-              - Objects written by them are missing.
-              - Objects deleted or overwritten by them are listed again, and may be unreadable.
-              - Access keys and join tokens revoked by them are valid again.
+            What may be lost: every change since this coordinator last had contact with a leader.
+              - Objects and buckets written since are missing.
+              - Objects deleted or overwritten since are listed again, and may be unreadable.
+              - Access keys and join tokens revoked since are valid again; newer ones are unknown.
             Writes that were in flight, and were never acknowledged, may take effect.
             \(OfflineRebuild.upgradeNotice)
             """

@@ -49,7 +49,7 @@ struct RestoreCommand: AsyncParsableCommand {
             let time = Timestamp.iso8601(WallTime(milliseconds: manifest.createdMilliseconds))
             rebuild.explain(summary(of: stored, createdAt: time))
             try rebuild.confirm()
-            try await rebuild.commit(reason: "restored from backup \(manifest.id) of \(time)") {
+            try await rebuild.commit(reason: "backup \(manifest.id), created \(time)") {
                 try await extract(reader, into: rebuild.core)
             }
         }
