@@ -64,6 +64,8 @@ package struct HoldStatus: Codable, Sendable, Equatable {
     /// Not `nil`: the catalogue is older than nodes have seen, and requests are refused. Says why,
     /// and what to do.
     package var unresolvedRollback: String?
+    /// `true`: no leader responds, and `hold` is the last that was known.
+    package var isStale: Bool?
 
     package init(hold: HoldReport?, unresolvedRollback: String? = nil) {
         self.hold = hold

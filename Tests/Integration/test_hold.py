@@ -166,6 +166,7 @@ class WithoutQuorum(HoldCase):
         unknown = dict.fromkeys(("s1", "s2", "s3", "g1"), "unknown")
         self.assertEqual(states, {"c1": "up", "c2": "down", "c3": "down", **unknown})
         self.assertTrue(report["isStale"])
+        self.assertEqual(self.hold(), {"isStale": True})
 
     def test_status(self):
         """status names the missing coordinators, also through a restarted gateway"""
@@ -192,7 +193,7 @@ class WithoutQuorum(HoldCase):
         self.assertIn(survivor.address, said)
         self.gateway.kill()
         self.gateway.start()
-        self.assertIn(survivor.address, self.wait_status(2, "no coordinator answers"))
+        self.wait_status(2, f"no coordinator answers: {survivor.address} is unreachable\n")
 
         self.cluster.start()
         self.wait_status(0, "all is well")

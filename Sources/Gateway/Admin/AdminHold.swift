@@ -27,9 +27,12 @@ struct AdminHold: AdminRoute {
 
     private func status() async throws -> HoldStatus {
         if context.follower.isFresh { return watched }
-        let survey = try await context.surveyWithLeader()
-        return HoldStatus(
+        let survey = await ClusterSurvey.take(context.pool, context.follower)
+        guard survey.state.cluster != nil else { throw S3Error.noContact }
+        var status = HoldStatus(
             hold: HoldReport(survey.state.hold), unresolvedRollback: survey.unresolvedRollback)
+        status.isStale = survey.isStale ? true : nil
+        return status
     }
 
     private var watched: HoldStatus { HoldStatus(hold: HoldReport(context.follower.state.hold)) }

@@ -52,7 +52,7 @@ struct QuorumReport {
             guard let problem = survey.contactProblem else {
                 return ["this gateway is still looking for the coordinators: try again"]
             }
-            return ["no coordinator answers: \(problem)", start, restore]
+            return ["no coordinator answers: \(Self.shortened(problem))", start, restore]
         }
         let named = survey.replies.compactMap {
             $0.systemGroup.flatMap { NodeID(bytes: $0.leader) }
@@ -77,6 +77,16 @@ struct QuorumReport {
                 + "\(names(of: newestSurvivor)); if no coordinator's disk is left, run "
                 + "`dstnode restore` with a backup",
         ]
+    }
+
+    /// Drops the socket errors, which repeat each address twice. The gateway's log has them.
+    private static func shortened(_ problem: String) -> String {
+        problem.split(separator: "; ").map { part in
+            part.firstRange(of: ": unreachable (").map {
+                part[..<$0.lowerBound] + " is unreachable"
+            }
+                ?? part
+        }.joined(separator: "; ")
     }
 
     /// The responding coordinator that has committed the most entries.

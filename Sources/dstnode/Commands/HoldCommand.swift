@@ -86,6 +86,10 @@ struct HoldCommand: AsyncParsableCommand {
 /// The hold as people read it.
 enum HoldText {
     static func text(of status: HoldStatus) -> String {
+        if status.isStale == true {
+            return "no leader answers (see `dstnode status`); last known: "
+                + (status.hold?.explanation.first?.printable ?? "no hold is set")
+        }
         let lines = [status.unresolvedRollback].compactMap { $0 } + (status.hold?.explanation ?? [])
         return lines.isEmpty ? "no hold is set" : lines.map(\.printable).joined(separator: "\n")
     }
