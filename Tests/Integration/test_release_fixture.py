@@ -89,7 +89,19 @@ class ReleaseFixture(unittest.TestCase):
         self.check_token()
         self.sweep(chunks["live"])
         self.check_objects(self.cluster.s3())
+        self.finalize()
+        self.check_objects(self.cluster.s3())
         self.complete_upload()
+
+    def finalize(self):
+        """The newest feature version's schema is added to the release's catalogue."""
+
+        def is_final():
+            answer = self.cluster.dstnode("upgrade", "finalize", "--json")
+            assert answer.returncode == 0, answer.stderr
+            return not json.loads(answer.stdout)["isPending"]
+
+        wait_until("the upgrade is finalized", is_final, pause=0.5)
 
     def check_objects(self, s3):
         buckets = [bucket["Name"] for bucket in s3.list_buckets()["Buckets"]]
