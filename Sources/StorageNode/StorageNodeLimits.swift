@@ -51,9 +51,8 @@ package enum StorageNodeLimits {
     /// Unreferenced chunks that a round keeps in memory until it has counted all: 4 MiB.
     static var sweepRememberedMax: Int { ProcessDoors.limit(262_144, tight: 2) }
     /// The sweep brake engages at this many unreferenced chunks, if they are also this share of the
-    /// node's chunks. The longest interrupted PUT leaves 640 at full speed.
-    static let brakeChunksMin = 1_000
-    static let brakePercent = 1
+    /// node's chunks. The longest interrupted PUT leaves 640; the second pair is for small nodes.
+    static let brakeThresholds = [(chunks: 1_000, percent: 1), (chunks: 100, percent: 50)]
     /// Ids in one `chunk.probe`, and in one listing of `chunk.owners`.
     static let chunksPerProbe = 1_000
     static let chunksPerInventoryPage = 1_000
@@ -83,8 +82,8 @@ package enum StorageNodeLimits {
             sweepBatch <= min(ChunkStoreLimits.deleteCountMax, ChunkStoreLimits.listCountMax),
             "a batch of a sweep is listed and deleted at once")
         precondition(
-            brakeChunksMin > Limits.partBytesMax / Limits.chunkBytesMax,
-            "one interrupted PUT does not engage the brake")
+            brakeThresholds[0].chunks > Limits.partBytesMax / Limits.chunkBytesMax,
+            "one interrupted PUT does not engage the brake of a large node")
         precondition(trustPercent < 100, "a node doubts its map before it is given up")
         precondition(sweepPauseMin <= sweepPauseMax, "sweeps have a pause")
         precondition(scrubPauseMin <= scrubPauseMax, "scrubs have a pause")

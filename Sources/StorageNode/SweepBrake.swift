@@ -21,8 +21,9 @@ struct SweepBrake: Equatable, Sendable {
     }
 
     var isEngaged: Bool {
-        unexplainedCount >= StorageNodeLimits.brakeChunksMin
-            && unexplainedCount * 100 >= storedCount * StorageNodeLimits.brakePercent
+        StorageNodeLimits.brakeThresholds.contains {
+            unexplainedCount >= $0.chunks && unexplainedCount * 100 >= storedCount * $0.percent
+        }
     }
 
     /// A release of the hold accepts the loss of the chunks that were written before it.

@@ -119,7 +119,7 @@ class Sweep(ClusterCase):
 
 
 class Brake(ClusterCase):
-    # The brake engages at 1,000 chunks.
+    # More than one batch of the sweep.
     KEYS = [f"k{number}" for number in range(1020)]
 
     @classmethod

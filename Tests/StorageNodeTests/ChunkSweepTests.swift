@@ -244,7 +244,7 @@ import Testing
             cluster.tombstones.withLock { $0 = Set(old[..<50]) }
             try await sweep.round()
             #expect(sweep.lastCount.problem(in: sweep.map())?.contains("1000 of 1050") == true)
-            cluster.tombstones.withLock { $0 = Set(old[..<51]) }
+            cluster.tombstones.withLock { $0 = Set(old[..<526]) }
             try await sweep.round()
             #expect(sweep.lastCount.problem(in: sweep.map()) == nil)
             #expect(try stored(old, in: store) == [])

@@ -14,7 +14,8 @@ import Testing
     }
 
     @Test(arguments: [
-        (0, 0, false), (999, 999, false), (1_000, 1_000, true), (1_000, 100_000, true),
+        (0, 0, false), (99, 99, false), (100, 200, true), (100, 201, false), (999, 2_000, false),
+        (1_000, 100_000, true),
         (1_000, 100_001, false), (99_999, 10_000_000, false), (100_000, 10_000_000, true),
     ])
     func `it takes both a count and a share`(unexplained: Int, stored: Int, isEngaged: Bool) {
