@@ -109,8 +109,8 @@ package struct ClusterReport: Codable, Sendable, Equatable {
     package var hold: HoldReport?
     /// `nil` while no leader responds.
     package var upgrade: UpgradeReport?
-    /// `true`: no leader vouches for this report. Nodes and partitions are the last that were known,
-    /// and only the coordinators' states are current.
+    /// `true`: no leader vouches for this report. Nodes and partitions are the last that were
+    /// known, and only the coordinators' states are current.
     package var isStale: Bool?
 
     package init(

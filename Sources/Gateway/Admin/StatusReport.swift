@@ -40,9 +40,9 @@ enum StatusReport {
         // Its advice does not apply while requests are refused.
         let isServing = !survey.isStale && survey.unresolvedRollback == nil
         general += hold?.explanation.prefix(isServing ? .max : 1) ?? []
+        let reported = survey.replies.first.flatMap { ClusterID(bytes: $0.cluster) }
         var report = ClusterReport(
-            cluster: (state.cluster ?? survey.replies.first.flatMap { ClusterID(bytes: $0.cluster) })?
-                .hex ?? "",
+            cluster: (state.cluster ?? reported)?.hex ?? "",
             name: state.clusterName.isEmpty
                 ? survey.replies.first?.clusterName ?? "" : state.clusterName,
             epoch: state.epoch.rawValue, replicationFactor: UInt32(state.replicationFactor),

@@ -15,9 +15,10 @@ enum NodeTable {
             var row = [node.label, node.role, node.zone, node.address, state(of: node)]
             if node.role == "storage" {
                 row.append("\(node.partitions)")
-                row += [node.usedBytes, node.capacityBytes].map {
-                    ByteSize.format(Int(clamping: $0))
-                }
+                // Without a leader nothing is known of its disk, and 0 would look like data loss.
+                let isKnown = node.state != "unknown"
+                row.append(isKnown ? ByteSize.format(Int(clamping: node.usedBytes)) : "-")
+                row.append(ByteSize.format(Int(clamping: node.capacityBytes)))
             } else {
                 row += ["-", "-", "-"]
             }
