@@ -267,6 +267,10 @@ package final class ClusterFollower: Sendable {
             case .deadlinePassed: return .timedOut("\(error)")
             case .remote(let failure) where failure.code == .deadlinePassed:
                 return .timedOut("\(error)")
+            case .remote(let failure) where failure.code == .forbidden:
+                // A refusal ends the view at once: a write acknowledged now could be lost.
+                shared.withLock { $0.heardAt = nil }
+                return .failed("\(error)")
             default: return .failed("\(error)")
             }
         }

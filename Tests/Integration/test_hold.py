@@ -144,8 +144,8 @@ class Hold(HoldCase):
             node.start()
         said = self.wait_status(2, "dstnode hold set --accept-rollback")
         self.assertIn(f"{survivor.name} ({survivor.address})", said)
-        self.assertIn(survivor.name, self.hold()["unresolvedRollback"])
         wait_until("the gateway is not ready", lambda: not self.gateway.is_ready())
+        self.assertIn(survivor.name, self.hold()["unresolvedRollback"])
         self.assert_unavailable()
         self.assertIn("503", self.dstnode("hold", "release", code=1))
         for _ in range(2):

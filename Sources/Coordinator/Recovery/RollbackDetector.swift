@@ -92,11 +92,17 @@ actor RollbackDetector {
             !Mutation.isOn(.rollbackUnnoticed)
         {
             suspect = suspect.map { RollbackPlan.merged($0, seen) } ?? seen
-            guard seen.timeline == changes.timeline, finding == nil,
-                await isMerelyLagging(behind: seen, survey)
-            else { throw WireFailure(.unavailable, unresolved ?? Self.lead) }
+            if seen.timeline > changes.timeline
+                || survey.lacking.contains(where: consensus.isLeader)
+            {
+                throw WireFailure(.forbidden, unresolved ?? Self.lead)
+            }
+            if finding == nil, await !isMerelyLagging(behind: seen, survey) {
+                throw WireFailure(
+                    .unavailable, "no coordinator that answers has what this node has seen")
+            }
         }
-        if let unresolved { throw WireFailure(.unavailable, unresolved) }
+        if let unresolved { throw WireFailure(.forbidden, unresolved) }
         return RollbackPlan.advanced(seen, by: survey, featureVersion: changes.featureVersion)
     }
 
@@ -152,7 +158,6 @@ actor RollbackDetector {
     /// for the ranges' leaders, so a failover takes no longer for it.
     private func isMerelyLagging(behind mark: ProtoCatalogueMark, _ survey: LogSurvey) async -> Bool
     {
-        if survey.lacking.contains(where: consensus.isLeader) { return false }
         let positions = mark.positions.filter {
             survey.lacking.contains(RangeID(rawValue: $0.range))
                 && heldElsewhere[$0.range, default: 0] < $0.index
