@@ -42,7 +42,7 @@ class Damage(ComposeCase):
             return [text for text in said if "lost their segment file" in text]
 
         said = self.wait_until("the status says that chunks were lost", is_said, 60, 0.3)
-        self.assertIn("empty disk", said[0])
+        self.assertIn("replace its disk", said[0])
         self.assertIn(said[0], node.logs())
         # As it says. The new one is filled from disks of which one has rotted.
         self.give_empty_disk("storage-2")

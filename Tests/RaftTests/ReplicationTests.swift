@@ -74,6 +74,8 @@ import Testing
         group.run(milliseconds: 500)
         let last = group[1].lastPosition
         for number in 1...3 { group.crash(number) }
+        // A power cut: nothing is applied any more, and only this says what was committed.
+        group.members[0].disk.committed = last
         (group.members[1].disk, group.members[2].disk) = (older[0], older[1])
         for number in 2...3 { group.restart(number) }
         group.run(milliseconds: 5_000)
