@@ -44,8 +44,8 @@ package struct HoldReport: Codable, Sendable, Equatable {
             return [
                 "writes since that \(source) are missing, objects deleted since may be listed but "
                     + "unreadable, and keys and tokens revoked since are valid again",
-                "storage nodes that were replaced since are listed as down: remove them with "
-                    + "`dstnode node remove --force`",
+                "storage nodes that were replaced since are listed as down; once their disks are "
+                    + "gone, remove them with `dstnode node remove --force`",
                 next,
             ]
         case "recover":

@@ -5,6 +5,8 @@ import Synchronization
 /// Each restore or recovery begins a new incarnation. Coordinators of an earlier one may still form
 /// a quorum under the same cluster id, so no call but a probe passes to or from them.
 package final class Incarnation: Sendable {
+    fileprivate static let refusal = "was superseded by a restore or recovery"
+
     private let number = Atomic<UInt64>(0)
 
     package init() {}
@@ -20,7 +22,14 @@ extension WireConnection {
         guard peerIncarnation < own.value, peer?.role == .coordinator, peerCluster != nil,
             method != .formationProbe
         else { return nil }
-        return "a coordinator of incarnation \(peerIncarnation) was superseded by a restore or "
-            + "recovery (incarnation \(own.value))"
+        return "a coordinator of incarnation \(peerIncarnation) \(Incarnation.refusal) "
+            + "(incarnation \(own.value))"
+    }
+}
+
+extension WireError {
+    /// Whether this node refused the call because the peer is of an earlier incarnation.
+    package var isPeerSuperseded: Bool {
+        if case .refused(let text) = self { text.contains(Incarnation.refusal) } else { false }
     }
 }

@@ -53,6 +53,14 @@ import Testing
         #expect(text.contains("`dstnode recover` on c1"))
     }
 
+    @Test func `coordinators from before a restore are named as such`() {
+        var survey = ClusterSurvey([], watched: ClusterState(), isFresh: false)
+        let node = NodeID(high: 0, low: 1)
+        (survey.superseded, survey.addresses) = ([node], [node: "host1:9000"])
+        let text = StatusReport.make(survey).problems.joined(separator: "\n")
+        #expect(text.contains("before the last restore or recovery: \(node) (host1:9000)"))
+    }
+
     @Test func `recovery is not advised while a quorum may exist`() {
         let partitioned = problems([reply(from: 1, leader: 2)])
         #expect(partitioned.contains("leader, c2 (host2:9000), does not answer"))

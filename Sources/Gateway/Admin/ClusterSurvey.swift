@@ -18,6 +18,8 @@ struct ClusterSurvey {
     var contactProblem: String?
     /// Addresses of coordinators that ``state`` may lack.
     var addresses: [NodeID: String] = [:]
+    /// Coordinators that run on a catalogue from before the last restore or recovery.
+    var superseded: Set<NodeID> = []
 
     /// Neither a leader nor the watch vouches for ``state``.
     var isStale: Bool { leader == nil && !isFresh }
@@ -67,7 +69,7 @@ struct ClusterSurvey {
     static func take(_ pool: WirePool, _ follower: ClusterFollower) async -> ClusterSurvey {
         var asked = Set(follower.state.nodes(of: .coordinator).filter(\.isMember).map(\.id))
         if !follower.isFresh { asked.formUnion(follower.coordinators) }
-        var replies = await collect(asked, pool, within: GatewayLimits.statusDeadline)
+        var (replies, superseded) = await collect(asked, pool, within: GatewayLimits.statusDeadline)
         var survey = ClusterSurvey(replies, watched: follower.state, isFresh: follower.isFresh)
         // Discovery may find only some, and these name the others.
         let others = survey.state.nodes(of: .coordinator).filter {
@@ -77,9 +79,12 @@ struct ClusterSurvey {
             for node in others where follower.addresses.address(of: node.id) == nil {
                 follower.addresses.set(node.address, of: node.id)
             }
-            replies += await collect(others.map(\.id), pool, within: secondRound)
+            let more = await collect(others.map(\.id), pool, within: secondRound)
+            replies += more.replies
+            superseded.formUnion(more.superseded)
             survey = ClusterSurvey(replies, watched: follower.state, isFresh: follower.isFresh)
         }
+        survey.superseded = superseded
         survey.contactProblem = follower.problem
         for id in asked { survey.addresses[id] = follower.addresses.address(of: id) }
         return survey
@@ -87,19 +92,27 @@ struct ClusterSurvey {
 
     private static func collect(
         _ nodes: some Sequence<NodeID>, _ pool: WirePool, within timeout: TimeAmount
-    ) async -> [ProtoStatusReply] {
+    ) async -> (replies: [ProtoStatusReply], superseded: Set<NodeID>) {
         let deadline = pool.now + timeout
-        return await withTaskGroup(of: ProtoStatusReply?.self) { group in
+        return await withTaskGroup(of: (ProtoStatusReply?, NodeID?).self) { group in
             for node in nodes {
                 group.addTask {
-                    // The report names each coordinator that did not respond.
-                    try? await pool.call(
-                        .status, to: node, ProtoStatusRequest(), deadline: deadline)
+                    do throws(WireError) {
+                        let reply: ProtoStatusReply = try await pool.call(
+                            .status, to: node, ProtoStatusRequest(), deadline: deadline)
+                        return (reply, nil)
+                    } catch {
+                        // The report names each coordinator that did not respond.
+                        return (nil, error.isPeerSuperseded ? node : nil)
+                    }
                 }
             }
-            var replies: [ProtoStatusReply] = []
-            for await reply in group { if let reply { replies.append(reply) } }
-            return replies
+            var (replies, superseded) = ([ProtoStatusReply](), Set<NodeID>())
+            for await (reply, node) in group {
+                if let reply { replies.append(reply) }
+                if let node { superseded.insert(node) }
+            }
+            return (replies, superseded)
         }
     }
 }

@@ -44,6 +44,14 @@ struct QuorumReport {
         let start =
             "next: start the missing coordinators on their own disks; if they are running, check "
             + "the network"
+        if responding.isEmpty, !survey.superseded.isEmpty {
+            return [
+                "these coordinators are refused, because their catalogue is from before the last "
+                    + "restore or recovery: \(names(of: survey.superseded))",
+                "next: put the newer data directories back; or, to go on from this catalogue, stop "
+                    + "all coordinators and run `dstnode recover` on one of them",
+            ]
+        }
         if responding.isEmpty {
             let restore =
                 "if all disks are gone but one, run `dstnode recover` on that coordinator; if all "
