@@ -18,6 +18,7 @@ let catalogueTargets = [
 private struct MemoryStore {
     let machine: any StoreMachine
     let connection: SQLiteConnection
+    private let firstTables: [String]
     /// Gives a command an id and a time where it has none.
     let complete: ([UInt8], _ number: UInt64) -> [UInt8]?
 
@@ -29,17 +30,26 @@ private struct MemoryStore {
         do {
             connection = try SQLiteConnection(path: ":memory:", mode: .readWrite, cacheKiB: 4096)
             try StoreSchema.create(on: connection, machine: machine, identity: 1)
+            firstTables = try Self.tables(of: connection)
         } catch {
             preconditionFailure("no store in memory: \(error)")
         }
     }
 
     /// Rows are fewer than an input has bytes: to delete them is faster than a new store.
+    /// Tables that a feature version added go with it.
     func empty() throws(SQLiteError) {
+        for name in try Self.tables(of: connection) {
+            try connection.execute(
+                firstTables.contains(name) ? "DELETE FROM \(name)" : "DROP TABLE \(name)")
+        }
+    }
+
+    private static func tables(of connection: SQLiteConnection) throws(SQLiteError) -> [String] {
         var names: [String] = []
         let rows = try connection.prepare("SELECT name FROM sqlite_schema WHERE type = 'table'")
         while try rows.step() { names.append(rows.text(0)) }
-        for name in names { try connection.execute("DELETE FROM \(name)") }
+        return names
     }
 }
 
@@ -234,7 +244,23 @@ private enum CatalogueSeeds {
             startUpload + putPart + parts + uploads + completeUpload + read + delete + garbage
                 + partsDone + done,
             fence + confirm + sweep + rules + put, put + head + get,
+            pinning(putChunked + putChunked + garbage),
         ]
+    }
+
+    private static func pinning(_ steps: [UInt8]) -> [UInt8] {
+        let raise = command { $0.raiseRules.version = UInt32(FeatureVersion.recovery) }
+        let pin = command { $0.pinGarbage.backup = "b" }
+        let list = question { $0.listPins = ProtoListPins() }
+        return raise + pin + steps + list + command { $0.unpinGarbage.backup = "b" }
+    }
+
+    private static var recovery: [UInt8] {
+        let raise = change { $0.raiseRules.version = UInt32(FeatureVersion.recovery) }
+        let hold = change { $0.setHold.reason = "why" }
+        let backup = change { $0.beginBackup.record.id = "b" }
+        let timeline = change { $0.beginTimeline.timeline = 9 }
+        return raise + hold + backup + timeline + change { $0.releaseHold.timeline = 9 }
     }
 
     private static func change(_ fill: (inout ProtoSystemCommand) -> Void) -> [UInt8] {
@@ -285,7 +311,7 @@ private enum CatalogueSeeds {
         let drop = change { $0.deleteBucket.id = 7 }
         return [
             start + putNode + assign + changes, bucket + drop + changes,
-            key + token + changes + putNode + leave + changes,
+            key + token + changes + putNode + leave + changes, start + recovery + changes,
         ]
     }
 }
