@@ -30,18 +30,26 @@ extension ClusterWorld {
     /// - Parameter plan: What goes wrong.
     /// - Throws: ``WorldViolation``.
     package func live(_ plan: [Disaster], troubleFor milliseconds: UInt64) throws -> WorldReport {
+        if let procedure = scenario.recovery {
+            // Without ``WorldTrouble``, whose background faults a drill would never heal.
+            let drill = RecoveryDrill(self)
+            return try explaining({ try drill.run(procedure) }, by: { drill.diary })
+        }
         let trouble = WorldTrouble(
             time, network, nodes, scenario, watch,
             inspect: { [unowned self] in inspect(isDeep: $0) })
-        let drill = scenario.recovery.map { (procedure: $0, steps: RecoveryDrill(self)) }
+        return try explaining({ try live(plan, trouble, milliseconds) }, by: { trouble.diary })
+    }
+
+    private func explaining(
+        _ run: () throws -> WorldReport, by diary: () -> [String]
+    ) throws -> WorldReport {
         do {
-            if let drill { return try drill.steps.run(drill.procedure) }
-            return try live(plan, trouble, milliseconds)
+            return try run()
         } catch let broken as Broken {
             throw WorldViolation(
                 seed: seed, scenario: scenario.name, milliseconds: time.now / 1_000_000,
-                text: broken.text.replacing(home + "/", with: ""),
-                diary: drill?.steps.diary ?? trouble.diary)
+                text: broken.text.replacing(home + "/", with: ""), diary: diary())
         }
     }
 
