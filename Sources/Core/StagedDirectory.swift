@@ -25,7 +25,7 @@ package struct StagedDirectory: Sendable {
 
     package var exists: Bool { FileManager.default.fileExists(atPath: stagingPath) }
 
-    /// Whether the old content was given up, and the new one is not yet in place.
+    /// Whether the replacement is committed, and the new content is not yet in place.
     package var isCommitted: Bool {
         get throws(DataDirectoryError) {
             try DataDirectory.identityBytes(in: path).map { $0.elementsEqual(Self.marker) } ?? false
