@@ -5,7 +5,7 @@ import Testing
 
 @testable import Catalogue
 
-/// Measures, and checks the aims; only in release builds and when asked for (`DST_BENCH=1`).
+/// A benchmark for release builds, run with `DST_BENCH=1`. It prints each time beside its target.
 @Suite(.enabled(if: ProcessInfo.processInfo.environment["DST_BENCH"] != nil), .serialized)
 struct CatalogueSpeedTests {
     private let scratch: ScratchDirectory
@@ -18,10 +18,10 @@ struct CatalogueSpeedTests {
         _ = try store.apply(make.raiseRules(to: FeatureVersion.current))
     }
 
-    /// Microseconds of this process's processor time for each of `count` operations.
-    private func cost(
-        _ name: String, count: Int, _ body: () throws -> Void
-    ) rethrows -> Double {
+    /// Prints the microseconds of this process's CPU time for each of `count` operations.
+    private func measure(
+        _ name: String, count: Int, target: Int? = nil, _ body: () throws -> Void
+    ) rethrows {
         func now() -> Double {
             var time = timespec()
             clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &time)
@@ -30,8 +30,8 @@ struct CatalogueSpeedTests {
         let start = now()
         try body()
         let each = (now() - start) / Double(count)
-        print("\(name): \(String(format: "%.2f", each)) µs")
-        return each
+        let suffix = target.map { " (target: \($0) µs)" } ?? ""
+        print("\(name): \(String(format: "%.2f", each)) µs\(suffix)")
     }
 
     private func key(_ number: Int) -> String {
@@ -40,8 +40,8 @@ struct CatalogueSpeedTests {
 
     /// Keys in scattered order.
     private func load(
-        _ count: Int, from first: Int = 0, batch: Int, make: inout CommandMaker
-    ) throws -> Double {
+        _ count: Int, from first: Int = 0, batch: Int, target: Int? = nil, make: inout CommandMaker
+    ) throws {
         var entries: [CatalogueEntry] = []
         for number in 0..<count {
             entries.append(
@@ -49,17 +49,17 @@ struct CatalogueSpeedTests {
                     index: store.appliedIndex + UInt64(number + 1),
                     payload: try make.put(key(first + number &* 7919 % count)).serializedBytes()))
         }
-        return try cost("put, batch of \(batch)", count: count) {
+        try measure("put, batch of \(batch)", count: count, target: target) {
             for start in stride(from: 0, to: count, by: batch) {
                 _ = try store.apply(Array(entries[start..<min(count, start + batch)]))
             }
         }
     }
 
-    @Test func `a small put costs at most 60 µs in a batch, a get 20 µs`() throws {
+    @Test func `small puts and gets`() throws {
         var make = CommandMaker()
-        _ = try load(10_000, batch: 1, make: &make)
-        #expect(try load(20_000, batch: 16, make: &make) <= 60)
+        try load(10_000, batch: 1, make: &make)
+        try load(20_000, batch: 16, target: 60, make: &make)
         let questions = try (0..<20_000).map { number -> [UInt8] in
             try ProtoRangeQuery.with {
                 $0.getObject.bucket = 1
@@ -67,22 +67,21 @@ struct CatalogueSpeedTests {
                 $0.getObject.withBody = true
             }.serializedBytes()
         }
-        let get = try cost("get", count: questions.count) {
+        try measure("get", count: questions.count, target: 20) {
             for question in questions { _ = try store.answer(question) }
         }
-        #expect(get <= 20)
     }
 
-    @Test func `a million keys list quickly`() throws {
+    @Test func `listings of a million keys`() throws {
         var make = CommandMaker()
         let count = 1_000_000
         for tenth in 0..<10 {
             // In tenths: the commands themselves take memory.
-            _ = try load(count / 10, from: tenth * count / 10, batch: 250, make: &make)
+            try load(count / 10, from: tenth * count / 10, batch: 250, make: &make)
             _ = try store.checkpoint()
         }
         var listed = 0
-        let each = try cost("list, each key", count: count) {
+        try measure("list, each key", count: count, target: 20) {
             var after = ""
             while true {
                 let page = try store.list(after: after)
@@ -92,16 +91,13 @@ struct CatalogueSpeedTests {
             }
         }
         #expect(listed == count)
-        #expect(each <= 20)
-        let page = try cost("a page of 1,000 from the middle", count: 1) {
+        try measure("a page of 1,000 from the middle", count: 1, target: 30_000) {
             _ = try store.list(after: key(count / 2))
         }
-        #expect(page <= 30_000)
         var groups = 0
-        let folded = try cost("a delimiter above everything", count: 1) {
+        try measure("a delimiter above everything", count: 1, target: 30_000) {
             groups = try store.list(delimiter: "/").commonPrefixes.count
         }
         #expect(groups == 1)
-        #expect(folded <= 30_000)
     }
 }

@@ -4,12 +4,10 @@ import Testing
 
 @testable import Cloud
 
-/// Lists of 2,000 instances. How long parsing takes, `test_formation.py` looks at.
-@Suite(.serialized) struct LongListTests {
+/// Lists of 2,000 instances. `test_formation.py` counts the instructions of parsing them.
+@Suite(.serialized, .timeLimit(.minutes(5))) struct LongListTests {
     private static let count = 1000
     private static let grownMax = 20 << 20
-    /// Far from what it takes: for what never ends.
-    private static let durationMax = Duration.seconds(60)
 
     /// One page of EC2 as long as it really is: a tenth of it matters.
     private static func ec2Page() -> CloudReply {
@@ -76,11 +74,9 @@ import Testing
         let (ec2, gcp) = (Self.ec2Page(), Self.gcpPage(500))
         let azure = Self.azurePages(2 * Self.count)
         let before = try Self.peak()
-        let begun = ContinuousClock.now
         for _ in 0..<2 { #expect(try AWSInstances.page(ec2, "h").instances.count == Self.count) }
         for _ in 0..<4 { #expect(try GCPInstances.page(gcp, "h").instances.count == 500) }
         #expect(try Self.azure(azure).count == 2 * Self.count)
-        #expect(ContinuousClock.now - begun < Self.durationMax)
         let grown = try Self.peak() - before
         #expect(grown < Self.grownMax, "\(grown / 1024) KiB")
     }

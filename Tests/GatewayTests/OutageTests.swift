@@ -15,7 +15,7 @@ import Testing
     /// Coordinators c1 to c3, and storage node s4.
     private let changes = ProtoChanges.with { changes in
         changes.revision = 5
-        changes.featureVersion = 3
+        changes.featureVersion = UInt32(FeatureVersion.current)
         changes.nodes = (1...UInt64(4)).map { number in
             .with {
                 $0.id = id(number)
@@ -23,7 +23,7 @@ import Testing
                 $0.label = (number < 4 ? "c" : "s") + "\(number)"
                 $0.address = "host\(number):9000"
                 $0.membership = .member
-                $0.rules = number == 4 ? 0 : 3
+                $0.rules = number == 4 ? 0 : UInt32(FeatureVersion.current)
             }
         }
     }

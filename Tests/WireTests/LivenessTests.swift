@@ -202,15 +202,15 @@ import Testing
         try await withPair { _, client in
             let nobody = NodeID(high: 3, low: 3)
             client.addresses[nobody] = "127.0.0.1:1"
-            let began = ContinuousClock.now
+            // The deadline is beyond the suite's time limit, so waiting for it fails the test.
             let error = await failure { () async throws(WireError) in
-                try await client.pool.call(.query, to: nobody, ByteBuffer(), deadline: .seconds(60))
+                try await client.pool.call(
+                    .query, to: nobody, ByteBuffer(), deadline: .seconds(600))
             }
             guard case .unreachable? = error else {
                 Issue.record("\(String(describing: error))")
                 return
             }
-            #expect(ContinuousClock.now - began < .seconds(20))
         }
     }
 

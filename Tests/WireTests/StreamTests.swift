@@ -309,30 +309,26 @@ import Testing
         var routes = Self.sending()
         routes.on(.query) { $0.reply($0.message) }
         try await withPair(routes: routes) { server, client in
-            let isDone = Tally()
-            try await withThrowingTaskGroup(of: Void.self) { group in
-                for _ in 0..<2 {
-                    group.addTask {
-                        while isDone.value == 0 {
-                            let stream = client.pool.read(
-                                .chunkRead, to: server.id, ByteBuffer(integer: 4 << 20),
-                                deadline: .seconds(60))
-                            while try await stream.next() != nil {}
-                        }
-                    }
-                }
-                var times: [Duration] = []
-                for _ in 0..<30 {
-                    let began = ContinuousClock.now
-                    _ = try await client.pool.call(
-                        .query, to: server.id, ByteBuffer(), deadline: .seconds(10))
-                    times.append(ContinuousClock.now - began)
-                }
-                isDone.add(1)
-                try await group.waitForAll()
-                // Behind a bulk stream's windows it would be far slower; generous all the same,
-                // because other suites run at the same time on few cores.
-                #expect(times.sorted()[15] < .seconds(1), "\(times)")
+            // Unread streams fill their windows on both bulk connections.
+            let bytes = 16 << 20
+            var streams: [ClientStream] = []
+            for _ in 0..<2 {
+                let stream = client.pool.read(
+                    .chunkRead, to: server.id, ByteBuffer(integer: bytes), deadline: .seconds(100))
+                _ = try await stream.reply()
+                streams.append(stream)
+            }
+            #expect(client.pool.counters.connectionsMade.load(ordering: .relaxed) == 2)
+            for _ in 0..<30 {
+                _ = try await client.pool.call(
+                    .query, to: server.id, ByteBuffer(), deadline: .seconds(60))
+            }
+            // Control has its own connection, so it never queues behind bulk data.
+            #expect(client.pool.counters.connectionsMade.load(ordering: .relaxed) == 3)
+            for stream in streams {
+                var received = 0
+                while let piece = try await stream.next() { received += piece.readableBytes }
+                #expect(received == bytes)
             }
         }
     }
