@@ -20,7 +20,7 @@ die() {
     exit 1
 }
 
-help() { sed -n '2,/^[^#]/{/^#/s/^# \{0,1\}//p}' "$0"; }
+help() { sed -n '2,/^[^#]/{/^#/s/^# \{0,1\}//p;}' "$0"; }
 
 # Compose 2 is a plugin of the docker command, compose 1 a command of its own.
 find_compose() {
