@@ -38,6 +38,9 @@ retry() {
 # capture COMMAND...: runs it with its output in $output.
 capture() { output=$("$@" 2>&1 </dev/null); }
 
+# contains NAMES NAME: each of NAMES follows a space.
+contains() { [[ "$1 " == *" $2 "* ]]; }
+
 require_command() { command -v "$1" >/dev/null || die "$1: command not found"; }
 
 # wait_until_well COMMAND...: a cluster that does not become healthy keeps its other machines.

@@ -36,6 +36,8 @@ locals {
     dst-role    = role
   }) }
 
+  shutdown_periods = var.graceful_shutdown ? [var.drain_timeout_s] : []
+
   # Stateful groups have a fixed size.
   counts = { coordinator = var.coordinator_count, storage = var.storage_count }
 }
@@ -113,10 +115,13 @@ resource "google_compute_region_instance_template" "node" {
   scheduling {
     automatic_restart = true
 
-    graceful_shutdown {
-      enabled = true
-      max_duration {
-        seconds = var.drain_timeout_s
+    dynamic "graceful_shutdown" {
+      for_each = local.shutdown_periods
+      content {
+        enabled = true
+        max_duration {
+          seconds = graceful_shutdown.value
+        }
       }
     }
   }
@@ -229,8 +234,10 @@ resource "google_compute_region_instance_group_manager" "gateway" {
     port = 9000
   }
 
+  # The group would judge an update by /health, which passes before a node has joined. So ./roll replaces
+  # the gateways, after the other roles and by their readiness.
   update_policy {
-    type                  = "PROACTIVE"
+    type                  = "OPPORTUNISTIC"
     minimal_action        = "REPLACE"
     replacement_method    = "SUBSTITUTE"
     max_surge_fixed       = length(var.zones)

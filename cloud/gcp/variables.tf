@@ -214,6 +214,12 @@ variable "s3_region" {
   default     = ""
 }
 
+variable "graceful_shutdown" {
+  description = "Whether a machine waits drain_timeout_s before it stops. Set it to false if Google refuses the setting; nodes then stop without draining."
+  type        = bool
+  default     = true
+}
+
 variable "drain_timeout_s" {
   description = "How long the cloud waits for a leaving node to drain, before it is stopped."
   type        = number

@@ -28,7 +28,8 @@ VARIABLES = {
 
 # conda-forge has no google-beta. The module needs it only for graceful_shutdown.
 BETA_ONLY = re.compile(
-    r'^( *)(google-beta = |graceful_shutdown |run "graceful_shutdown" |provider "google-beta" )'
+    r'^( *)(google-beta = |run "graceful_shutdown" |provider "google-beta" '
+    r'|dynamic "graceful_shutdown" (?=\{\s+for_each = local.shutdown_periods\n))'
     r"\{\n.*?^\1\}\n"
     r'|^ *(provider += google-beta|(mock_)?provider "google-beta" \{\})\n',
     re.MULTILINE | re.DOTALL,

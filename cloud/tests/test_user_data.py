@@ -105,7 +105,10 @@ class UserDataTests(unittest.TestCase):
                 "vpc_id", "subnet_ids", "key_name", "kms_key", "warmup_s", "certificate_arn",
                 "launch_timeout_s", "load_balancer_subnet_ids", "refresh_on_apply", "session_manager",
             },
-            "gcp": {"project", "region", "zones", "network_id", "subnet_id", "boot_disk_type"},
+            "gcp": {
+                "project", "region", "zones", "network_id", "subnet_id", "boot_disk_type",
+                "graceful_shutdown",
+            },
             "azure": {
                 "resource_group", "location", "zones", "subnet_id", "key_vault_id",
                 "admin_ssh_public_key", "package_container_id",

@@ -45,6 +45,18 @@ run "stateful" {
     error_message = "Nothing replaces several stateful machines at once by itself."
   }
   assert {
+    condition     = google_compute_region_instance_group_manager.gateway.update_policy[0].type == "OPPORTUNISTIC"
+    error_message = "An apply must not replace gateways: the group cannot tell whether a new one serves."
+  }
+  assert {
+    condition     = google_compute_region_backend_service.gateway.name == "c1-gateway" && output.groups["gateway"] == "c1-gateway"
+    error_message = "roll recognizes the gateways, and finds their backend service, by the group's name."
+  }
+  assert {
+    condition     = one(local.shutdown_periods) == 840
+    error_message = "Graceful shutdown is on by default."
+  }
+  assert {
     condition     = google_compute_region_instance_group_manager.stateful["coordinator"].target_size == 3 && google_compute_region_instance_group_manager.stateful["storage"].target_size == 5
     error_message = "Stateful groups have a fixed size."
   }
@@ -96,6 +108,18 @@ run "graceful_shutdown" {
     condition = alltrue([for t in google_compute_region_instance_template.node :
     t.scheduling[0].graceful_shutdown[0].enabled && t.scheduling[0].graceful_shutdown[0].max_duration[0].seconds == 840])
     error_message = "Machines wait for their node to drain."
+  }
+}
+
+run "without_graceful_shutdown" {
+  command = plan
+  variables {
+    graceful_shutdown = false
+  }
+
+  assert {
+    condition     = length(local.shutdown_periods) == 0
+    error_message = "The templates must omit the block."
   }
 }
 
