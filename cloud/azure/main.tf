@@ -140,7 +140,8 @@ resource "azurerm_orchestrated_virtual_machine_scale_set" "node" {
   }
 
   os_profile {
-    custom_data = base64encode(module.user_data[each.key].user_data)
+    # ./roll reads the last line on a machine, to tell which model it was created from.
+    custom_data = base64encode("${module.user_data[each.key].user_data}# dst-model: ${local.models[each.key]}\n")
     linux_configuration {
       admin_username                  = "dstadmin"
       computer_name_prefix            = "${local.names[each.key]}-"

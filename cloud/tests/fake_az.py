@@ -33,7 +33,7 @@ def machine(name: str, zone: str, tags: dict[str, str]) -> dict[str, Any]:
     scale_set = {"id": f"/virtualMachineScaleSets/{tags['dst-cluster']}-{tags['dst-role']}"}
     return {
         "name": name, "zones": [zone], "osProfile": profile, "tags": tags,
-        "virtualMachineScaleSet": scale_set,
+        "virtualMachineScaleSet": scale_set, "created_from": tags["dst-model"],
     }
 
 
@@ -42,7 +42,9 @@ def run_command(state: dict[str, Any], directory: Path) -> dict[str, Any]:
     (vm,) = (vm for vm in state["machines"] if vm["name"] == option("--name"))
     script = option("--scripts").replace("/etc/dstnode", str(directory))
     script = script.replace("/var/log", str(directory))
-    tags = {"MODEL": vm["tags"]["dst-model"], "ROLE": vm["tags"]["dst-role"]}
+    script = script.replace("/var/lib/cloud/instance", str(directory))
+    (directory / "user-data.txt").write_text(f"#cloud-config\n# dst-model: {vm['created_from']}\n")
+    tags = {"MODEL": vm["created_from"], "ROLE": vm["tags"]["dst-role"]}
     done = subprocess.run(
         ["sh", "-c", script], env=os.environ | tags, capture_output=True, text=True, check=False
     )
@@ -60,6 +62,8 @@ def main() -> None:
     match sys.argv[1:3]:
         case ["vm", "list"]:
             result = state["machines"]
+            if (directory / "tags-follow").exists():
+                result = [vm | {"tags": state["tags"]} for vm in result]
         case ["vm", "run-command"]:
             result = run_command(state, directory)
         case ["vmss", "show"]:

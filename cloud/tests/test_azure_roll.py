@@ -94,6 +94,12 @@ class AzureRollTests(ScriptCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertEqual([model for _, model in self.machines], ["new"] * 2)
 
+    def test_old_machines_are_replaced_even_if_their_tags_follow_the_scale_set(self) -> None:
+        self.create("gateway", "1")
+        (self.directory / "tags-follow").touch()
+        done = self.roll("--outdated")
+        self.assertEqual((done.returncode, self.machines), (0, [("2", "new")]), done.stderr)
+
     def test_an_unfinished_drain_keeps_the_machine(self):
         self.create("storage", "123")
         (self.directory / "stuck").touch()

@@ -131,6 +131,11 @@ run "user_data" {
     condition     = strcontains(base64decode(azurerm_orchestrated_virtual_machine_scale_set.node["coordinator"].os_profile[0].custom_data), "FORM_CLUSTER=never\n")
     error_message = "No cluster forms by default."
   }
+  assert {
+    condition = alltrue([for set in azurerm_orchestrated_virtual_machine_scale_set.node :
+    endswith(base64decode(set.os_profile[0].custom_data), "\n# dst-model: ${set.tags["dst-model"]}\n")])
+    error_message = "roll reads a machine's model from the last line of its user data."
+  }
 }
 
 run "identities" {
