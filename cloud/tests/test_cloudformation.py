@@ -219,6 +219,5 @@ class TemplateTests(unittest.TestCase):
             self.assertEqual(hook["DefaultResult"], result)
             self.assertEqual(hook["HeartbeatTimeout"], {"Ref": "DrainTimeoutS"})
         for role in ("Coordinator", "Storage"):
-            # Without it ABANDON would end the instance all the same.
-            triggers = self.properties(role)["InstanceLifecyclePolicy"]["RetentionTriggers"]
-            self.assertEqual(triggers, {"TerminateHookAbandon": "retain"})
+            # cloud/aws/roll sets it. The rollback of a failed creation must be able to delete the group.
+            self.assertNotIn("InstanceLifecyclePolicy", self.properties(role))

@@ -77,7 +77,7 @@ class PrivatePackageTests(ScriptCase):
         self.host = f"127.0.0.1:{server.server_port}"
         for name in ("apt-get", "mkfs.xfs", "systemctl"):
             self.stand_in(name)
-        # A failed attempt ends the script, which would otherwise try for ever.
+        # A failed attempt ends the script, which would otherwise try for a day.
         self.stand_in("sleep", "exit 3")
         # Every https URL leads to the stand-ins too.
         self.stand_in("curl", f"""

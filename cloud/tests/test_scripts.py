@@ -31,7 +31,7 @@ class ScriptCase(unittest.TestCase):
     def run_script(self, script, *arguments, **env):
         return subprocess.run(
             [str(script), *arguments],
-            capture_output=True, text=True, timeout=60, stdin=subprocess.DEVNULL,
+            capture_output=True, text=True, timeout=300, stdin=subprocess.DEVNULL,
             env={"PATH": f"{self.bin}:{os.environ['PATH']}", "D": str(self.directory), **env},
         )
 
@@ -78,10 +78,22 @@ class InstallTests(ScriptCase):
         state = '[ -f "$D/etc/dstnode.env" ] && echo configured >>"$D/calls" || true'
         self.stand_in("systemctl", state)
 
-    def install(self, *arguments):
+    def install(self, *arguments, **env):
         return self.run_script(
-            COMMON / "install", *arguments, DST_CONFIGURATION=str(self.etc), DST_INSTALL_PAUSE="0"
+            COMMON / "install", *arguments, DST_CONFIGURATION=str(self.etc), DST_INSTALL_PAUSE="0", **env
         )
+
+    def test_attempts_are_limited_and_fewer_for_an_uninstallable_package(self):
+        self.stand_in("apt-get", 'case $* in *.deb) exit 100 ;; esac')
+        self.stand_in("sleep", '[ "$(grep -c ^sleep "$D/calls")" -lt 20 ] || exit 3')
+        for curl, attempts, message in (("true", 10, "cannot be installed"), ("false", 12, "12 attempts")):
+            self.calls.write_text("")
+            self.stand_in("curl", curl)
+            done = self.install("https://example.com/d.deb", hashlib.sha256().hexdigest(), DST_INSTALL_ATTEMPTS="12")
+            self.assertEqual(done.returncode, 1, done.stderr)
+            self.assertIn(message, done.stderr)
+            self.assertEqual(sum(call.startswith("curl") for call in self.called()), attempts)
+            self.assertFalse((self.etc / "dstnode.env").exists())
 
     def test_an_image_that_has_all_needs_no_package_server(self):
         self.stand_in("dstnode")

@@ -192,33 +192,35 @@ Mappings:
           permissions: "0755"
           encoding: gz+b64
           content: |
-            H4sIAAAAAAACA41XbVPjOBL+nl/R6wkEqJOdl1nq1nNhN0sCkzqGUCTczR5hUsJWEi+2lLHkQID892vJchIyMDNVULGsVr883f20
-            /O4X7zbinpyWJFNAWFbK0rhZfqr5ZFmSU1r/9RBXdb0KBB9HkyylKhIcX7b7g9Fx7/yke3p12Rp0e+c+8ZgKvFAqLkK2LM1ocEcn
-            rFneS+4US2ZAiMzG4+ih6Ybsdr+kUjqDSpoAGYNTttJOBTqfu4MSnam9fXgqAbQ7f3Zb56OTy975oHPebnLBI65YSgMVzRmgIJlo
-            378CWQAR0L64m/j+mQjufH8QJUxkqtmoVmGIusAIzLRAb6bjkL7fJGQs0oARHaCIQ/TlD6e0LKFS60GAmKDzYxrpHxnFjCv9MBX3
-            hKWpSHGBhzkLFFG5RahVtcSMsZDEURLhi9Vai8BhtbCTMEVDqqg2BiYSwsUsFQ8LqBxUjNQHWJbGEYtDI6PQXgiVIa/AM0gWAuHg
-            SM89GDrl2tCBAx/wcbh3/WXo3BwM94eOe+ANa97MQflJymbgGoWpSEayYWOMklDapLb+2x91P7X7I0T7otc9H/hkqtTM97za4W9u
-            /df3rv1dejFVTCo8rsQd4zrTNhggn+HiagDkI1Q+E3ovCQvqpNglRpwoFRPJELlQ+giIjlW74dFZ5BkJZx+enyFlKks51NAMKjEQ
-            sGAqwHlLsQ/l/DjGu3boI/xBCgvlmsEUUPfEVPMeaoFwwWkSBV7EpaIcKyIKMdORWnihCLJEZ/0ZTB7suX3Y3TVVlYqYWSXaINEW
-            vYgmHoaXpaiBBCkzymgsvdWxO7aQ9pjzE+fK2sw3mKASg8ksxbYYw47EILViZ+Wsswo3oJJBOXceIg4BJwf7EIqERrxJE/ooOELq
-            BiJxAw4fPsAbu3qLSRqgSmu2kkmWgrMj/R3pDPmU0VCvHwhNHskqGpseI1KxHemU99BdaAUBk/LfbNEN953iZZ9h/Gq1td4YaEW4
-            fDYq8q7JCQoIPuq6kNFk/h4cfPTRB99G7cuGgwLYojPs0jXtWGdA14n1GvUphJ7kNIhFtZc/ySyBf3khm3s8i2NEOUBNJABy+H5/
-            rcdZN1O/sdVKEntJNlzrklvOIV565SdkmneygdtLTQ33kZqODGa2S4s228x1bZ1oaoDKT2yXiZxGY2VaSLdOK1NTkUaPhsx9+JPR
-            FNO1bhuDqOmY17CyzGUYZBJI6xxaFxlXTUsW5afT487oU2fQarcGrdHHXh+jL9rRnQgxiZlrmJzTeOlhVaEV9skKePPaqg+xG9J5
-            hP1oLUg0toZGl8Rml1cKFeQkpnOR+nBqbGl6sQoweWOaxapgGWdViiZnp8cXo/6gd9k67byWOCVSRMFGgFxlOqJI3kQWyTPo3Mbi
-            1sJjmJd8fYB2t3/c+0/n8i8Nzsdeu0kfs5Sh8RcTtpijLuNzl7N7pyCNzdyjxRWpa9WVwslrSh6r5Dekf1e7MEQXUzZ07yMeins5
-            RIXKu/7y+w0OmJdlEsQR1jyWmB0sFel9WTvc+t/VZWd0fNbtnA9G3XbTG+7mB0ZR2PRmlR8Gsb81aoy+nxw2RZK9FS0LimVcz7OI
-            ir9mLF00HUwJmbNUamKvV2v/JNU6qdZ2UyZFhnPe1KfcabR26if4V6TTJEFnEt+V86Ccn6szHydyxorp9XvZuKGLSgs9kEQW3vhQ
-            r9ZrpIoeHVZs9rBQMCM8FjQsbhuGo/WVI9JBGTZAGrbjGplX15LceIkdmL8tXuiM67TmtBiLwOQCH/FWoQRUcgQqb7S2qSmjzzD8
-            soTVkS6sc9g8eAnKB0ooTD3mhGITTUzPxrHGZBHxCdAJMpseNY0q4Eg62q2bQzJmWLK237rn/UHr7Gx00brqd3zSqC418qHgDK1b
-            hSP8tz6YmyrRSIkkoRzLdA7J3Vi6D2MJRxvE/GxFDV8B7mL8E00e0Riuza0pD/bmA6ipqaAXOs217219ZjugJGCpisZRoK9CGrQY
-            tf+yqcdCs6Fqw94b6HEBV5dnIMZAwebmH6D14UFsIFzClEoU42wN6kYbj6MizPI7IBMFVbjRAbwVNt6iIZthNbMtPnhN0dY563SO
-            ylunXzdblP7WsQKWcj5wAdb1iTlYDWEc+VMW3OHv1yzCzGwreencWsW2i+siy2baG5YWlbaQ+OESKJ1nZVch+RtpBEcWyYVdO5w2
-            K6V+tFtDM8aJp01sd3dfOLWtMWWJUExf1WzXwUb1l9behBQFOYprB0rJ/Mez4zsCzoZixultzIqKLULbEEASVTTNv1EI8gyivy2c
-            p1t+YzIWE7JVAC9jLMBfAR/aKdH/qz/ofGq/+rVpJfXlNkzFDHU1y/ad3fO+nzc3xKPJXRjhV5VmpOLwlrSOxQ01kNaMs3H33ZH6
-            Olu5vjKyN8jt2Lw4Q3XVvAUDzoc+esBSvNee4Cdlk9j18ZpP7Pv8cjJIM/Qs3N7OUZCxp3lIeluE5AaYrKMfRLWqBr3cjOv6ikfq
-            Zsj7Oudn+jO2q+9rcxrjxbxZHfLrfg4iylzmldGk8T1dyNVaC9aq69v+0QrAb6y+Vd+bO7ZAv5/SFydeqdgfnEZG+D9TQR8cFxEA
-            AA==
+            H4sIAAAAAAACA41YbXfaOBb+zq+445IQsisbSKen4y6dYRLacjZNcgLZ7WxIOYotQBNbopZM3v/7XsmyoTRpe057sKyr+/rcR9d5
+            8UtwyUWg5jXFNBCW1/Is6dbv2yF5rKk57fz6Clcds4qkmPJZnlHNpcCXB8PRZP/46N3g/dlpbzQ4PgpJwHQUxEoLGbPH2oJGV3TG
+            uvWd9EqzdAGEqHw65TddP2aXzZrO6AIaWQpkCl7dSXsN6H8ajGp0oXeacF8DOOj/OegdTd6dHh+N+kcHXSEFF5plNNJ8yQAFycz4
+            /gXILRAJBydXszA8lNFVGI54ymSuu3utFoxRF1iBhRE4Xpg4VBh2CZnKLGLEBCiTGH35w6s91lCp8yDCnKDzU8rNj+IJE9o8zOU1
+            YVkmM1zgYcEiTXRhEdotI7FgLCYJTzm+qNZGBF61Sjsp0zSmmhpjYCMhQi4yeXMLjd2GlXoDj7UpZ0lsZTTai6ExFg14AMViIAI8
+            Ffi7Y6/eHnuwGwI+jnfOP4+9i91xc+z5u8G4HSw8lJ9lbAG+VZjJdKL2XIw8jZUrau+/w8ng48Fwgtk+OR4cjUIy13oRBkH71W9+
+            59eXvvt9DBKqmdJ4XMsrJkylXTBAPsHJ2QjIB2h8IvRaERZ1SLlLrDjROiGKYeZiFWJCTKzGjYAueGAlvCY8PEDGdJ4JaKMZVGJT
+            wKK5BO85xSHUi+MY78qhD/AHKS3U2zangLpnFs07qAXiW0FTHgVcKE0FIoLHWGmub4NYRnlqqv4Atg7uXBO2ty2qMpkwp8QYJMZi
+            wGkaYHh5hhpIlDGrjCYqqI5dsVvljnk/ca5uzHyTE1Ric7LIsC2msKUwSKPYq5z1qnAjqhjUC+eBC4gE2W1CLFPKRZem9E4KTKkf
+            ydSPBLx5A8/smi2maIQqndlGrlgG3pYKt5Q3FnNGY7O+ITS9I1U0rjxWpOE60qvvoLvQiyKm1L/Z7SBueuXLIcP4dbW12hgZRbh8
+            sCqKrikICgg+GlwoPlu+BA8fQ/QhdFGHas9DAWzRBXbpinacM2Bw4rxGfRpTTwoaRFDtFE8qT+FfQcyWgciTBLMcoSYSAXn1srnS
+            462aabi30UoKe0nt+c4lv16k+DGo3yPTvFB7uP1oqOGa6/nE5sx1adlm67VurwpNbaKKE5swUXM+1baFTOv0cj2XGb+zZB7Cn4xm
+            WK5V29iM2o55KleOuSyDzCLlnEPrMhe668iifv9+vz/52B/1Dnqj3uTD8RCjL9vRn0k5S5hvmVzQ5DFAVKEV9tEJBMt21YfYDdmS
+            Yz86CwqNrVJjILHe5Y1SBXmX0KXMQnhvbRl6cQqweFOaJ7pkGa+Coq3Z+/2TyXB0fNp733+qcFpmmAUXAXKV7YiyeDNVFs9m5zKR
+            ly49lnnJlxs4GAz3j//TP/3LJOfD8UGX3uUZQ+Nf3bDlPeozsfQFu/ZK0livPVqsSN2obpROnlNy1yK/If37xoUxupixsX/NRSyv
+            1RgV6uD88+8XeMF8DZMo4Yh5hJi7WBoq+LxyuPe/s9P+ZP9w0D8aTQYH3WC8XRyY8LgbLBo/DKK5cdVYfT952ZRFDipalhRh3Cmq
+            iIq/5Cy77XpYErJkmTLE3mm1X5NWh7Ta2xlTMsd73uJTbe31tjrv8F9ZTlsEU0l8Vy+C8n4OZyHeyDkrb6/f69YNAyojdENSVXoT
+            QqfVaZMWevSq4aqHQMGKiETSuJw2LEebkYOboCwbIA276xqZ12BJrb3EDizeli9MxU1ZC1pMZGRrgY84VWgJjSIDjWda22LK6rMM
+            j0DGucf5VpCHKyqx/ZkkyIztN8hAN6DnDIqBiF5KM5sJc1MuEhox3OMKUhrNuUAzb7c7Rt2NGYzQBAIwuy1pRJthUatuC89Oc4U3
+            X7eF77Fvcf4q7rJY2laoROs7O+Uz/APazabdPjdXXaEBSGJnsguTFzvIecZZFzbmXAip4ZKBiwnBjxmzPvPUJKZUWJkxCh1fDI6G
+            o97h4aQ3GvU/noyGIem8ft169NatrQ5WD2aDxYXmZxKLWeFiBnSG14O5r/daoMrkITQShn2/4cRJ72zYD8ke2kehWAqG+XUKJ/jf
+            ZdmO+8TATaapqRNZQno1Vf7NVMHbtdvtwYla0gfcRRDNDAPzKebDjJ4FYi7emPIL69iaTjs7P6/PbkeURCzTfMojM08aYCSo/Zd1
+            PS41a6rW7D2TPSHh7PQQ5BRoWel/Wkya0tuywpwqFFshEta5cMrLMOsvgMw0OPw8FzZ+ikC+QEpgG6T6lKKNc87pIivPnX7abMkf
+            G8fKtNSLqQVg1eRYg2qSwblpzqIr/P2Sc6zMppKvnVupeMCRs+pP7L+q02z/4WVVqSlGT4xihcN8YRxmWQnGW4U9EWkDBe1WMfkb
+            6RpHA1II+24IWAdT5+12Gz2xft6vpx+tr/u9qTFjqdTM+OWoB9YapLbyJqYoKFDcOFBLlz++o78j4K0pZoJeJqwEdRnamgBeVppm
+            xbcgQT7HAm0KF4hQ35hM5IxsYOTrGMvkV4mP3W08/GuIBHbw5Fe9kzSVjDO5QF3dunvn9oLv182P8Wh6FXP8ejWkVR7ekDax+LFJ
+            pDPjrX1jbCnz2dA4P7OyF3iHYn8j+AxqnksD3sND9IBl+P3wDgm3S9x6f0U57n0xBI6yHD2LN7eLLKgkMFSlgg3O8iMs1tsfRFWh
+            wSzX4zo/E1xfjMXQ1PzQ/LlgYObiJU3wA6jbGovzYZFElDktkNGlyTW9VdXaCLZbq6+qt1UCv7H6HL7XdxxAv1/Sr048gdgfnEZG
+            +D/RsAc4fxIAAA==
       FetchSecrets: |
         - path: /usr/local/sbin/dstnode-fetch-secrets
           permissions: "0755"
@@ -682,10 +684,7 @@ Resources:
       InstanceMaintenancePolicy:
         MinHealthyPercentage: 100
         MaxHealthyPercentage: 101
-      # A node that could not say that its data is safe elsewhere is kept for a person to look at.
-      InstanceLifecyclePolicy:
-        RetentionTriggers:
-          TerminateHookAbandon: retain
+      # cloud/aws/roll turns retention on. Set here, it would keep the instances of a failed creation.
       LifecycleHookSpecificationList:
         # dstnode knows it by this name.
         - LifecycleHookName: dst-terminating
@@ -843,10 +842,7 @@ Resources:
       InstanceMaintenancePolicy:
         MinHealthyPercentage: 100
         MaxHealthyPercentage: 101
-      # A node that could not say that its data is safe elsewhere is kept for a person to look at.
-      InstanceLifecyclePolicy:
-        RetentionTriggers:
-          TerminateHookAbandon: retain
+      # cloud/aws/roll turns retention on. Set here, it would keep the instances of a failed creation.
       LifecycleHookSpecificationList:
         # dstnode knows it by this name.
         - LifecycleHookName: dst-terminating
