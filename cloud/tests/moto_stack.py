@@ -54,7 +54,7 @@ class MotoServer:
             [sys.executable, SERVER, "-H", "127.0.0.1", "-p", str(self.port)],
             stdout=self.log, stderr=self.log,
         )
-        deadline = time.monotonic() + 60
+        deadline = time.monotonic() + 300
         while True:
             try:
                 socket.create_connection(("127.0.0.1", self.port), 1).close()

@@ -26,7 +26,7 @@ class ProviderCase(unittest.TestCase):
         for part in ("common", name):
             shutil.copytree(CLOUD / part, self.directory / part, ignore=leftovers)
         # No credentials or endpoints of the caller reach a provider.
-        kept = ("PATH", "TF_CLI_CONFIG_FILE", "TF_PLUGIN_CACHE_DIR")
+        kept = ("GOGC", "PATH", "TF_CLI_CONFIG_FILE", "TF_PLUGIN_CACHE_DIR")
         self.environment = {key: os.environ[key] for key in kept if key in os.environ}
         self.environment |= {"HOME": str(self.directory), "CHECKPOINT_DISABLE": "1"}
         self.variables = {}

@@ -1,6 +1,7 @@
 """What must hold for the user-data of every role on every cloud."""
 
 import base64
+import functools
 import gzip
 import re
 import subprocess
@@ -44,6 +45,12 @@ def run(*command, **options):
     return subprocess.run(command, capture_output=True, text=True, **options)
 
 
+@functools.cache
+def shellcheck(script):
+    """All roles and clouds share the scripts, so each text is checked once."""
+    return run("shellcheck", "-", input=script)
+
+
 def check(test, text, role, cloud):
     """Fails the test where the user-data is not what a machine of this role needs."""
     test.assertLess(len(text.encode()), BYTES_MAX)
@@ -57,9 +64,7 @@ def check(test, text, role, cloud):
         test.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
         for name in SCRIPTS & set(written):
-            script = Path(directory, Path(name).name)
-            script.write_text(written[name])
-            done = run("shellcheck", str(script))
+            done = shellcheck(written[name])
             test.assertEqual(done.returncode, 0, done.stdout)
     test.assertEqual({name for name in written if "sbin" in name}, scripts_of(role))
     check_settings(test, settings(text), role, cloud)
