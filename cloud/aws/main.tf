@@ -153,7 +153,8 @@ resource "aws_autoscaling_group" "stateful" {
   health_check_type         = "EC2"
   default_instance_warmup   = var.warmup_s
   wait_for_capacity_timeout = "0"
-  # Once destruction is allowed, nothing needs to drain, and retained instances go too.
+  # Once destruction is allowed, nothing needs to drain, and retained instances go too. AWS refuses a
+  # forced deletion until `./roll --retention off` has run.
   force_delete = !var.deletion_protection
 
   launch_template {

@@ -29,6 +29,19 @@ def group(name, version, latest):
     }
 
 
+def retains(group: dict) -> bool:
+    triggers = group.get("InstanceLifecyclePolicy", {}).get("RetentionTriggers", {})
+    return triggers.get("TerminateHookAbandon") == "retain"
+
+
+def abandon(group: dict, leaving: dict) -> None:
+    """The termination hook times out, as it also does after a launch whose node never ran."""
+    if retains(group):
+        leaving["LifecycleState"] = "Terminating:Retained"
+    else:
+        group["Instances"].remove(leaving)
+
+
 def step(group):
     instances, version = group["Instances"], group["LaunchTemplate"]["Version"]
     by_state = {i["LifecycleState"]: i for i in instances}
@@ -38,7 +51,7 @@ def step(group):
         group["refresh"] = "Failed"
     elif new := by_state.get("Pending:Wait"):
         if group["fault"] == "never starts":
-            instances.remove(new)
+            abandon(group, new)
             group["activities"].append({
                 "ActivityId": f"a-{len(group['activities'])}",
                 "Description": f"Launching a new EC2 instance: {new['InstanceId']}",
@@ -48,7 +61,7 @@ def step(group):
             new["LifecycleState"] = "InService"
     elif leaving := by_state.get("Terminating:Wait"):
         if group["fault"] == "never drains":
-            leaving["LifecycleState"] = "Terminating:Retained"
+            abandon(group, leaving)
         else:
             instances.remove(leaving)
     elif len(serving) > group["DesiredCapacity"]:

@@ -43,11 +43,11 @@ class AwsRollTests(unittest.TestCase):
     def sleep(self, seconds):
         self.now += seconds
 
-    def roll(self, code, cluster="c1", timeout="600"):
+    def roll(self, code, *options, cluster="c1", timeout="600"):
         """Runs the script in this process, with a clock that only its pauses advance."""
         self.changes, self.now, output, ended = [], 0, io.StringIO(), 0
         with (
-            mock.patch("sys.argv", ["roll", "--region", "eu-west-1", cluster]),
+            mock.patch("sys.argv", ["roll", "--region", "eu-west-1", *options, cluster]),
             mock.patch.dict(os.environ, DST_ROLL_TIMEOUT=timeout),
             mock.patch("subprocess.run", self.aws),
             mock.patch.multiple("time", sleep=self.sleep, monotonic=lambda: self.now),
@@ -81,6 +81,28 @@ class AwsRollTests(unittest.TestCase):
             self.assertEqual(self.running(role), ["10"] * 3)
         self.roll(0)
         self.assertEqual(self.changes, [])
+
+    def retention(self) -> list[bool]:
+        return [fake_auto_scaling.retains(group) for group in self.groups.values()]
+
+    def test_instances_that_fail_their_first_boot_are_not_retained(self) -> None:
+        self.make_current(*ROLES)
+        storage = self.groups["storage"]
+        for instance in storage["Instances"]:
+            instance["LifecycleState"] = "Pending:Wait"
+        self.assertIn("c1-storage: retention stays off", self.roll(0))
+        self.assertEqual(self.retention(), [True, False, False])
+        storage["Instances"][0]["LifecycleState"] = "InService"
+        self.roll(0)
+        self.assertEqual(self.retention(), [True, True, False])
+
+    def test_the_retention_option_replaces_nothing_and_tolerates_a_partial_removal(self) -> None:
+        self.roll(0, "--retention", "on")
+        self.assertEqual(self.retention(), [True, True, False])
+        del self.groups["gateway"], self.groups["coordinator"]
+        self.assertIn("c1-coordinator does not exist", self.roll(0, "--retention", "off"))
+        self.assertEqual((self.retention(), self.changes), ([False], [("update", "storage")]))
+        self.assertIn("no Auto Scaling group", self.roll(1, "--retention", "on"))
 
     def test_a_package_that_never_starts_replaces_nothing_and_is_rolled_back(self):
         self.groups["coordinator"]["fault"] = "never starts"

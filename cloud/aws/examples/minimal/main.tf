@@ -23,7 +23,7 @@ variable "form_cluster" {
   default = null
 }
 
-# Apply false before you destroy.
+# Before you destroy, apply false and run `cloud/aws/roll --retention off c1`.
 variable "deletion_protection" {
   type    = bool
   default = true
