@@ -5,13 +5,15 @@ from __future__ import annotations
 import json
 import os
 import re
+import sys
 from collections.abc import Mapping, Sequence
+from functools import cached_property
 from pathlib import Path
 from typing import Any, ClassVar
 
 from .console import Failure, say, wait_for, warn
-from .deployment import NAME_TAG, ROOT_ACCESS_KEY, Deployment, Package, StateDirectory
-from .process import CLI, SLOW_COMMAND_SECONDS, CommandFailed
+from .deployment import CLOUD, NAME_TAG, ROLES, ROOT_ACCESS_KEY, Deployment, Package, StateDirectory
+from .process import CLI, SLOW_COMMAND_SECONDS, CommandFailed, supervise
 from .provider import Demand, InstanceType, Provider, Quota
 
 NOT_FOUND = r"\((404|NoSuchBucket|ResourceNotFoundException|InvalidVolume\.NotFound)\)"
@@ -19,6 +21,11 @@ IMAGE = "/aws/service/canonical/ubuntu/server/24.04/stable/current/{}/hvm/ebs-gp
 # The families that count as "Standard (A, C, D, H, I, M, R, T, Z) instances".
 STANDARD_FAMILY = re.compile(r"(?!dl|hpc|inf|mac|trn)[acdhimrtz]")
 VOLUME_RELEASE_SECONDS = 900
+FREE_PLAN_TYPE = "m7i-flex.large"
+FREE_PLAN_RESTRICTION = (
+    f"the AWS Free plan allows only a few types, such as {FREE_PLAN_TYPE} (amd64) and t4g.small"
+    " (arm64, 2 GiB); the paid plan allows all"
+)
 
 
 def _cli(region: str | None) -> CLI:
@@ -32,7 +39,7 @@ class AWS(Provider):
     account_noun = "account"
     tools: ClassVar = {"aws": "https://aws.amazon.com/cli/"}
     default_instance_types: ClassVar = {
-        "amd64": ("m6i.large", "m7i.large", "m5.large"),
+        "amd64": ("m6i.large", "m7i.large", "m5.large", FREE_PLAN_TYPE),
         "arm64": ("m7g.large", "m6g.large"),
     }
     # It also turns on the retention of instances whose drain was abandoned.
@@ -70,6 +77,41 @@ class AWS(Provider):
             # The command also fails when no region is set.
             return "us-east-1"
 
+    def check_cli(self) -> None:
+        skeleton = self.cli.text("autoscaling", "update-auto-scaling-group", "--generate-cli-skeleton")
+        if "InstanceLifecyclePolicy" not in skeleton:
+            raise Failure(
+                "the AWS CLI is too old to set an instance lifecycle policy; install one from"
+                f" December 2025 or later: {self.tools['aws']}"
+            )
+
+    def set_retention(self, retains: bool) -> None:
+        # The checkout's script: the copy in a state directory of release 0.2.0 lacks this option.
+        command = [sys.executable, str(CLOUD / "aws/roll"), "--region", self.region]
+        command += ["--retention", "on" if retains else "off", self.cluster]
+        if supervise(command, self.cli.environment) != 0:
+            raise CommandFailed(command, "see its output above")
+
+    def launch_errors(self) -> list[str]:
+        return [
+            f"{role}: {activity.get('StatusMessage', activity['StatusCode'])}"
+            for role in ROLES
+            for activity in self.cli.json(
+                "autoscaling", "describe-scaling-activities", "--max-items=1",
+                f"--auto-scaling-group-name={self.cluster}-{role}",
+            )["Activities"]
+            if activity["StatusCode"] in ("Failed", "Cancelled")
+        ]
+
+    @cached_property
+    def _is_on_free_plan(self) -> bool:
+        try:
+            plan = self.cli.find_json("freetier", "get-account-plan-state")
+        except CommandFailed as failure:
+            warn(f"cannot tell whether the account is on the Free plan: {failure.stderr.strip()}")
+            return False
+        return bool(plan and plan["accountPlanType"] == "FREE")
+
     def enable_services(self) -> None:
         """AWS has no services to enable."""
 
@@ -99,10 +141,13 @@ class AWS(Provider):
             if zone["ZoneType"] == "availability-zone" and zone["State"] == "available"
         }
         is_arm = "arm64" in details["ProcessorInfo"]["SupportedArchitectures"]
+        is_running = self.deployment.is_formed and name == self.deployment.instance_type
+        is_allowed = is_running or details.get("FreeTierEligible") or not self._is_on_free_plan
         return InstanceType(
             name, details["VCpuInfo"]["DefaultVCpus"], "arm64" if is_arm else "amd64",
             sorted(usable & {offering["Location"] for offering in offerings}),
             "standard" if STANDARD_FAMILY.match(name) else "other",
+            "" if is_allowed else FREE_PLAN_RESTRICTION,
         )
 
     def current_image(self) -> str:

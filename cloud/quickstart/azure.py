@@ -116,6 +116,7 @@ class Azure(Provider):
             Quota(
                 item["name"]["localizedValue"], int(item["limit"]), int(item["currentValue"]),
                 demand.machines * vcpus, UPGRADE_MACHINES * vcpus,
+                is_per_family=item["name"]["value"].lower() != "cores",
             )
             for item in AZ.json("vm", "list-usage", self.location)
             if item["name"]["value"].lower() in ("cores", demand.instance_type.family.lower())
@@ -156,11 +157,16 @@ class Azure(Provider):
         principal = json.loads(base64.urlsafe_b64decode(claims + "=="))["oid"]
         is_user = AZ.json("account", "show")["user"]["type"] == "user"
         for role in OPERATOR_ROLES:
-            AZ.text(
-                "role", "assignment", "create", f"--role={role}", f"--scope={self.group_id}",
-                f"--assignee-object-id={principal}",
-                f"--assignee-principal-type={'User' if is_user else 'ServicePrincipal'}",
-            )
+            try:
+                AZ.text(
+                    "role", "assignment", "create", f"--role={role}", f"--scope={self.group_id}",
+                    f"--assignee-object-id={principal}",
+                    f"--assignee-principal-type={'User' if is_user else 'ServicePrincipal'}",
+                )
+            except CommandFailed as failure:
+                # CLIs from before September 2025 report an existing assignment as an error.
+                if "(RoleAssignmentExists)" not in failure.stderr:
+                    raise
 
     def _blob(self, package: Package) -> str:
         return package.key.removeprefix(f"{CONTAINER}/")

@@ -5,6 +5,7 @@ from __future__ import annotations
 import fcntl
 import json
 import os
+import re
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass, field
@@ -36,6 +37,12 @@ class Package:
     def key(self) -> str:
         return f"packages/{self.sha256}/dstnode.deb"
 
+    @property
+    def release(self) -> str | None:
+        """The version that its nodes report: 0.3.0 for 1:0.3.0~git1-2. None if it names none."""
+        found = re.match(r"(?:\d+:)?(\d+\.\d+\.\d+)", self.version)
+        return found[1] if found else None
+
 
 @dataclass
 class Deployment:
@@ -50,6 +57,8 @@ class Deployment:
     zones: list[str] = field(default_factory=list)
     instance_type: str = ""
     image: str = ""
+    # Named with --image, so its operating system is unknown.
+    is_custom_image: bool = False
     storage_nodes: int = 3
     storage_disk_gb: int = 50
     allow: list[str] = field(default_factory=lambda: ["auto"])

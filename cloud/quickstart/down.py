@@ -62,6 +62,7 @@ def _run(options: argparse.Namespace) -> None:
         state.save(deployment)
         if deployment.launched:
             say("removing the machines, the backups and the network")
+            provider.set_retention(False)
             Terraform(state, kind.name, provider.terraform_credentials).destroy()
             provider.delete_leftovers()
             # Terraform cannot plan any more once the stores are gone.

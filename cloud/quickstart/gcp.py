@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any, ClassVar
 
 from .console import Failure, say
-from .deployment import NAME_TAG, Deployment, Package, StateDirectory
+from .deployment import NAME_TAG, ROLES, Deployment, Package, StateDirectory
 from .process import CLI, SLOW_COMMAND_SECONDS, CommandFailed
 from .provider import Demand, InstanceType, Provider, Quota
 
@@ -15,7 +15,7 @@ SERVICES = ("cloudresourcemanager", "compute", "iam", "secretmanager", "storage"
 # gcloud copies its output, which includes access tokens, into log files.
 VARIABLES = {"CLOUDSDK_CORE_DISABLE_FILE_LOGGING": "true", "CLOUDSDK_CORE_LOG_HTTP": "false"}
 BOOT_DISK_GB = 20
-# An update adds one gateway in each zone.
+# A roll adds one gateway, and the group may add others to rebalance its zones.
 UPGRADE_MACHINES = 3
 
 
@@ -125,7 +125,10 @@ class GCP(Provider):
         }
         project_wide = {"CPUS_ALL_REGIONS": cpus, "NETWORKS": (int(demand.needs_network), 0)}
         return [
-            Quota(item["metric"], int(item["limit"]), int(item["usage"]), *needs[item["metric"]])
+            Quota(
+                item["metric"], int(item["limit"]), int(item["usage"]), *needs[item["metric"]],
+                is_per_family=item["metric"] == demand.instance_type.family,
+            )
             for needs, command in [
                 (regional, ("regions", "describe", self.region)),
                 (project_wide, ("project-info", "describe")),
@@ -185,6 +188,16 @@ class GCP(Provider):
 
     def machine_count(self) -> int:
         return len(self._labelled("dst-cluster", "compute", "instances"))
+
+    def launch_errors(self) -> list[str]:
+        return [
+            f"{role}: {item['error']['message']} ({item['timestamp']})"
+            for role in ROLES
+            for item in self.cli.json(
+                "compute", "instance-groups", "managed", "list-errors", f"{self.cluster}-{role}",
+                f"--region={self.region}", "--sort-by=~timestamp", "--limit=1",
+            )
+        ]
 
     def roll_arguments(self, groups: Sequence[str], health: Sequence[str]) -> list[list[str]]:
         options = ["--project", self.project, "--region", self.region, "--outdated"]

@@ -54,6 +54,14 @@ def missing_nodes(report: Mapping[str, Any], counts: Mapping[str, int]) -> dict[
     }
 
 
+def outdated_nodes(report: Mapping[str, Any], release: str) -> list[str]:
+    return [
+        f"{node['label']} runs dstnode {node['version']}, but the package is {release}"
+        for node in report["nodes"]
+        if node["state"] == "up" and node["membership"] == "member" and node["version"] != release
+    ]
+
+
 def _check() -> None:
     report = Gateway.from_client_env(Path(sys.argv[1])).status()
     counts = {role: int(count) for role, count in (word.split("=") for word in sys.argv[2:])}

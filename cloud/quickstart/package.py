@@ -1,21 +1,17 @@
-"""Inspects a Debian package, or builds one from the checkout."""
+"""Inspects a Debian package."""
 
 from __future__ import annotations
 
 import hashlib
 import io
 import lzma
-import os
-import platform
 import re
-import shutil
-import subprocess
 import tarfile
 from pathlib import Path
 
-from .console import Failure, say
-from .deployment import CHECKOUT, Package
-from .process import CommandFailed, capture, require
+from .console import Failure
+from .deployment import Package
+from .process import capture, require
 
 ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64", "arm64": "arm64"}
 # Release 0.1.0 cannot fetch join tokens or complete a launch hook.
@@ -23,7 +19,6 @@ OLDEST_RELEASE = (0, 2)
 AR_MAGIC = b"!<arch>\n"
 AR_HEADER_BYTES = 60
 CONTROL_BYTES_MAX = 1 << 20
-BUILD_INPUTS = ("Package.swift", "Sources", "packaging")
 
 
 def _control_archive(path: Path) -> tuple[str, bytes]:
@@ -82,35 +77,7 @@ def inspect(path: Path, revision: str = "") -> Package:
     return Package(digest.hexdigest(), version, architecture, revision)
 
 
-def build_architecture() -> str:
-    """The architecture that a build would have. Fails if this machine cannot build."""
-    if not (shutil.which("swift") and shutil.which("dpkg") and platform.machine() in ARCHITECTURES):
-        raise Failure(
-            "building the package needs Debian or Ubuntu with the Swift toolchain; run"
-            " packaging/build-deb on such a machine and pass the result with --package"
-        )
-    return ARCHITECTURES[platform.machine()]
-
-
-def checkout_revision() -> str:
-    """A digest of the sources, so that an unchanged checkout is not built and rolled again."""
-    digest = hashlib.sha256()
-    for name in BUILD_INPUTS:
-        top = CHECKOUT / name
-        for path in sorted([top, *top.rglob("*")]):
-            if path.is_file():
-                digest.update(os.fsencode(path.relative_to(CHECKOUT)) + b"\0")
-                digest.update(hashlib.sha256(path.read_bytes()).digest())
-    return digest.hexdigest()
-
-
-def build(directory: Path) -> Path:
-    say("building the package from this checkout")
-    command = [str(CHECKOUT / "packaging/build-deb"), "--output", str(directory)]
-    # It keeps the terminal, since it may call sudo.
-    if subprocess.call(command) != 0:
-        raise CommandFailed(command, "see its output above")
-    built = sorted(directory.glob("dstnode_*.deb"))
-    if len(built) != 1:
-        raise Failure(f"packaging/build-deb left {len(built)} packages in {directory}, not one")
-    return built[0]
+def depends(path: Path) -> str:
+    """The Depends and Pre-Depends of a package that `inspect` has accepted."""
+    fields = re.findall(r"(?im)^(?:Pre-)?Depends:(.*(?:\n[ \t].*)*)", _control_file(path))
+    return " ".join(",".join(fields).split())

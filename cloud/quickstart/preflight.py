@@ -6,7 +6,7 @@ import argparse
 import ipaddress
 import os
 import urllib.request
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 from . import module_settings, terraform
 from .console import Failure, say, warn
@@ -55,6 +55,8 @@ def apply_options(deployment: Deployment, options: argparse.Namespace) -> None:
     if deployment.counts["coordinator"] < coordinators and deployment.is_formed:
         raise Failure(f"coordinator_count cannot shrink from {coordinators}: it risks the quorum")
     deployment.allow = options.allow or deployment.allow
+    if options.image:
+        deployment.is_custom_image = options.image != "latest"
     if options.endpoint:
         deployment.endpoint = "" if options.endpoint == "auto" else options.endpoint
 
@@ -85,44 +87,63 @@ def _public_address() -> str:
     raise Failure(f"cannot determine this machine's public address: {reason}")
 
 
-def choose_instance_type(provider: Provider, wanted: str | None) -> InstanceType:
+def choose_instance_type(provider: Provider, wanted: str | None, checks_quotas: bool) -> None:
     """Also chooses the zones, once: changing them would replace every machine."""
     deployment = provider.deployment
-    chosen = wanted or deployment.instance_type
-    candidates = [chosen] if chosen else provider.default_instance_types[deployment.architecture]
-    for name in candidates:
-        offer = provider.instance_type(name)
-        if offer and offer.architecture != deployment.architecture:
-            raise Failure(
-                f"{name} is {offer.architecture}, but the package is {deployment.architecture}"
-            )
-        if not offer:
-            continue
-        # A zone that is impaired today must not prevent a run that keeps the type.
-        is_kept = offer.name == deployment.instance_type
-        if is_kept or (len(offer.zones) >= ZONES and set(deployment.zones) <= set(offer.zones)):
+    short: list[Quota] = []
+    for offer in _offers(provider, wanted):
+        quotas = _quotas(provider, offer) if checks_quotas else []
+        if not any(quota.is_short for quota in quotas):
             deployment.instance_type = offer.name
             deployment.zones = deployment.zones or list(offer.zones[:ZONES])
-            return offer
-    zones = ", ".join(deployment.zones) or f"three zones of {deployment.region}"
+            _report_headroom(quotas)
+            return
+        short += [quota for quota in quotas if quota.is_short and quota not in short]
+        if not all(quota.is_per_family for quota in short):
+            break
+    choice = " (one family is enough)" if sum(quota.is_per_family for quota in short) > 1 else ""
     raise Failure(
-        f"this {provider.account_noun} cannot run {' or '.join(candidates)} in {zones};"
-        " choose another --instance-type or --region"
+        f"quotas in {deployment.region} are too low{choice}:\n{_describe(short)}\n"
+        f"Request more: {provider.quota_remedy()}"
     )
 
 
-def check_quotas(provider: Provider, instance_type: InstanceType) -> None:
+def _offers(provider: Provider, wanted: str | None) -> Iterator[InstanceType]:
+    """The types that the account may launch, in order of preference. Fails if there is none."""
+    deployment = provider.deployment
+    chosen = wanted or deployment.instance_type
+    candidates = [chosen] if chosen else provider.default_instance_types[deployment.architecture]
+    has_offer, reason = False, ""
+    for offer in filter(None, map(provider.instance_type, candidates)):
+        if offer.architecture != deployment.architecture:
+            raise Failure(
+                f"{offer.name} is {offer.architecture}, but the package is {deployment.architecture}"
+            )
+        # A zone that is impaired today must not prevent a run that keeps the type.
+        is_kept = offer.name == deployment.instance_type
+        if offer.restriction:
+            reason = f"\nNote: {offer.restriction}."
+        elif is_kept or (len(offer.zones) >= ZONES and set(deployment.zones) <= set(offer.zones)):
+            has_offer = True
+            yield offer
+    if not has_offer:
+        zones = ", ".join(deployment.zones) or f"three zones of {deployment.region}"
+        raise Failure(
+            f"this {provider.account_noun} cannot run {' or '.join(candidates)} in {zones};"
+            f" choose another --instance-type or --region{reason}"
+        )
+
+
+def _quotas(provider: Provider, instance_type: InstanceType) -> list[Quota]:
     deployment = provider.deployment
     is_new = not deployment.launched
     machines = max(deployment.machines - (0 if is_new else provider.machine_count()), 0)
     disks = min(machines, deployment.storage_nodes) * deployment.storage_disk_gb
     disks += deployment.counts["coordinator"] * COORDINATOR_DISK_GB if is_new else 0
-    quotas = provider.quotas(Demand(instance_type, machines, disks, needs_network=is_new))
-    if short := [q for q in quotas if q.needed and q.used + q.needed > q.limit]:
-        raise Failure(
-            f"quotas in {deployment.region} are too low:\n{_describe(short)}\n"
-            f"Request more: {provider.quota_remedy()}"
-        )
+    return provider.quotas(Demand(instance_type, machines, disks, needs_network=is_new))
+
+
+def _report_headroom(quotas: Sequence[Quota]) -> None:
     tight = [
         q for q in quotas
         if q.needed_to_upgrade and q.used + q.needed + q.needed_to_upgrade > q.limit

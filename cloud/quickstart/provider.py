@@ -20,6 +20,8 @@ class InstanceType:
     zones: Sequence[str]
     # The quota that its vCPUs count against.
     family: str
+    # Why this account cannot launch it although the region offers it.
+    restriction: str = ""
 
 
 @dataclass(frozen=True)
@@ -40,6 +42,12 @@ class Quota:
     needed: int
     # In addition, while an upgrade starts new machines before it stops old ones.
     needed_to_upgrade: int = 0
+    # Whether another of the default instance types may count against a different quota.
+    is_per_family: bool = False
+
+    @property
+    def is_short(self) -> bool:
+        return self.needed > 0 and self.used + self.needed > self.limit
 
 
 class Provider(ABC):
@@ -70,6 +78,16 @@ class Provider(ABC):
     @abstractmethod
     def default_region(cls) -> str:
         """The CLI's configured region, or a common one."""
+
+    def check_cli(self) -> None:
+        """Fails if the CLI lacks something that is first needed after resources exist."""
+
+    def set_retention(self, retains: bool) -> None:
+        """Whether groups keep machines that did not drain. It must be off to delete a group."""
+
+    def launch_errors(self) -> list[str]:
+        """Why groups cannot create machines, on clouds where Terraform does not wait for them."""
+        return []
 
     @abstractmethod
     def enable_services(self) -> None:

@@ -14,7 +14,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from . import health, package, preflight, secret_store
+from . import build, health, machine_os, package, preflight, secret_store
 from .console import Failure, run_command, say, wait_for, warn
 from .deployment import (
     CLOUD,
@@ -35,6 +35,7 @@ from .terraform import Terraform
 FORMATION_SECONDS = 2 * 3600
 BOOT_SECONDS = 20 * 60
 PROBLEMS_SHOWN = 3
+STATUS_SECONDS = 60
 
 
 def _timestamp(seconds_from_now: int) -> str:
@@ -54,17 +55,17 @@ class Up:
         if deployment.launched and not deployment.is_formed:
             deployment.is_formed = secret_store.has_join_token(self.provider)
         preflight.apply_options(deployment, self.options)
-        chosen = given or self._existing_package()
-        self._set_architecture(chosen.architecture if chosen else package.build_architecture())
+        if given:
+            machine_os.check(package.depends(self.options.package), deployment.is_custom_image)
+        source = given or self._existing_package() or build.choose_builder()
+        self._set_architecture(source.architecture)
         networks = preflight.client_networks(deployment)
         self._check_account()
-        with tempfile.TemporaryDirectory(prefix="dstorage-package-") as directory:
-            path = self.options.package
-            if not chosen:
-                revision = package.checkout_revision()
-                path = package.build(Path(directory))
-                chosen = package.inspect(path, revision)
-            self._publish(chosen, path)
+        if isinstance(source, Package):
+            chosen = source
+            self._publish(chosen, self.options.package)
+        else:
+            chosen = self._build_and_publish(source)
         outputs = self._apply(chosen, networks, self._secrets())
         endpoint = deployment.endpoint or outputs["gateway_endpoint"]
         gateway = Gateway(endpoint, secret_store.root_secret_key(self.provider))
@@ -74,7 +75,18 @@ class Up:
         self._roll(outputs["groups"], gateway)
         if not self.options.no_wait:
             self._verify(gateway, chosen, networks)
+            self.provider.set_retention(True)
         self._summarize(endpoint, networks, outputs["backup_target"])
+
+    def _build_and_publish(self, builder: build.Builder) -> Package:
+        with tempfile.TemporaryDirectory(prefix="dstorage-package-") as directory:
+            revision = build.checkout_revision()
+            path = builder.build(Path(directory))
+            built = package.inspect(path, revision)
+            self._set_architecture(built.architecture)
+            machine_os.check(package.depends(path), self.deployment.is_custom_image)
+            self._publish(built, path)
+        return built
 
     def _existing_package(self) -> Package | None:
         """A package that is in the bucket already, or None if one must be built."""
@@ -89,7 +101,7 @@ class Up:
             return replace(earlier[-1], revision="")
         if current and not current.revision:
             return None if self.options.build else current
-        return current if current and current.revision == package.checkout_revision() else None
+        return current if current and current.revision == build.checkout_revision() else None
 
     def _set_architecture(self, architecture: str) -> None:
         if self.deployment.architecture not in ("", architecture):
@@ -100,19 +112,20 @@ class Up:
 
     def _check_account(self) -> None:
         deployment, provider = self.deployment, self.provider
+        provider.check_cli()
         provider.enable_services()
         if not self.state.record.exists() and (others := provider.clusters_with_same_name()):
             raise Failure(
                 f"the cluster {', '.join(others)} exists, but its state is not in"
                 f" {self.state.path}; pass the --state that created it, or another --name"
             )
-        instance_type = preflight.choose_instance_type(provider, self.options.instance_type)
-        if not self.options.skip_quota_check:
-            preflight.check_quotas(provider, instance_type)
+        preflight.choose_instance_type(
+            provider, self.options.instance_type, checks_quotas=not self.options.skip_quota_check
+        )
         image = self.options.image or deployment.image or "latest"
         deployment.image = provider.current_image() if image == "latest" else image
         say(
-            f"{deployment.cluster}: {deployment.machines} machines of type {instance_type.name}"
+            f"{deployment.cluster}: {deployment.machines} machines of type {deployment.instance_type}"
             f" in zones {', '.join(deployment.zones)}"
         )
 
@@ -150,6 +163,7 @@ class Up:
         deployment = self.deployment
         if deployment.launched:
             say("the cluster has not formed and holds no data: removing its machines to start over")
+            self.provider.set_retention(False)
             self.terraform.destroy(keeps_network=True)
             self.provider.delete_leftovers()
         deployment.form_until = _timestamp(FORMATION_SECONDS)
@@ -205,11 +219,19 @@ class Up:
     def _roll_order(self, gateway: Gateway) -> list[str]:
         """A group that a failed roll left short goes first, since the others wait for its nodes."""
         roles = list(reversed(ROLES) if self.deployment.is_rollback else ROLES)
-        try:
-            short = health.missing_nodes(gateway.status(), self.deployment.counts)
-        except Failure as failure:
-            warn(f"cannot read the cluster's status: {failure}")
-            return roles
+        short: set[str] = set()
+
+        def read_status() -> str | None:
+            try:
+                short.update(health.missing_nodes(gateway.status(), self.deployment.counts))
+            except Failure as failure:
+                return f"cannot read the cluster's status: {failure}"
+            return None
+
+        if obstacle := wait_for(read_status, min(STATUS_SECONDS, self.options.timeout)):
+            warn(obstacle)
+            # The health checks of the other groups need a gateway that serves.
+            short.add("gateway")
         return sorted(roles, key=lambda role: role not in short)
 
     def _roll(self, groups: dict[str, str], gateway: Gateway) -> None:
@@ -217,7 +239,7 @@ class Up:
         if deployment.needs_roll and not self.options.no_wait:
             say("replacing outdated machines, one at a time")
             roles = self._roll_order(gateway)
-        elif self.provider.always_rolls and not deployment.needs_roll:
+        elif self.provider.always_rolls and deployment.is_formed and not deployment.needs_roll:
             roles = list(ROLES)
         else:
             return
@@ -242,7 +264,8 @@ class Up:
 
     def _verify(self, gateway: Gateway, chosen: Package, networks: list[str]) -> None:
         deployment = self.deployment
-        if obstacle := wait_for(lambda: self._obstacle(gateway), self.options.timeout):
+        if obstacle := wait_for(lambda: self._obstacle(gateway, chosen), self.options.timeout):
+            self.state.save(deployment)
             raise Failure(
                 f"the cluster is not ready after {self.options.timeout} s: {obstacle}\n"
                 f"Only {', '.join(networks)} may connect. To see what the machines report:\n"
@@ -258,7 +281,7 @@ class Up:
         deployment.is_rollback = False
         self.state.save(deployment)
 
-    def _obstacle(self, gateway: Gateway) -> str | None:
+    def _obstacle(self, gateway: Gateway, chosen: Package) -> str | None:
         deployment = self.deployment
         try:
             report = gateway.status()
@@ -267,8 +290,12 @@ class Up:
         if report.get("name") not in (deployment.cluster, "", None):
             raise Failure(f"{gateway.endpoint} leads to another cluster, {report['name']}")
         missing = health.missing_nodes(report, deployment.counts).values()
-        if found := [*missing, *health.problems(report)]:
-            return "; ".join(found[:PROBLEMS_SHOWN])
+        outdated = health.outdated_nodes(report, chosen.release) if chosen.release else []
+        # If the wait times out, the next run rolls again.
+        deployment.needs_roll = bool(outdated)
+        if found := [*missing, *outdated, *health.problems(report)]:
+            progress = [self._boot_progress()] if missing else []
+            return "; ".join([*found[:PROBLEMS_SHOWN], *progress])
         try:
             gateway.smoke_test(f"{deployment.cluster}-smoke-test")
         except Failure as failure:
@@ -279,12 +306,14 @@ class Up:
         deployment = self.deployment
         try:
             machines = self.provider.machine_count()
+            errors = self.provider.launch_errors() if machines < deployment.machines else []
             if not deployment.is_formed:
                 deployment.is_formed = secret_store.has_join_token(self.provider)
         except Failure as failure:
             return str(failure)
         formed = "formed" if deployment.is_formed else "not yet formed"
-        return f"{machines} of {deployment.machines} machines exist; the cluster has {formed}"
+        progress = f"{machines} of {deployment.machines} machines exist; the cluster has {formed}"
+        return "; ".join([progress, *(f"a launch failed for {error}" for error in errors)])
 
     def _command(self, verb: str) -> str:
         words = [f"cloud/{verb}", self.provider.name]

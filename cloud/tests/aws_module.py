@@ -36,9 +36,8 @@ def check_group(test, server, name, role):
     if role == "gateway":
         return
     test.assertEqual(hooks["dst-terminating"]["DefaultResult"], "ABANDON")
-    # cloud/aws/roll has set it.
-    triggers = group["InstanceLifecyclePolicy"]["RetentionTriggers"]
-    test.assertEqual(triggers, {"TerminateHookAbandon": "retain"})
+    # Until the cluster has formed, an instance that fails to boot must not be retained.
+    test.assertNotIn("InstanceLifecyclePolicy", group)
     (disk,) = data["BlockDeviceMappings"]
     test.assertEqual(disk["Ebs"]["DeleteOnTermination"], role == "storage")
 

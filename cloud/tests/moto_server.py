@@ -1,14 +1,15 @@
 """moto's server, made to return what it was sent.
 
 moto drops some settings and invents others, so that no Terraform plan would ever be empty. These
-patches only store and return; nothing here acts on a setting. It also handles one request at a time,
-and does not repeat the work of a request that an SDK retries.
+patches store and return them. Like AWS, it refuses to force-delete a group that retains instances. It
+also handles one request at a time, and does not repeat the work of a request that an SDK retries.
 """
 
 import threading
 from xml.etree import ElementTree
 
 from moto.autoscaling import models
+from moto.autoscaling.exceptions import ValidationError
 from moto.autoscaling.responses import AutoScalingResponse
 from moto.ec2.models.launch_templates import LaunchTemplateBackend
 from moto.moto_server.werkzeug_app import DomainDispatcherApplication
@@ -43,6 +44,21 @@ def store_group_settings(request, _):
     for parameter, attribute in DROPPED.items():
         if parameter in parameters:
             setattr(group, attribute, parameters[parameter])
+
+
+def unless_retaining(delete):
+    def patched(request):
+        parameters = request._get_params()
+        group = request.autoscaling_backend.autoscaling_groups.get(parameters["AutoScalingGroupName"])
+        triggers = getattr(group, "instance_lifecycle_policy", {}).get("RetentionTriggers", {})
+        if parameters.get("ForceDelete") and triggers.get("TerminateHookAbandon") == "retain":
+            raise ValidationError(
+                "You can't force delete this Auto Scaling group because the TerminateHookAbandon retention"
+                " trigger is set to retain. Change the retention trigger to terminate and try again"
+            )
+        return delete(request)
+
+    return patched
 
 
 def forget_notification(hook, _):
@@ -98,6 +114,8 @@ if __name__ == "__main__":
     DomainDispatcherApplication.__call__ = once_and_in_turn(DomainDispatcherApplication.__call__)
     after(AutoScalingResponse, "create_auto_scaling_group", store_group_settings)
     after(AutoScalingResponse, "update_auto_scaling_group", store_group_settings)
+    delete = AutoScalingResponse.delete_auto_scaling_group
+    AutoScalingResponse.delete_auto_scaling_group = unless_retaining(delete)
     after(models.LifecycleHook, "__init__", forget_notification)
     after(models.FakeScalingPolicy, "__init__", correct_policy)
     after(LaunchTemplateBackend, "create_launch_template", separate_template_tags)

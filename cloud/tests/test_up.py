@@ -6,78 +6,20 @@ What is the same on every cloud is tested on Google Cloud only.
 import fcntl
 import json
 import os
-import shutil
 import signal
 import subprocess
 import sys
 import unittest
-from pathlib import Path
 
-from up_case import ADDRESS, CLOUD, UpCase, package_bytes, status_report
+from up_case import ADDRESS, CLOUD, package_bytes, status_report
+from up_stand_in_case import StandInCase, write_script
 from up_stand_ins import TOKEN
 
 sys.path.append(str(CLOUD))
 
 from quickstart import health
 
-STAND_IN = f"""#!{sys.executable} -IS
-import sys
-sys.path.append({str(Path(__file__).resolve().parent)!r})
-import up_stand_ins
-up_stand_ins.main()
-"""
 FORWARD = ["coordinator", "storage", "gateway"]
-
-
-def write_script(path, text):
-    path.parent.mkdir(exist_ok=True)
-    path.write_text(text)
-    path.chmod(0o755)
-
-
-class StandInCase(UpCase):
-    def setUp(self):
-        super().setUp()
-        self.scripts = self.home / "checkout/cloud"
-        shutil.copytree(CLOUD, self.scripts, ignore=shutil.ignore_patterns("tests", ".terraform*"))
-        for name in ("gcloud", "az", "terraform"):
-            write_script(self.bin / name, STAND_IN)
-        write_script(self.scripts / self.cloud / "roll", STAND_IN)
-        self.file = self.home / "account.json"
-        self.environment["ACCOUNT"] = str(self.file)
-        account = {"id": "account-1", "vcpus": 32, "image": 1, "machines": 0, "applied": None}
-        account |= {name: [] for name in ("calls", "failures", "rolled")}
-        account |= {name: [] for name in ("services", "roles", "deleted")}
-        account |= {name: {} for name in ("stores", "secrets", "packages", "groups", "disks")}
-        self.file.write_text(json.dumps(account | {"endpoint": self.gateway.url}))
-
-    @property
-    def account(self):
-        return json.loads(self.file.read_text())
-
-    def change(self, **fields):
-        self.file.write_text(json.dumps(self.account | fields))
-
-    def secret(self, name):
-        (secret,) = (item for key, item in self.account["secrets"].items() if key.endswith(name))
-        return secret.get("value")
-
-    def command_lines(self):
-        return "\n".join(" ".join(call) for call in self.account["calls"])
-
-    def fail_once(self, part, message="Error: injected"):
-        self.change(failures=[[part, message, 1]])
-
-    def deployed_version(self):
-        content = self.account["packages"][self.account["applied"]["deb_url"]].encode("latin-1")
-        return next(v for v in ("0.2.0", "0.2.1", "0.2.2") if content == package_bytes(v))
-
-    def check_empty(self):
-        account = self.account
-        kinds = ("stores", "secrets", "packages", "groups", "deleted")
-        self.assertEqual({kind: account[kind] for kind in kinds if account[kind]}, {})
-        self.assertEqual(account["machines"], 0)
-        self.assertFalse(self.state.exists())
 
 
 class EveryCloud:
@@ -86,6 +28,7 @@ class EveryCloud:
         self.assertIn("stored an object and read it back", output)
         self.assertEqual(self.gateway.requests, ["PUT", "PUT", "GET", "DELETE", "DELETE"])
         self.check_client_env()
+        self.check_restore_guide_names_the_key()
         first = self.account
         self.assertEqual(first["applied"]["client_cidrs"], [f"{ADDRESS}/32"])
         self.assertEqual(first["applied"]["zones"], self.zones)
@@ -154,6 +97,14 @@ class EveryCloud:
 class UpAzureTests(EveryCloud, StandInCase):
     cloud, zones = "azure", ["1", "2", "3"]
     login_check, deletes_store = "get-access-token", "group delete"
+
+    def test_a_default_size_without_quota_is_skipped(self) -> None:
+        self.change(without_quota=["DSv5", "DASv5"])
+        output = self.up(self.package(), "--instance-type=Standard_D2s_v5", code=1)
+        self.assertIn("DSv5 Family vCPUs: the limit is 0", output)
+        self.fail_once("role assignment", "(AuthorizationFailed)")
+        self.assertIn("AuthorizationFailed", self.up(self.package(), code=1))
+        self.assertEqual(self.record()["instance_type"], "Standard_D2s_v4")
 
     def test_restricted_sizes_slow_roles_and_the_longest_name(self):
         self.change(restricted=["Standard_D2s_v5"])
@@ -262,10 +213,27 @@ class UpGoogleTests(EveryCloud, StandInCase):
         self.assertEqual(self.account["rolled"], FORWARD[::-1])
         self.assertIn("no earlier package", self.up("--rollback", code=1))
 
+    def test_an_upgrade_that_leaves_old_nodes_fails_and_rolls_again(self) -> None:
+        self.up(self.package(), "--set=graceful_shutdown=false")
+        self.change(roll_skips="storage")
+        output = self.up(self.package("0.2.1"), "--timeout=1", code=1)
+        self.assertIn("storage0 runs dstnode 0.2.0, but the package is 0.2.1", output)
+        self.assertEqual([package["version"] for package in self.record()["served"]], ["0.2.0"])
+
+        # Without a gateway that serves, no other group could pass its health check.
+        self.change(roll_skips=None, calls=[])
+        ranges = self.gateway.report.pop("ranges")
+        self.up("--timeout=1", code=1)
+        self.assertRegex(self.command_lines(), r"--outdated \S+-gateway ")
+        self.gateway.report["ranges"] = ranges
+        self.up()
+
     def test_only_a_cluster_that_never_formed_starts_over(self):
         self.gateway.report = status_report(gateway=0)
+        self.change(launch_error="The zone does not have enough resources")
         output = self.up(self.package(), "--timeout=1", code=1)
         self.assertIn("not ready after 1 s: 0 of 2 gateway nodes are up", output)
+        self.assertIn("a launch failed for gateway: The zone does not have enough", output)
         self.assertIn("start over", self.up(self.package("0.2.1"), "--no-wait"))
 
         past = "2020-01-01T00:00:00Z"
@@ -286,8 +254,8 @@ class UpGoogleTests(EveryCloud, StandInCase):
         checkout = self.scripts.parent
         build = f'#!/bin/sh\ncp "{checkout}/Package.swift" "$2/dstnode_1.deb"\n'
         write_script(checkout / "packaging/build-deb", build)
-        for tool in ("swift", "dpkg"):
-            write_script(self.bin / tool, "#!/bin/sh\n")
+        write_script(self.bin / "swift", "#!/bin/sh\n")
+        write_script(self.bin / "dpkg-query", "#!/bin/sh\necho 2.36-9\n")
         architecture = "amd64" if os.uname().machine == "x86_64" else "arm64"
         (checkout / "Package.swift").write_bytes(package_bytes("0.2.0", architecture))
         self.assertIn("building", self.up())
@@ -307,16 +275,21 @@ class UpGoogleTests(EveryCloud, StandInCase):
         (self.bin / "terraform").rename(self.home / "terraform")
         write_script(self.bin / "terraform", f"""#!/bin/sh
 [ "$2" = apply ] || exec "{self.home}/terraform" "$@"
-trap 'sleep 0.5; touch "$HOME/saved"; exit 1' INT
+trap 'read -r line <"$HOME/gate"; kill -0 $PPID && touch "$HOME/saved"; exit 1' INT
 echo "group: Creation complete after 1s"
-for second in $(seq 120); do sleep 1; done
+for poll in $(seq 3000); do sleep 0.1; done
 """)
+        os.mkfifo(self.home / "gate")
+        gate = os.open(self.home / "gate", os.O_RDWR)
+        self.addCleanup(os.close, gate)
         with subprocess.Popen(
             [sys.executable, self.scripts / "up", "gcp", self.package()], env=self.environment,
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
         ) as process:
             self.assertTrue(any("Creation complete" in line for line in process.stdout))
             process.send_signal(signal.SIGTERM)
+            self.assertTrue(any("waiting for terraform to stop" in line for line in process.stdout))
+            os.write(gate, b"save the state\n")
             self.assertIn("run it again", process.stdout.read())
         self.assertEqual(process.returncode, 130)
         self.assertTrue((self.home / "saved").exists())

@@ -8,22 +8,27 @@ import os
 import shutil
 import socket
 import subprocess
+import sys
 import tempfile
 from contextlib import ExitStack
 from pathlib import Path
 from unittest import mock
 
+from botocore.exceptions import ClientError
+
 import aws_module
+import warm_aws_cli
 from moto_stack import REGION, MotoServer
 from up_case import ADDRESS, UpCase
 
 ROLES = ("coordinator", "gateway", "storage")
-# Records each call. moto has no quotas for EC2, so EC2_QUOTA can stand in for them.
+# Records each call. moto has no quotas for EC2, so EC2_QUOTA can stand in for them, and no account plans.
 WRAPPER = """#!/bin/sh
 echo "${0##*/} $*" >>"$HOME/calls"
 case ${EC2_QUOTA:+$*} in *--service-code=ec2*)
     echo '{"Quota": {"Value": '"$EC2_QUOTA}}" && exit
 esac
+[ "$1" != freetier ] || { echo '{"accountPlanType": "PAID"}' && exit; }
 """
 
 
@@ -31,6 +36,11 @@ def free_ports(count):
     with ExitStack() as stack:
         taken = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(count)]
         return [str(listener.getsockname()[1]) for listener in taken]
+
+
+def running_version() -> str:
+    binary = os.environ.get("DSTNODE")
+    return subprocess.check_output([binary, "--version"], text=True).strip() if binary else "0.2.0"
 
 
 class UpAwsTests(UpCase):
@@ -44,11 +54,27 @@ class UpAwsTests(UpCase):
         self.addCleanup(self.moto.stop)
         self.environment |= self.moto.environment()
         self.environment["TF_CLI_CONFIG_FILE"] = os.environ["TF_CLI_CONFIG_FILE"]
-        for tool in ("aws", "terraform"):
-            (self.bin / tool).write_text(f'{WRAPPER}exec "{shutil.which(tool)}" "$@"\n')
+        self.environment["GOGC"] = os.environ.get("GOGC", "100")
+        commands = {"aws": self.start_cli(), "terraform": f'"{shutil.which("terraform")}"'}
+        for tool, command in commands.items():
+            (self.bin / tool).write_text(f'{WRAPPER}exec {command} "$@"\n')
             (self.bin / tool).chmod(0o755)
         self.ec2 = self.moto.client("ec2")
         self.secrets = self.moto.client("secretsmanager")
+
+    def start_cli(self) -> str:
+        """Returns the shell command that runs the AWS CLI."""
+        path = str(self.home / "aws.socket")
+        with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as listener:
+            listener.bind(path)
+            listener.listen()
+            process = subprocess.Popen(
+                [sys.executable, warm_aws_cli.__file__, "serve", str(listener.fileno())],
+                env=self.environment, pass_fds=[listener.fileno()],
+            )
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        return f'"{sys.executable}" -IS "{warm_aws_cli.__file__}" call "{path}"'
 
     def secret_id(self, name):
         return f"{self.record()['cluster']}/{name}/value"
@@ -111,7 +137,8 @@ class UpAwsTests(UpCase):
         self.check_refusals()
         # moto does not have Canonical's public parameters.
         image = self.ec2.describe_images(Owners=["amazon"])["Images"][0]["ImageId"]
-        output = self.up(self.package(), f"--image={image}", "--set=gateway_min=1", "--no-wait")
+        options = ("--set=gateway_min=1", "--no-wait")
+        output = self.up(self.package(running_version()), f"--image={image}", *options)
         self.assertIn("quotas suffice: VPCs", output)
         cluster, groups = self.record()["cluster"], self.groups()
         self.assertEqual(
@@ -124,9 +151,14 @@ class UpAwsTests(UpCase):
         output = self.up(f"--endpoint={self.start_cluster()}", "--timeout=600")
         self.assertIn("the infrastructure is current", output)
         self.assertIn("stored an object and read it back", output)
+        for role in ("coordinator", "storage"):
+            with self.assertRaisesRegex(ClientError, "retention trigger is set to retain"):
+                self.moto.client("autoscaling").delete_auto_scaling_group(
+                    AutoScalingGroupName=f"{cluster}-{role}", ForceDelete=True
+                )
 
         # moto has no instance refresh, so the upgrade ends after Terraform.
-        self.assertIn("replace outdated machines", self.up(self.package("0.2.1"), "--no-wait"))
+        self.assertIn("replace outdated machines", self.up(self.package("99.0.0"), "--no-wait"))
         self.assertEqual(self.groups(), groups)
         templates = self.ec2.describe_launch_templates()["LaunchTemplates"]
         self.assertEqual([template["LatestVersionNumber"] for template in templates], [2] * 3)

@@ -18,13 +18,15 @@ from botocore.credentials import Credentials
 
 CLOUD = Path(__file__).resolve().parent.parent
 ADDRESS = "192.0.2.7"
+DEPENDS = "ca-certificates, systemd (>= 247), libc6 (>= 2.35), libssl3 (>= 3.0.0)"
 COUNTS = {"coordinator": 3, "storage": 3, "gateway": 2}
 
 
-def package_bytes(version="0.2.0", architecture="amd64", name="dstnode"):
+def package_bytes(version="0.2.0", architecture="amd64", name="dstnode", depends=DEPENDS):
     control = f"Package: {name}\nVersion: {version}\nArchitecture: {architecture}\n".encode()
+    control += f"Depends: {depends}\n".encode()
     archive = io.BytesIO()
-    with tarfile.open(fileobj=archive, mode="w:xz") as tar:
+    with tarfile.open(fileobj=archive, mode="w:xz", preset=0) as tar:
         member = tarfile.TarInfo("./control")
         member.size = len(control)
         tar.addfile(member, io.BytesIO(control))
@@ -70,7 +72,8 @@ class GatewayHandler(BaseHTTPRequestHandler):
         if not self.is_signed(body):
             return 403, b"<Error><Code>SignatureDoesNotMatch</Code></Error>"
         if self.path == "/-/admin/v1/status":
-            return 200, json.dumps(server.report).encode()
+            nodes = [node | {"version": server.version(node["role"])} for node in server.report["nodes"]]
+            return 200, json.dumps(server.report | {"nodes": nodes}).encode()
         server.requests.append(self.command)
         if self.command == "PUT":
             server.objects[self.path] = body
@@ -101,6 +104,7 @@ class StandInGateway(ThreadingHTTPServer):
         self.secret_key = secret_key
         self.client_address = ADDRESS
         self.report = status_report()
+        self.version = lambda role: "0.2.0"
         self.requests, self.objects, self.bytes_lost = [], {}, 0
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
 

@@ -8,8 +8,11 @@ import json
 import os
 import sys
 
+import fake_auto_scaling
+
 TOKEN = "e30.eyJvaWQiOiAib3BlcmF0b3IifQ.signature-of-the-access-token"
 ROLES = ("coordinator", "storage", "gateway")
+FAMILIES = {"Standard_D2s_v5": "DSv5", "Standard_D2as_v5": "DASv5", "Standard_D2s_v4": "DSv4"}
 
 
 class Refused(Exception):
@@ -17,7 +20,7 @@ class Refused(Exception):
 
 
 def read(path):
-    with open(path, encoding="latin-1") as file:
+    with open(path, encoding="latin-1", newline="") as file:
         return file.read()
 
 
@@ -46,11 +49,15 @@ def gcloud_compute(account, words, flags):
             return {"name": f"{family}-v{account['image']}"}
         case ["regions", "describe", _]:
             usage = 2.0 * account["machines"]
-            return {"quotas": [{"metric": "CPUS", "limit": account["vcpus"], "usage": usage}]}
+            quota = {"limit": account["vcpus"], "usage": usage}
+            return {"quotas": [quota | {"metric": metric} for metric in ("CPUS", "N2_CPUS")]}
         case ["project-info", "describe"]:
             return {"quotas": [{"metric": "NETWORKS", "limit": 5.0, "usage": 1.0}]}
         case ["instances", "list"]:
             return [{"labels": {"dst-cluster": account.get("cluster")}}] * account["machines"]
+        case ["instance-groups", "managed", "list-errors", _]:
+            error = account.get("launch_error")
+            return [{"error": {"message": error}, "timestamp": "2030-01-02T03:04:05Z"}] if error else []
         case ["disks", "list"]:
             return list(account["disks"].values())
         case ["disks", "delete", name] if account["disks"][name]["zone"].endswith(flags["zone"]):
@@ -115,17 +122,17 @@ def az_vm(account, words, flags):
             restriction = {"type": "Zone", "restrictionInfo": {"zones": ["2"]}}
             return [{
                 "name": flags["size"],
-                "family": "standardDSv5Family",
+                "family": f"standard{FAMILIES[flags['size']]}Family",
                 "locationInfo": [{"zones": ["3", "1", "2"]}],
                 "capabilities": [{"name": "vCPUs", "value": "2"}],
                 "restrictions": [restriction] * is_restricted,
             }]
         case ["list-usage"]:
             return [{
-                "name": {"value": "standardDSv5Family", "localizedValue": "DSv5 Family vCPUs"},
-                "limit": str(account["vcpus"]),
+                "name": {"value": f"standard{family}Family", "localizedValue": f"{family} Family vCPUs"},
+                "limit": "0" if family in account.get("without_quota", []) else str(account["vcpus"]),
                 "currentValue": str(2 * account["machines"]),
-            }]
+            } for family in FAMILIES.values()]
         case ["image", "show"]:
             return {"name": f"24.04.{account['image']}"}
         case ["list"]:
@@ -181,7 +188,11 @@ def az(account, words, flags):
             account["deleted"] = [store for store in stores if store.startswith("dstkv")]
             return account.update(stores={}, secrets={}, packages={})
         case ["role", "assignment", "create"] if flags["scope"].split("/")[-1] in groups:
-            return account["roles"].append([flags["role"], flags["assignee-object-id"]])
+            assignment = [flags["role"], flags["assignee-object-id"]]
+            # As CLIs from before September 2025 do.
+            if assignment in account["roles"]:
+                raise Refused("ERROR: (RoleAssignmentExists) The role assignment already exists.")
+            return account["roles"].append(assignment)
         case ["keyvault", "show"] | ["storage", "account", "show"]:
             return present(stores, name, "(ResourceNotFound) no such resource")
         case ["keyvault", "create", *_] if len(name) <= 24:
@@ -215,6 +226,16 @@ def terraform_plan(account, root, variables, is_unprotecting):
     account["plan"] = {"resource_changes": [change | {"change": {"actions": actions}}]}
 
 
+def launch(account: dict, variables: dict) -> None:
+    """Machines keep the package that they were launched with until a roll replaces them."""
+    account["machines"] = 0 if account.get("launch_error") else 5 + variables["storage_count"]
+    for role in ROLES:
+        account["running"].setdefault(role, variables["deb_url"])
+        if variables["deb_url"].startswith("s3:"):
+            name = f"{account['cluster']}-{role}"
+            account["scaling_groups"].setdefault(name, fake_auto_scaling.group(name, "1", "1"))
+
+
 def terraform(account, words, flags):
     if words == ["version"]:
         return account.get("terraform_version", "Terraform v1.5.7\n")
@@ -233,7 +254,7 @@ def terraform(account, words, flags):
             with open(f"{root}/terraform.tfstate", "w", encoding="utf-8") as file:
                 json.dump(variables, file)
             account.update(applied=variables, cluster=variables["cluster_name"], is_protected=True)
-            account["machines"] = 5 + variables["storage_count"]
+            launch(account, variables)
             return "module.dstorage.group: Creation complete after 1s [id=1]\n"
         case ["output"]:
             groups = {role: f"{account['cluster']}-{role}" for role in ROLES}
@@ -241,7 +262,9 @@ def terraform(account, words, flags):
             outputs["backup_target"] = "gs://backups/catalogue"
             return {name: {"value": value} for name, value in outputs.items()}
         case ["destroy"] if not account["is_protected"]:
-            return account.update(applied=None, machines=0)
+            if any(map(fake_auto_scaling.retains, account["scaling_groups"].values())):
+                raise Refused("Error: You can't force delete this Auto Scaling group")
+            return account.update(applied=None, machines=0, running={}, scaling_groups={})
     raise Refused(f"Error: the stand-in refuses {words}")
 
 
@@ -252,7 +275,10 @@ def roll(account, words, flags):
     group, *command = sys.argv[sys.argv.index("--outdated") + 1:]
     if subprocess.call(command) != 0:
         raise Refused("the cluster is not healthy")
-    account["rolled"].append(group.rpartition("-")[2])
+    role = group.rpartition("-")[2]
+    account["rolled"].append(role)
+    if role != account.get("roll_skips"):
+        account["running"][role] = account["applied"]["deb_url"]
 
 
 def injected_failure(account, line):
@@ -263,7 +289,7 @@ def injected_failure(account, line):
             raise Refused(failure[1])
 
 
-def main():
+def main(**more_programs):
     program, arguments = os.path.basename(sys.argv[0]), sys.argv[1:]
     account = json.loads(read(os.environ["ACCOUNT"]))
     account["calls"].append([program, *arguments])
@@ -271,9 +297,8 @@ def main():
     flags = dict(a.lstrip("-").partition("=")[::2] for a in arguments if a.startswith("-"))
     try:
         injected_failure(account, " ".join([program, *arguments]))
-        result = {"gcloud": gcloud, "az": az, "terraform": terraform, "roll": roll}[program](
-            account, words, flags
-        )
+        programs = {"gcloud": gcloud, "az": az, "terraform": terraform, "roll": roll} | more_programs
+        result = programs[program](account, words, flags)
         if result is not None and flags.get("output") != "none":
             sys.stdout.write(result if isinstance(result, str) else json.dumps(result))
     except Refused as refusal:
