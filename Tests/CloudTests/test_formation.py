@@ -2,9 +2,12 @@
 
 import json
 import random
+import re
 import secrets
+import shutil
 import subprocess
 import sys
+import tempfile
 import time
 import unittest
 from datetime import datetime, timedelta, timezone
@@ -313,13 +316,13 @@ class Strangers(DiscoveryCase):
         self.failed = False
 
 
-# Runs a command and says what it took. A process of its own, and a small one: the peak of a program
+# Runs a command and prints its peak KiB. A process of its own, and a small one: the peak of a program
 # counts what its parent had when it was started.
 COSTS = """
 import os, sys
 process = os.spawnvp(os.P_NOWAIT, sys.argv[1], sys.argv[1:])
 status, usage = os.wait4(process, 0)[1:]
-print(1000 * (usage.ru_utime + usage.ru_stime), usage.ru_maxrss, file=sys.stderr)
+print(usage.ru_maxrss, file=sys.stderr)
 sys.exit(os.waitstatus_to_exitcode(status))
 """
 # What a request for a further page of a list has, and the first one has not.
@@ -366,15 +369,41 @@ class Discover(unittest.TestCase):
             with self.subTest(cloud):
                 self.fake.close()
                 self.fake = FakeCloud(cloud)
-                one, many = (self.cost(cloud, count) for count in (1, 2000))
-                milliseconds, kibibytes = many[0] - one[0], many[1] - one[1]
-                # The time is only reported: it varies severalfold on a shared machine.
-                print(f"      {cloud}: {milliseconds:.0f} ms, {kibibytes / 1024:.1f} MiB")
-                self.assertLessEqual(kibibytes, 20 << 10)
+                one, many = (self.peak_kibibytes(cloud, count) for count in (1, 2000))
+                print(f"      {cloud}: {(many - one) / 1024:.1f} MiB")
+                self.assertLessEqual(many - one, 20 << 10)
 
-    def cost(self, cloud, count):
-        """Milliseconds of a processor and peak KiB of `dstnode discover` with so many instances: the
-        least of three times."""
+    def test_parsing_is_linear(self):
+        """four times the instances take four times the instructions, not sixteen times"""
+        directory = tempfile.TemporaryDirectory()
+        self.addCleanup(directory.cleanup)
+        # Reading the symbols would be most of valgrind's time.
+        binary = f"{directory.name}/dstnode"
+        subprocess.run(["strip", "-o", binary, shutil.which(DSTNODE)], check=True)
+        for cloud in FURTHER_PAGE:
+            with self.subTest(cloud):
+                self.fake.close()
+                self.fake = FakeCloud(cloud)
+                one, some, many = (self.instructions(binary, cloud, n) for n in (1, 125, 500))
+                growth = (many - one) / (some - one)
+                print(f"      {cloud}: {many - one:,} instructions, {growth:.2f} times as many")
+                self.assertLess(growth, 4.5)
+
+    def peak_kibibytes(self, cloud, count):
+        """The least of three runs."""
+        self.list_instances(cloud, count)
+        runs = (self.measured(cloud, count, sys.executable, "-c", COSTS, DSTNODE) for _ in range(3))
+        return min(int(report.splitlines()[-1]) for report in runs)
+
+    def instructions(self, binary, cloud, count):
+        self.list_instances(cloud, count)
+        report = self.measured(
+            cloud, count, "valgrind", "--tool=cachegrind", "--cache-sim=no",
+            "--cachegrind-out-file=/dev/null", "--vex-guest-chase=no", binary,
+        )
+        return int(re.search(r"I\s+refs:\s+([\d,]+)", report)[1].replace(",", ""))
+
+    def list_instances(self, cloud, count):
         instances = []
         for number in range(count):
             address = f"10.1.{number // 250}.{number % 250 + 1}"
@@ -385,19 +414,18 @@ class Discover(unittest.TestCase):
             instances.append({**one, "details": 60})
         # As many on a page as is asked for; Azure says how many it likes.
         self.fake.state(instances=instances, page_size=250 if cloud == "azure" else 1000)
-        return tuple(map(min, zip(*(self.cost_once(cloud, count) for _ in range(3)))))
 
-    def cost_once(self, cloud, count):
+    def measured(self, cloud, count, *command):
+        """Runs `discover` with a measuring tool and a binary; returns standard error."""
         answer = subprocess.run(
-            [sys.executable, "-c", COSTS, DSTNODE, "discover", "--output", "json"],
+            [*command, "discover", "--output", "json"],
             # With an arena per thread, the peak would depend on which threads parse the pages.
             env=self.environment(DISCOVERY_METHOD=cloud, MALLOC_ARENA_MAX="1"),
-            capture_output=True, text=True,
+            capture_output=True, text=True, timeout=300,
         )
         self.assertEqual(answer.returncode, 0, answer.stderr)
-        milliseconds, kibibytes = answer.stderr.splitlines()[-1].split()
         self.assertEqual(len(json.loads(answer.stdout)), count)
-        return float(milliseconds), int(kibibytes)
+        return answer.stderr
 
     def environment(self, **settings):
         return {
