@@ -2,6 +2,7 @@
 
 import json
 import random
+import select
 import socket
 import subprocess
 import time
@@ -11,6 +12,7 @@ from cloud_cluster import AddressCluster, DiscoveryCase
 from cluster import DSTNODE, Cluster, free_ports, plain_environment, wait_until
 from content import content
 from dns_server import DOMAIN, DNSServer
+from exposition import Scrape
 
 NAME = f"coordinators.{DOMAIN}"
 SERVICE = f"_dst._tcp.{DOMAIN}"
@@ -136,9 +138,12 @@ class Discover(unittest.TestCase):
         with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as silent:
             silent.bind(("127.0.0.1", 0))
             server = f"127.0.0.1:{silent.getsockname()[1]}"
-            began = time.monotonic()
             answer = self.discover(f"{NAME}:9000", server=server)
-            self.assertLess(time.monotonic() - began, 20)
+            queries = []
+            while select.select([silent], [], [], 0)[0]:
+                queries.append(silent.recv(512))
+        # At most two attempts each for A and AAAA.
+        self.assertIn(len(queries), range(1, 5))
         self.assert_unanswered(answer, server, "timed out")
 
     def test_nobody_at_the_servers_address(self):
@@ -253,18 +258,15 @@ class Formation(DiscoveryCase):
         self.by_addresses("ttl", ttl=3)
         self.finder.addresses = self.coordinators()
         self.finder.start()
-        self.cluster.node("c1").start()
+        node = self.cluster.node("c1").start()
 
-        def asked(count):
-            return wait_until(
-                f"{count} questions", lambda: self.finder.queries("A", NAME) >= count, 30
-            )
+        def cached_lookups():
+            lookups = Scrape(node).value("dst_discovery_rounds_total", source="dns") or 0
+            return lookups - self.finder.queries("A", NAME)
 
-        asked(1)
-        began = time.monotonic()
-        asked(4)
-        # What is looked at from outside is seen a little late.
-        self.assertGreater(time.monotonic() - began, 3 * 3 - 0.5)
+        wait_until("lookups that send no query", lambda: cached_lookups() >= 3)
+        sent = self.finder.queries("A", NAME)
+        wait_until("a query after the TTL", lambda: self.finder.queries("A", NAME) > sent)
         self.failed = False
 
 

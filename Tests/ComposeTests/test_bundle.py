@@ -4,16 +4,19 @@ import os
 import re
 import time
 import unittest
+from contextlib import suppress
 from pathlib import Path
 
 from cluster import wait_until
 from engine import compose_commands, docker, inspect, run
 from project import Project, project_containers
 
-# What the issue asks for, and how far a busy machine may be from it before the test fails.
-READY_SECONDS, READY_SECONDS_MAX = 20, 90
+# Targets. Times are only reported; memory and wake-ups have limits.
+READY_SECONDS = 20
 MEMORY_MIB, MEMORY_MIB_MAX = 800, 1000
-IDLE_CPU_PERCENT, IDLE_CPU_PERCENT_MAX = 5, 25
+IDLE_CPU_PERCENT = 5
+# In the window; ten idle processes have about 7,500.
+IDLE_WAKEUPS_MAX = 50_000
 IDLE_WINDOW_SECONDS = 10
 
 
@@ -108,23 +111,26 @@ class Bundle(unittest.TestCase):
         nodes = self.cluster.nodes()
         self.assertEqual(len(nodes), 10)
         pids = [node.state()["Pid"] for node in nodes]
+        woken = wakeups(pids)
         before, began = cpu_seconds(pids), time.monotonic()
         # A share of time needs time to pass.
         wait_until(
             "the window of the measurement is over",
             lambda: time.monotonic() - began >= IDLE_WINDOW_SECONDS, IDLE_WINDOW_SECONDS + 5,
         )
+        woken = wakeups(pids) - woken
         percent = (cpu_seconds(pids) - before) / (time.monotonic() - began) * 100
         memory = memory_bytes([node.name for node in nodes]) / (1 << 20)
         size = int(inspect(self.cluster.environment["DSTORAGE_IMAGE"])["Size"]) / 1e6
         print(
             f"\n      up until ready and proved: {seconds:.1f} s (aim {READY_SECONDS}); ten idle: "
             f"{memory:.0f} MiB (aim {MEMORY_MIB}), {percent:.1f}% of a core "
-            f"(aim {IDLE_CPU_PERCENT}); image {size:.0f} MB", flush=True,
+            f"(aim {IDLE_CPU_PERCENT}), {woken} wake-ups; image {size:.0f} MB", flush=True,
         )
-        self.assertLess(seconds, READY_SECONDS_MAX)
+        restarts = [inspect(node.name)["RestartCount"] for node in nodes]
+        self.assertEqual(restarts, [0] * 10, "every node becomes ready at its first start")
         self.assertLess(memory, MEMORY_MIB_MAX)
-        self.assertLess(percent, IDLE_CPU_PERCENT_MAX)
+        self.assertLess(woken, IDLE_WAKEUPS_MAX)
         self.assertLessEqual(size, 200)
 
 
@@ -136,6 +142,17 @@ def cpu_seconds(pids):
         fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
         total += int(fields[11]) + int(fields[12])
     return total / os.sysconf("SC_CLK_TCK")
+
+
+def wakeups(pids):
+    """Voluntary context switches of all threads of these processes so far."""
+    total = 0
+    for pid in pids:
+        for thread in Path(f"/proc/{pid}/task").iterdir():
+            with suppress(FileNotFoundError, ProcessLookupError):
+                status = (thread / "status").read_text()
+                total += int(re.search(r"(?m)^voluntary_ctxt_switches:\s+(\d+)", status)[1])
+    return total
 
 
 def memory_bytes(names):

@@ -1,6 +1,5 @@
 """Containers are stopped, killed, paused, restarted and cut off under load."""
 
-import time
 import unittest
 
 from botocore.exceptions import ClientError
@@ -180,12 +179,11 @@ class Faults(ComposeCase):
                 self.assertEqual(self.health(node), 200, "the process itself is well")
             acked, reads = load.acked, load.reads
             client = self.cluster.s3(attempts=1, read_timeout=60)
-            began = time.monotonic()
             with self.assertRaises(ClientError) as refused:
                 client.get_object(Bucket=load.bucket, Key=load.keys[0])
             status = refused.exception.response["ResponseMetadata"]["HTTPStatusCode"]
             self.assertEqual(status, 503, refused.exception)
-            self.assertLess(time.monotonic() - began, 40)
+            self.assertEqual(refused.exception.response["Error"]["Code"], "ServiceUnavailable")
             for node in paused:
                 node.resume()
             self.cluster.wait_well()

@@ -1,9 +1,10 @@
 """The checker against histories known to be good and bad, and against brute force."""
 
 import random
-import time
 import unittest
+from unittest import mock
 
+import linearizable
 from history import ABSENT, FAIL, OK, UNKNOWN, Operation
 from linearizable import check
 
@@ -258,11 +259,18 @@ class BruteForce(unittest.TestCase):
 
 class Speed(unittest.TestCase):
     def test_twenty_thousand(self):
-        """twenty thousand operations of ten clients, with faults, take seconds"""
+        """twenty thousand operations of ten clients, with faults, take few search steps each"""
         operations = busy_history(random.Random(1), 20_000, keys=12, clients=10)
-        began = time.process_time()
-        self.assertEqual([str(found) for found in check(operations)], [])
-        self.assertLess(time.process_time() - began, 30)
+        steps, ways = 0, linearizable._Search._ways
+
+        def counted(*arguments):
+            nonlocal steps
+            steps += 1
+            return ways(*arguments)
+
+        with mock.patch.object(linearizable._Search, "_ways", counted):
+            self.assertEqual([str(found) for found in check(operations)], [])
+        self.assertLess(steps, 8 * len(operations))
         # And one wrong answer among them is found.
         reads = [o for o in operations if o.kind == "read" and o.value]
         wrong = reads[len(reads) // 2]

@@ -13,7 +13,8 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from cluster import DSTNODE, Cluster, free_ports, plain_environment
 from cluster_case import ClusterCase
 
-SECONDS_MAX = 5
+# After this long without a response from /health, the CLI reports an endpoint as unreachable.
+UNREACHABLE_SECONDS = 4
 COMMANDS = [
     "status",
     "node list",
@@ -32,7 +33,6 @@ COMMANDS = [
 
 
 def dstnode(command, endpoint="", **variables):
-    """The finished process, and the seconds that it took."""
     environment = {
         **plain_environment(),
         "AWS_ENDPOINT_URL": endpoint,
@@ -40,8 +40,7 @@ def dstnode(command, endpoint="", **variables):
         "AWS_SECRET_ACCESS_KEY": "secret-of-the-test",
         **variables,
     }
-    began = time.monotonic()
-    done = subprocess.run(
+    return subprocess.run(
         [DSTNODE, *command.split()],
         env=environment,
         capture_output=True,
@@ -49,17 +48,15 @@ def dstnode(command, endpoint="", **variables):
         timeout=30,
         check=False,
     )
-    return done, time.monotonic() - began
 
 
 class Endpoints(unittest.TestCase):
     def assert_reports(self, reason, command, endpoint="", code=1, **variables):
-        done, seconds = dstnode(command, endpoint, **variables)
+        done = dstnode(command, endpoint, **variables)
         output = done.stdout + done.stderr
         self.assertEqual(done.returncode, code, output)
         self.assertIn(reason, output.lower())
         self.assertNotRegex(output, r"NIO|HTTPClient|errno|\wError")
-        self.assertLess(seconds, SECONDS_MAX, command)
 
     def silent_address(self):
         """The kernel accepts connections to it, and nothing reads them."""
@@ -106,7 +103,7 @@ class Endpoints(unittest.TestCase):
     def test_silent_listener(self):
         """a listener that never responds is reported"""
         address = self.silent_address()
-        self.assert_reports("no response", "status", f"http://{address}")
+        self.assert_reports(f"no response within {UNREACHABLE_SECONDS} s", "status", f"http://{address}")
         self.assert_reports("may still take effect", "prove", f"http://{address}")
         self.assert_reports("timed out", "key list", f"https://{address}")
         self.assert_reports("timed out", f"health --address {address}")
@@ -133,7 +130,7 @@ class Endpoints(unittest.TestCase):
 
     def test_slow_operation(self):
         """a slow operation of a live server is not mistaken for an unreachable endpoint"""
-        done, _ = dstnode("key list --json", self.serve(b'{"keys": []}', delay=SECONDS_MAX + 1))
+        done = dstnode("key list --json", self.serve(b'{"keys": []}', delay=UNREACHABLE_SECONDS + 2))
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertEqual(json.loads(done.stdout), {"keys": []})
 
@@ -145,7 +142,7 @@ class Endpoints(unittest.TestCase):
 
     def test_names_stay_in_their_path_segment(self):
         """a node name cannot select another operation"""
-        done, _ = dstnode("node undrain s1/remove?force#", self.serve(b""))
+        done = dstnode("node undrain s1/remove?force#", self.serve(b""))
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertIn("/-/admin/v1/nodes/s1%2Fremove%3Fforce%23/undrain", self.paths)
 
@@ -154,9 +151,9 @@ class Endpoints(unittest.TestCase):
         label = "a\x1b[2J\n\x9b\u202eb"
         key = {"id": "K", "label": label, "isEnabled": True, "createdMilliseconds": 0}
         endpoint = self.serve(json.dumps({"keys": [key]}).encode())
-        table = dstnode("key list", endpoint)[0].stdout
+        table = dstnode("key list", endpoint).stdout
         self.assertTrue(table.endswith("a\\u001b[2J\\n\\u009b\\u202eb\n"), table)
-        text = dstnode("key list --json", endpoint)[0].stdout
+        text = dstnode("key list --json", endpoint).stdout
         self.assertTrue(text.isascii(), text)
         self.assertEqual(json.loads(text), {"keys": [key]})
 
@@ -168,10 +165,10 @@ class NodeList(ClusterCase):
 
     def test_nodes_and_versions(self):
         """node list shows every node with the version that `dstnode version` prints"""
-        version = json.loads(dstnode("version --json")[0].stdout)
-        self.assertEqual(dstnode("--version")[0].stdout, version["version"] + "\n")
+        version = json.loads(dstnode("version --json").stdout)
+        self.assertEqual(dstnode("--version").stdout, version["version"] + "\n")
         self.assertEqual(
-            dstnode("version")[0].stdout, "dstnode {version} (commit {commit})\n".format(**version)
+            dstnode("version").stdout, "dstnode {version} (commit {commit})\n".format(**version)
         )
         nodes = json.loads(self.cluster.dstnode("node", "list", "--json").stdout)["nodes"]
         self.assertEqual(

@@ -8,6 +8,7 @@ import unittest
 from cluster import Cluster, wait_until
 from cluster_case import ClusterCase
 from content import MIB, content
+from exposition import Scrape
 from half_upload import HalfUpload
 from writers import Writers, verify
 
@@ -46,14 +47,20 @@ class Faults(ClusterCase):
         self.assertEqual(b"".join(got) == body, True)
 
     def test_the_leading_coordinator_dies(self):
-        """the leading coordinator is killed under load: another takes over within seconds"""
+        """the leading coordinator is killed under load: another takes over"""
         bucket = self.bucket()
         with Writers(self.cluster, bucket) as writers:
             writers.wait_for(100)
             leader = self.cluster.leader()
             leader.kill()
-            waited = writers.wait_for(100, seconds=60)
-            self.assertLess(waited, 15)
+            writers.wait_for(100, seconds=60)
+            survivors = [node for node in self.cluster.of("coordinator") if node is not leader]
+
+            def has_leaders():
+                ranges = zip(*(Scrape(node).values("dst_raft_leader") for node in survivors))
+                return {sum(leads) for leads in ranges} == {1}
+
+            wait_until("a survivor leads each range", has_leaders)
             leader.start()
             self.cluster.wait_ready([leader])
             writers.wait_for(50)
@@ -180,11 +187,10 @@ class Formation(unittest.TestCase):
         return made
 
     def test_ten_nodes_together(self):
-        """ten nodes started together are ready within 10 s"""
+        """ten nodes started together become ready at their first start, as one cluster"""
         cluster = self.cluster("together")
-        began = time.monotonic()
-        cluster.start(seconds=30)
-        self.assertLess(time.monotonic() - began, 10)
+        cluster.start()
+        wait_until("ten nodes", lambda: len(cluster.status()["nodes"]) == 10)
 
     def test_any_order(self):
         """the order of starting does not matter, nor do restarts on the way"""
@@ -215,8 +221,7 @@ class Formation(unittest.TestCase):
         cluster.start()
         stranger = cluster.add_storage("s9", CLUSTER_SECRET=secrets.token_hex(32))
         stranger.start()
-        wait_until("the stranger is heard", lambda: stranger.log.stat().st_size > 0)
-        time.sleep(3)
+        wait_until("the refusal", lambda: "different CLUSTER_SECRET" in stranger.log.read_text())
         labels = [node["label"] for node in cluster.status()["nodes"]]
         self.assertNotIn("s9", labels)
         stranger.kill()

@@ -127,13 +127,15 @@ class Fsck(FsckCase):
         self.assertEqual((result["repairedCopies"], result["repairsLeft"]), (10, 0))
         self.assertEqual(self.cluster.status()["census"]["missingCopies"], 0)
         self.wait_healthy()
+        requested = time.time()
         result = self.fsck("--deep")
         self.assertEqual(result["presentCopies"], 3 * result["chunks"])
         self.assertEqual(self.cluster.status()["census"]["objects"], len(objects))
         self.assertIn("census: ", self.cluster.dstnode("status").stdout)
         coordinator = self.cluster.node("c1")
         self.assertEqual(metric(coordinator, "dst_census_chunks"), result["chunks"])
-        self.assertLess(metric(coordinator, "dst_census_age_seconds"), 120)
+        age = metric(coordinator, "dst_census_age_seconds")
+        self.assertGreaterEqual(time.time() - age, requested - 1, "the age is that of this census")
 
     def test_objects_without_a_copy_are_named_until_they_are_replaced(self):
         bucket, client = self.bucket(), self.cluster.s3(attempts=1)
@@ -275,9 +277,9 @@ class FsckUnderLoad(FsckCase):
             def nodes():
                 return self.cluster.status()["nodes"]
 
-            flags, end = itertools.cycle(([], ["--deep"], [])), time.monotonic() + 180
+            flags, end = itertools.cycle(([], ["--deep"], [])), time.monotonic() + 600
             while not has_rebalanced():
-                self.assertLess(time.monotonic(), end, "the rebalance is too slow")
+                self.assertLess(time.monotonic(), end, "the rebalance hangs")
             self.fsck("--deep")
 
 

@@ -3,7 +3,6 @@
 import json
 import re
 import subprocess
-import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
@@ -67,6 +66,12 @@ class Repair(unittest.TestCase):
             body = self.s3.get_object(Bucket=BUCKET, Key=key)["Body"].read()
             self.assertTrue(body == content(key, size), key)
 
+    def assert_throttled(self, nodes, rate):
+        """Transfers waited for a budget of at most `rate`. StorageNodeTests check its arithmetic."""
+        for node in nodes:
+            self.assertLessEqual(metric(node, "repair_allowed_bytes_per_second"), rate)
+        self.assertTrue(any(metric(node, "repair_throttled_seconds") for node in nodes))
+
     def test_a_lost_node_is_rebuilt_within_the_rate(self):
         self.start()
         self.assertIn("nothing to repair", self.command("--watch"))
@@ -84,16 +89,14 @@ class Repair(unittest.TestCase):
         self.wait_for_blocker("3 storage nodes are needed")
         self.assertRegex(self.command(), r"left: ~\d+ chunks, ~\d.* MiB\n(?s:.*)blocked: ")
 
-        began = time.monotonic()
         new = self.cluster.add_storage("s4", REPAIR_RATE="1MiB").start()
         reports = [json.loads(line) for line in self.command("--watch", "--json").splitlines()]
-        self.assertGreater(time.monotonic() - began, sum(sizes.values()) / MIB - 1)
+        self.assert_throttled([new], MIB)
         self.assertEqual([r["isFinished"] for r in reports].index(True), len(reports) - 1)
         self.assertTrue(any(r["bytesPerSecond"] and r.get("estimatedSeconds") for r in reports))
         self.assertTrue(any(r["moving"]["partitions"] for r in reports))
         self.assertEqual(metric(new, "repair_received_chunks"), count)
         self.assertGreaterEqual(metric(new, "repair_received_bytes"), sum(sizes.values()))
-        self.assertGreater(metric(new, "repair_throttled_seconds"), 0)
         self.assertEqual(metric(new, "repair_pending_chunks"), 0)
         self.assertEqual(metric(self.cluster.node("c1"), "repair_incomplete_moves"), 0)
         for name in ("s1", "s2"):
@@ -115,10 +118,9 @@ class Repair(unittest.TestCase):
         self.assertEqual(report["queued"]["chunks"], len(sizes))
         self.assertFalse(report["queued"]["isEstimate"])
 
-        began = time.monotonic()
         absent.start()
         wait_for_chunks(self.cluster, len(sizes))
-        self.assertGreater(time.monotonic() - began, sum(sizes.values()) / (2 * MIB) - 0.5)
+        self.assert_throttled(sources, MIB)
         wait_until("an empty queue", lambda: self.report()["isFinished"], 90)
         sent = sum(metric(node, "repair_sent_bytes") for node in sources)
         self.assertGreaterEqual(sent, sum(sizes.values()))

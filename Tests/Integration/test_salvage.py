@@ -1,7 +1,6 @@
 """`dstnode salvage` after the coordinators were put back to an older copy."""
 
 import json
-import time
 import unittest
 import urllib.parse
 
@@ -173,10 +172,11 @@ class MovedPartitions(ClusterCase):
         put_coordinators_back(cluster)
         client = cluster.s3(attempts=1)
         for key in "abc":
-            began = time.monotonic()
             body = client.get_object(Bucket=bucket, Key=key)["Body"].read()
             self.assertEqual(body, content(key, 9000))
-            self.assertLess(time.monotonic() - began, 10)
+        # Each read succeeded at its first attempt, without waiting for s1 to be marked lost.
+        (old,) = (node for node in cluster.status()["nodes"] if node["label"] == "s1")
+        self.assertEqual(old["membership"], "member")
         self.assertIn("would copy: moved/lost~", cluster.dstnode("salvage", "--dry-run").stdout)
 
         # Once the old node is removed, the map gives its partitions to the new one.

@@ -1,6 +1,7 @@
 """`dstnode scrub`, the scrub's settings, and its position across restarts."""
 
 import json
+import time
 from typing import ClassVar
 
 from cluster import wait_until
@@ -12,12 +13,14 @@ class Requested(DiskCase):
 
     def test_a_corrupt_copy_is_replaced(self):
         corrupt(self.storage[1], min(chunk_offsets(self.storage[1])))
+        requested = time.time()
         self.assertEqual(list(self.scrub("start", "s2")), ["s2"])
         last = self.wait_scrubbed()
         totals = [last["s2"][name] for name in ("chunks", "corrupt", "repaired")]
         self.assertEqual(totals, [20, 1, 1])
         self.assertIsNone(last["s1"])
-        self.assertLess(metric(self.storage[1], "dst_scrub_last_age_seconds"), 120)
+        age = metric(self.storage[1], "dst_scrub_last_age_seconds")
+        self.assertGreaterEqual(time.time() - age, requested - 1, "the age is that of this scrub")
         self.assertIn("never", self.cluster.dstnode("scrub", "status").stdout)
 
     def test_a_node_that_is_down_or_unknown(self):

@@ -1,6 +1,7 @@
 """The figures of `dstnode status`, REPAIR_DELAY on a running cluster, and the scale relief."""
 
 import json
+import re
 import subprocess
 import time
 from pathlib import Path
@@ -186,7 +187,7 @@ class Figures(StatusCase):
 class LostNodes(StatusCase):
     @classmethod
     def make_cluster(cls):
-        return Cluster("lost-nodes", coordinators=1, storage=3, gateways=1)
+        return Cluster("lost-nodes", coordinators=1, storage=3, gateways=2)
 
     def test_replacement_under_another_name(self):
         """a shorter delay marks a dead node lost; it is a problem until it has been replaced"""
@@ -195,11 +196,15 @@ class LostNodes(StatusCase):
             s3.put_object(Bucket=bucket, Key=str(number), Body=b"x" * 20_000)
         self.healthy()
         self.cluster.node("s3").kill()
-        killed = time.monotonic()
+        wait_until("s3 misses heartbeats", lambda: self.reported("s3")["state"] != "up")
+        self.cluster.node("g2").kill()
         self.settings("set", "REPAIR_DELAY", "10s")
         wait_until("s3 is lost", lambda: self.reported("s3")["membership"] == "lost", 90, 0.5)
-        # It might have been isolated, and then would accept chunks for 27 s.
-        self.assertGreater(time.monotonic() - killed, 27)
+        # s3 might be isolated and accept chunks until its write lease ends. A gateway has no
+        # lease, so it is marked lost first, although it died later.
+        log = self.cluster.node("c1").log.read_text()
+        self.assertEqual(re.findall(r"node marked lost: .*\b(g2|s3) ", log), ["g2", "s3"])
+        self.cluster.node("g2").start()
         done = self.cluster.dstnode("status")
         self.assertEqual(done.returncode, 2)
         self.assertIn("s3 is down", done.stdout)

@@ -9,6 +9,7 @@ from botocore.exceptions import ClientError
 from cluster import Cluster, http_get, wait_until
 from cluster_case import ClusterCase
 from content import MIB, content
+from exposition import Scrape
 from half_upload import HalfUpload
 from rollback import copy_coordinators, metric, put_coordinators_back, put_many, total
 from writers import Writers, verify
@@ -188,7 +189,8 @@ class ReturningNode(ClusterCase):
         )
         wait_until("the others deleted them", lambda: total(cluster, "dst_chunks_stored") == 0)
         # Garbage collection no longer waits for it, and empties its queue.
-        time.sleep(5)
+        coordinator = cluster.node("c1")
+        wait_until("an empty queue", lambda: Scrape(coordinator).value("dst_garbage_queue_entries") == 0)
         cluster.start()
         wait_until("it has swept them", lambda: metric(returning, "dst_chunks_stored") == 0, 90, 0.5)
         self.assertGreaterEqual(metric(returning, "dst_chunks_swept_total"), 1000)

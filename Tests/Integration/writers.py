@@ -54,20 +54,16 @@ class Writers:
             assert not thread.is_alive(), "a writer hangs"
 
     def wait_for(self, more, seconds=60):
-        """Until `more` further writes are acknowledged; answers how long the first took."""
+        """Until `more` further writes are acknowledged."""
         began = time.monotonic()
         start = len(self.acked)
-        first = None
         while len(self.acked) < start + more:
-            if first is None and len(self.acked) > start:
-                first = time.monotonic() - began
             if time.monotonic() - began > seconds:
                 raise AssertionError(
                     f"{len(self.acked) - start} of {more} writes in {seconds} s; "
                     f"last errors: {self.errors[-3:]}"
                 )
             time.sleep(0.02)
-        return first or 0
 
     def _write(self, thread):
         gateways = len(self.cluster.endpoints)

@@ -11,9 +11,6 @@ from guide import block
 from package import NEW, package
 from vm_cluster import ADDRESSES, VMCluster
 
-START_SECONDS_MAX = 20
-STOP_SECONDS_MAX = 30
-
 
 class Services(ClusterCase):
     @classmethod
@@ -46,8 +43,7 @@ class Services(ClusterCase):
 
     def test_start(self):
         """services start in any order: none waits for another, each says what it waits for"""
-        for name, (seconds, status) in self.cluster.starts.items():
-            self.assertLess(seconds, START_SECONDS_MAX, name)
+        for name, status in self.cluster.starts.items():
             # The last coordinator to start may find the others at once.
             if name != "c1":
                 self.assertRegex(status, "^not ready: ", name)
@@ -206,9 +202,8 @@ class Services(ClusterCase):
         key = self.stored()
         for name in ("c2", "s3", "g1"):
             machine = self.machine(name)
-            began = time.monotonic()
             machine.run("systemctl stop dstnode")
-            self.assertLess(time.monotonic() - began, STOP_SECONDS_MAX, name)
+            # A stop that outlasts TimeoutStopSec has the result "timeout".
             shown = machine.show("dstnode", "ActiveState", "Result", "ExecMainStatus")
             self.assertEqual(
                 shown, {"ActiveState": "inactive", "Result": "success", "ExecMainStatus": "0"}

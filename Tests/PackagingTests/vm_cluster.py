@@ -4,7 +4,6 @@ import os
 import shutil
 import subprocess
 import tempfile
-import time
 from pathlib import Path
 
 from cluster import DSTNODE, plain_environment
@@ -27,7 +26,7 @@ class VMCluster:
         self.lan = Lan()
         self.keys = Path(tempfile.mkdtemp(prefix="dst-keys-"))
         self.machines = {}
-        # Of the guide's first start: how long systemctl took, and what the node said of itself.
+        # Of the guide's first start: each node's status when systemctl returned.
         self.starts = {}
 
     def write_secrets(self):
@@ -43,12 +42,8 @@ class VMCluster:
             self.configure(name, ROLES[name[0]])
         # Whoever needs others first.
         for name in reversed(list(ADDRESSES)):
-            began = time.monotonic()
             self.machines[name].run(block("start"))
-            self.starts[name] = (
-                time.monotonic() - began,
-                self.machines[name].show("dstnode", "StatusText")["StatusText"],
-            )
+            self.starts[name] = self.machines[name].show("dstnode", "StatusText")["StatusText"]
         for machine in self.machines.values():
             machine.run(block("ready"))
         return self
