@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """Writes a small stopped cluster with a released binary: write_release_fixture.py DSTNODE
 
-Creates release-VERSION.tar.xz (the data directories) and release-VERSION.json (the cluster's
-throw-away secrets and what it holds) beside this script. Needs boto3, GNU tar and xz.
+Creates release-VERSION.tar.xz (the data directories and a backup), release-VERSION.json (the
+cluster's throw-away secrets and what it holds) and release-VERSION-metrics.txt beside this script.
+Needs release 0.2.0 or later, boto3, GNU tar and xz.
 Tests/Integration/test_release_fixture.py opens every fixture with the current binary.
 
 Run it once per release, and never replace the fixture of an earlier one.
@@ -15,17 +16,21 @@ test adds the first.
 import json
 import subprocess
 import sys
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
 HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "Integration"))
 
+import features_v3
 from chunk_counts import wait_for_chunks
 from cluster import Cluster, wait_until
 from content import KIB, content
+from exposition import Scrape
+from key_rotation import rotate_encryption_key
 
-ARCHIVE_BYTES_MAX = 1_500_000
+ARCHIVE_BYTES_MAX = 1_900_000
 SECRETS = ("CLUSTER_SECRET", "ENCRYPTION_KEY", "ROOT_ACCESS_KEY", "ROOT_SECRET_KEY")
 BUCKET, OTHER_BUCKET, DELETED_BUCKET = "fixture", "fixture-other", "fixture-deleted"
 ATTRIBUTES: dict[str, Any] = {
@@ -132,6 +137,29 @@ class Writer:
         )
         return {"key": key, "disabled_key": disabled, "token": json.loads(token)}
 
+    def run_jobs(self) -> str:
+        """Runs a scrub, a census and a backup. Returns the backup's ID."""
+        self.dstnode("scrub", "start")
+        self.dstnode("fsck")
+        target = str(self.cluster.directory / "backups")
+        created = self.dstnode("backup", "create", "--json", "--pin", "366d", "--to", target)
+        return json.loads(created)["id"]
+
+    def metrics(self) -> list[str]:
+        """The role and the signature of each metric. Some exist only after a job has run."""
+        self.start()
+        self.s3.create_bucket(Bucket=BUCKET)
+        self.run_jobs()
+
+        def exported() -> list[str]:
+            nodes = self.cluster.nodes
+            lines = {f"{node.role} {one}" for node in nodes for one in Scrape(node).signatures()}
+            for job in ("backup", "census", "scrub_last"):
+                assert any(f"dst_{job}_age_seconds" in line for line in lines), job
+            return sorted(lines)
+
+        return wait_until("the metrics of all jobs", exported, 120, 1)
+
     def write(self) -> Record:
         """Returns the manifest. The cluster is stopped afterwards."""
         self.start()
@@ -139,6 +167,10 @@ class Writer:
             self.s3.create_bucket(Bucket=bucket)
         self.s3.delete_bucket(Bucket=DELETED_BUCKET)
         live = self.write_objects()
+        # The objects so far have an earlier key of the ring than those that follow.
+        rotate_encryption_key(self.cluster)
+        features = features_v3.write(self.cluster, self.dstnode)
+        live += features["chunks"]
         wait_for_chunks(self.cluster, live)
         # Collected at once: it leaves tombstones on the storage nodes.
         self.put_and_delete("deleted/collected", 12 * KIB)
@@ -156,6 +188,7 @@ class Writer:
         live, garbage = live + 2, 2
         credentials = self.write_credentials()
         wait_for_chunks(self.cluster, live + garbage)
+        backup = self.run_jobs()
         report = json.loads(self.dstnode("status", "--json"))
         self.stop()
         return {
@@ -167,6 +200,8 @@ class Writer:
             "deleted": self.deleted,
             "upload": upload,
             "chunks": {"live": live, "garbage": garbage},
+            "features_v3": features,
+            "backup": backup,
             **credentials,
         }
 
@@ -177,7 +212,7 @@ def pack(cluster: Any, archive: Path) -> None:
         ["tar", "--create", "--xz", "--sparse", "--hole-detection=raw", "--sort=name"]
         + ["--owner=0", "--group=0", "--numeric-owner", "--exclude=lock"]
         + ["--file", str(archive), "--directory", str(cluster.directory)]
-        + [node.name for node in cluster.nodes],
+        + ["backups", *(node.name for node in cluster.nodes)],
         check=True,
     )
     size = archive.stat().st_size
@@ -191,12 +226,15 @@ def main(binary: str) -> None:
     archive = HERE / f"release-{version}.tar.xz"
     if archive.exists():
         sys.exit(f"{archive} exists; the fixture of a release is written once")
-    cluster = Cluster("fixture", storage=3, gateways=1, capacity="1GiB", GARBAGE_GRACE="1s")
-    try:
+    shape = {"storage": 3, "gateways": 1, "capacity": "1GiB"}
+    with closing(Cluster("metrics", **shape, https=True)) as cluster:
+        metrics = Writer(binary, cluster).metrics()
+    # Each range adds a file to the backup, which does not compress.
+    settings = {"GARBAGE_GRACE": "1s", "METADATA_RANGES": 2, **features_v3.SETTINGS}
+    with closing(Cluster("fixture", **shape, **settings)) as cluster:
         manifest = Writer(binary, cluster).write()
         pack(cluster, archive)
-    finally:
-        cluster.close()
+    (HERE / f"release-{version}-metrics.txt").write_text("\n".join(metrics) + "\n")
     text = json.dumps(manifest, indent=2, sort_keys=True)
     (HERE / f"release-{version}.json").write_text(text + "\n")
     print(f"{archive}: {archive.stat().st_size} bytes")

@@ -15,8 +15,8 @@ from cluster_case import ClusterCase
 from exposition import Scrape, signature
 
 ROOT = Path(__file__).resolve().parents[2]
-# The role and the signature of each metric that a cluster of that release exports.
-RELEASED = ROOT / "Tests/Fixtures/release-0.1.0-metrics.txt"
+# The role and the signature of each metric that a cluster of each release exports.
+RELEASED = sorted(ROOT.glob("Tests/Fixtures/release-*-metrics.txt"))
 RANGES = ["system", "range-1", "range-2"]
 DEPRECATED = {
     f"dst_raft_{subject}_microseconds_{figure}"
@@ -77,6 +77,12 @@ class Metrics(ClusterCase):
 
         wait_until(" ".join(arguments), has_succeeded, 120, 0.5)
 
+    def run_jobs(self):
+        """Some metrics exist only after these have run."""
+        self.succeed("backup", "create", "--to", str(self.cluster.directory / "backups"))
+        self.succeed("fsck")
+        self.succeed("scrub", "start")
+
     def test_promtool(self):
         """every metric has HELP, and promtool objects only to the four deprecated names"""
         self.bucket()
@@ -95,9 +101,7 @@ class Metrics(ClusterCase):
 
     def test_reference(self):
         """the nodes export exactly the documented metrics, with their types and labels"""
-        self.succeed("backup", "create", "--to", str(self.cluster.directory / "backups"))
-        self.succeed("fsck")
-        self.succeed("scrub", "start")
+        self.run_jobs()
 
         def agree():
             exported = set().union(*(Scrape(node).signatures() for node in self.cluster.nodes))
@@ -107,9 +111,11 @@ class Metrics(ClusterCase):
         wait_until("all metrics", agree, 120, 0.5)
 
     def test_released(self):
-        """every metric of release 0.1.0 is still there, with its role, type and labels"""
+        """every metric of every release is still there, with its role, type and labels"""
         self.bucket()
-        released = set(RELEASED.read_text().splitlines())
+        self.run_jobs()
+        released = {line for path in RELEASED for line in path.read_text().splitlines()}
+        self.assertTrue(released)
 
         def remain():
             nodes = self.cluster.nodes
@@ -117,7 +123,7 @@ class Metrics(ClusterCase):
             self.assertEqual(released - exported, set())
             return True
 
-        wait_until("the released metrics", remain)
+        wait_until("the released metrics", remain, 120, 0.5)
 
     def test_process(self):
         """build, process and certificate metrics describe the node"""

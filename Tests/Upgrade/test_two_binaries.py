@@ -1,4 +1,7 @@
-"""The previous release (DSTNODE_PREVIOUS) and the current binary (DSTNODE) in one cluster."""
+"""The previous release (DSTNODE_PREVIOUS) and the current binary (DSTNODE) in one cluster.
+
+From 0.2.0, its features work at every step. From 0.1.0, they are refused until finalization.
+"""
 
 import json
 import os
@@ -8,29 +11,29 @@ import subprocess
 import time
 import unittest
 
-import boto3
 from botocore.exceptions import BotoCoreError, ClientError
 
-from cluster import DSTNODE, Cluster, http_get, s3_client, wait_until
-from form_upload import post
+import features_v3
+from cluster import DSTNODE, Cluster, http_get, wait_until
+from first_release import FirstReleaseChecks
+from key_rotation import rotate_encryption_key
 from writers import Writers, verify
 
 NEW = DSTNODE
 OLD = os.environ["DSTNODE_PREVIOUS"]
-OLD_FEATURES, NEW_FEATURES = 2, 3
+OLD_RELEASE = subprocess.check_output([OLD, "--version"], text=True).strip()
+OLD_FEATURES, NEW_FEATURES = {"0.1.0": 2, "0.2.0": 3}[OLD_RELEASE], 4
+FROM_FIRST_RELEASE = OLD_RELEASE == "0.1.0"
 RANGES = {"system", "range-1"}
-FINALIZE_AFTER = 20
+FINALIZE_AFTER = 3600
+OLD_OBJECT, OLD_BODY = {"Bucket": "versions", "Key": "old"}, bytes(range(256)) * 100
 ABSENT_KEYS = [{"Key": f"{number:01000}"} for number in range(1000)]
-OLD_BODY = bytes(range(256)) * 100
-PUBLIC_POLICY = {"Statement": [
-    {"Effect": "Allow", "Principal": "*", "Action": "s3:ListBucket", "Resource": "arn:aws:s3:::forward"}
-]}
 
 
-class TwoBinaries(unittest.TestCase):
+class UpgradeCase(FirstReleaseChecks, unittest.TestCase):
     def start(self, name, **settings):
         """A cluster of the previous release, with one data range."""
-        self.cluster = Cluster(name, storage=3, METADATA_RANGES=1, **settings)
+        self.cluster = Cluster(name, storage=3, METADATA_RANGES=1, **features_v3.SETTINGS, **settings)
         self.has_passed = False
         self.addCleanup(lambda: self.cluster.close(keep=not self.has_passed))
         self.loads = []
@@ -80,78 +83,39 @@ class TwoBinaries(unittest.TestCase):
     def wait_blockers(self, names):
         wait_until(f"blockers {names}", lambda: self.upgrade_status()["blockers"] == sorted(names))
 
-    def assert_refused(self, text, *command, gateway=-1):
-        answer = self.cluster.dstnode(*command, gateway=gateway)
-        self.assertEqual(answer.returncode, 1, answer.stdout + answer.stderr)
-        self.assertIn(text, answer.stderr)
 
-    def assert_new_features_refused(self):
-        self.assert_refused("finish the upgrade", "hold", "set")
-        self.assert_refused("finish the upgrade", "hold", "release")
-        self.assert_refused("finish the upgrade", "fsck")
-        self.assert_refused("finish the upgrade", "key", "create", "--expires", "1d")
-        self.assert_refused("finish the upgrade", "user", "create", "alice")
-        self.assert_refused("finish the upgrade", "key", "create", "--bucket", "forward")
-        self.assert_refused("finish the upgrade", "settings", "set", "BLOCK_PUBLIC_ACCESS", "true")
-        s3 = self.cluster.s3(gateway=-1)
-        with self.assertRaisesRegex(ClientError, "finish the upgrade"):
-            s3.put_bucket_policy(Bucket="forward", Policy=json.dumps(PUBLIC_POLICY))
-        with self.assertRaisesRegex(ClientError, "finish the upgrade"):
-            s3.delete_public_access_block(Bucket="forward")
-        self.assertIn(b"finish the upgrade", post(s3.generate_presigned_post("forward", "form")).body)
-        root = boto3.Session(self.cluster.access_key, self.cluster.secret_key, region_name="us-east-1")
-        with self.assertRaisesRegex(ClientError, "finish the upgrade"):
-            root.client("sts", endpoint_url=self.cluster.endpoints[-1]).get_session_token()
-        target = self.cluster.directory / "backups"
-        self.assert_refused("finish the upgrade", "backup", "create", "--to", str(target))
-        self.assert_object_features_refused(s3)
+class RollingUpgrade(UpgradeCase):
+    def succeed(self, *command, binary=OLD, gateway=0):
+        """Runs a command, by default with the previous release's CLI, and returns its output."""
+        key = self.cluster.node("g1").environment["ENCRYPTION_KEY"]
+        done = subprocess.run(
+            [binary, *command], env={**self.cluster.client_environment(gateway), "ENCRYPTION_KEY": key},
+            capture_output=True, text=True, timeout=180, check=False,
+        )
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        return done.stdout
 
-    def assert_object_features_refused(self, s3):
-        """What the previous release answered keeps its answer, and everything new is refused."""
-        bucket = {"Bucket": "versions"}
-        old, new = {**bucket, "Key": "old"}, {**bucket, "Key": "new"}
-        tags = {"TagSet": [{"Key": "a", "Value": "b"}]}
-        rule = {"Status": "Enabled", "Filter": {}, "Expiration": {"Days": 1}}
-        encryption = {"Rules": [{"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "AES256"}}]}
-        customer_key = {"SSECustomerAlgorithm": "AES256", "SSECustomerKey": "k" * 32}
-        for call, arguments in (
-            (s3.put_bucket_versioning, {**bucket, "VersioningConfiguration": {"Status": "Enabled"}}),
-            (s3.create_bucket, {"Bucket": "locked", "ObjectLockEnabledForBucket": True}),
-            (s3.put_bucket_lifecycle_configuration, {**bucket, "LifecycleConfiguration": {"Rules": [rule]}}),
-            (s3.put_bucket_tagging, {**bucket, "Tagging": tags}),
-            (s3.put_bucket_encryption, {**bucket, "ServerSideEncryptionConfiguration": encryption}),
-            (s3.put_object_tagging, {**old, "Tagging": tags}),
-            (s3.put_object_legal_hold, {**old, "LegalHold": {"Status": "ON"}}),
-            (s3.put_object, {**new, "Tagging": "a=b"}),
-            (s3.put_object, {**new, "ObjectLockLegalHoldStatus": "ON"}),
-            (s3.put_object, {**new, **customer_key}),
-            (s3.create_multipart_upload, {**new, "Tagging": "a=b"}),
-            (s3.create_multipart_upload, {**new, **customer_key}),
-            (s3.copy_object, {**new, "CopySource": old, "TaggingDirective": "REPLACE", "Tagging": "a=b"}),
-        ):
-            with self.assertRaisesRegex(ClientError, "(?i)finish the upgrade", msg=(call.__name__, arguments)):
-                call(**arguments)
-        self.assertNotIn("Status", s3.get_bucket_versioning(**bucket))
-        self.assertEqual(s3.get_object_tagging(**old)["TagSet"], [])
-        s3.get_bucket_encryption(**bucket)
-        self.assertEqual(s3.get_object(**old, VersionId="null")["Body"].read(), OLD_BODY)
-        s3.put_object(**new, Body=b"new", ServerSideEncryption="AES256")
-        s3.delete_object(**new, VersionId="null")
-        self.assertEqual(self.versions(s3), [("null", True)])
+    def write_features(self, binary):
+        record = features_v3.write(self.cluster, lambda *command: self.succeed(*command, binary=binary))
+        self.checks = [features_v3.Check(self, self.cluster, record, gateway) for gateway in (0, 1)]
 
-    def versions(self, s3):
-        listed = s3.list_object_versions(Bucket="versions")["Versions"]
-        return [(version["VersionId"], version["IsLatest"]) for version in listed]
+    def check_features(self):
+        """Through both gateways, once the cluster has feature version 3."""
+        for check in self.checks:
+            check.run()
 
-    def check_null_version(self):
-        """An object of the previous release stays readable behind newer versions, and returns."""
-        s3, old = self.cluster.s3(), {"Bucket": "versions", "Key": "old"}
-        s3.put_bucket_versioning(Bucket="versions", VersioningConfiguration={"Status": "Enabled"})
-        newer = s3.put_object(**old, Body=b"newer")["VersionId"]
-        self.assertEqual(self.versions(s3), [(newer, True), ("null", False)])
-        self.assertEqual(s3.get_object(**old, VersionId="null")["Body"].read(), OLD_BODY)
-        s3.delete_object(**old, VersionId=newer)
-        self.assertEqual(s3.get_object(**old)["Body"].read(), OLD_BODY)
+    def check_unfinalized(self):
+        """A new gateway offers exactly the features of the previous release."""
+        if FROM_FIRST_RELEASE:
+            self.assert_new_features_refused(OLD_OBJECT, OLD_BODY)
+            return
+        self.check_features()
+        for command in (("hold", "set"), ("hold", "release"), ("fsck",)):
+            self.succeed(*command, gateway=-1)
+        # After a rollback, the previous release may have to read this backup.
+        target = str(self.cluster.directory / "backups")
+        self.succeed("backup", "create", "--to", target, binary=NEW, gateway=-1)
+        self.assertIn("every block", self.succeed("backup", "verify", target))
 
     def test_forward_back_and_forward(self):
         """under load: forward with snapshots both ways, back, forward, finalize, old nodes refused"""
@@ -159,7 +123,10 @@ class TwoBinaries(unittest.TestCase):
         cluster = self.cluster
         c1, c2, c3 = cluster.of("coordinator")
         cluster.s3().create_bucket(Bucket="versions")
-        cluster.s3().put_object(Bucket="versions", Key="old", Body=OLD_BODY)
+        cluster.s3().put_object(**OLD_OBJECT, Body=OLD_BODY)
+        self.checks = []
+        if not FROM_FIRST_RELEASE:
+            self.write_features(OLD)
         with self.load("forward") as writers:
             self.roll([cluster.node("g2")], NEW, writers)
             self.check_old_leader()
@@ -174,14 +141,19 @@ class TwoBinaries(unittest.TestCase):
             self.roll(cluster.nodes, NEW, writers)
             self.check_pending()
             self.roll(reversed(cluster.nodes), OLD, writers)
-            self.assertEqual({node["version"] for node in cluster.status()["nodes"]}, {"0.1.0"})
+            self.assertEqual({node["version"] for node in cluster.status()["nodes"]}, {OLD_RELEASE})
+            self.check_features()
             self.roll([node for node in cluster.nodes if node.name != "s2"], NEW, writers)
             self.wait_blockers(["s2"])
-            self.assert_refused("feature version 3: s2.", "upgrade", "finalize")
+            self.assert_refused(f"feature version {NEW_FEATURES}: s2.", "upgrade", "finalize")
+            self.check_features()
             self.roll(cluster.nodes, NEW, writers)
             self.finalize()
-            self.check_access_control()
-            self.check_null_version()
+            if FROM_FIRST_RELEASE:
+                self.check_access_control("forward")
+                self.write_features(NEW)
+            self.check_features()
+            self.check_null_version(OLD_OBJECT, OLD_BODY)
             writers.wait_for(10)
             self.check_old_gateway_refused(cluster.node("g2"))
             for name in ("s3", "c3"):
@@ -201,21 +173,25 @@ class TwoBinaries(unittest.TestCase):
         self.assertEqual(status["targetFeatureVersion"], NEW_FEATURES)
         self.assertEqual([binary["nodes"] for binary in status["binaries"]], [sorted(old), ["g2"]])
         self.assert_refused("c1, c2, c3, g1, s1, s2, s3", "upgrade", "finalize")
-        self.assert_new_features_refused()
+        self.check_unfinalized()
+        old_cli = subprocess.run(
+            [OLD, "status"], env=self.cluster.client_environment(-1), capture_output=True, text=True,
+            timeout=60, check=False,
+        )
+        self.assertIn("partitions: ", old_cli.stdout, old_cli.stderr)
+        if FROM_FIRST_RELEASE:
+            self.check_commands_refused_by_first_release()
+
+    def check_commands_refused_by_first_release(self):
         for command in (("upgrade", "status"), ("upgrade", "finalize"), ("hold", "status")):
             self.assert_refused("runs an older release", *command, gateway=0)
         self.assert_refused("does not support --expires", "key", "create", "--expires", "1d", gateway=0)
         for flags in (("--bucket", "forward", "--read-only"), ("--user", "alice")):
             self.assert_refused("runs an older release", "key", "create", *flags, gateway=0)
         self.assertEqual(json.loads(self.cluster.dstnode("key", "list", "--json").stdout)["keys"], [])
-        old_cli = subprocess.run(
-            [OLD, "status"], env=self.cluster.client_environment(-1), capture_output=True, text=True,
-            timeout=60, check=False,
-        )
-        self.assertIn("partitions: ", old_cli.stdout, old_cli.stderr)
 
     def check_wrong_key_refused(self, gateway, writers):
-        """No key is recorded yet, so the gateway goes by the stored objects."""
+        """The gateway goes by the key ring or, as 0.1.0 has none, by the stored objects."""
         writers.wait_for(6)
         key = gateway.environment["ENCRYPTION_KEY"]
         gateway.terminate()
@@ -232,8 +208,8 @@ class TwoBinaries(unittest.TestCase):
         self.assertNotIn("finalizeAtMilliseconds", status)
         self.assertIn("can still be put back", self.cluster.dstnode("upgrade", "status").stdout)
         report = self.cluster.dstnode("status").stdout
-        self.assertIn("upgrade to feature version 3 is pending", report)
-        self.assert_new_features_refused()
+        self.assertIn(f"upgrade to feature version {NEW_FEATURES} is pending", report)
+        self.check_unfinalized()
 
     def finalize(self):
         self.wait_blockers([])
@@ -244,23 +220,6 @@ class TwoBinaries(unittest.TestCase):
         for command in ("set", "release"):
             answer = self.cluster.dstnode("hold", command, gateway=-1)
             self.assertEqual(answer.returncode, 0, answer.stderr)
-
-    def check_access_control(self):
-        """A bucket of the previous release belongs to the built-in user, and blocks public access."""
-        cluster, s3 = self.cluster, self.cluster.s3()
-        self.assertEqual(cluster.dstnode("user", "create", "alice").returncode, 0)
-        key = json.loads(cluster.dstnode("key", "create", "--user", "alice", "--json").stdout)
-        alice = s3_client(cluster.endpoints[1], key["id"], key["secret"])
-        self.assertEqual(alice.list_buckets()["Buckets"], [])
-        with self.assertRaisesRegex(ClientError, "AccessDenied"):
-            alice.list_objects_v2(Bucket="forward")
-        with self.assertRaisesRegex(ClientError, "AccessDenied"):
-            s3.put_bucket_policy(Bucket="forward", Policy=json.dumps(PUBLIC_POLICY))
-        s3.delete_public_access_block(Bucket="forward")
-        s3.put_bucket_policy(Bucket="forward", Policy=json.dumps(PUBLIC_POLICY))
-        self.assertEqual(http_get(cluster.node("g2").address, "/forward")[0], 200)
-        rules = s3.get_bucket_ownership_controls(Bucket="forward")["OwnershipControls"]["Rules"]
-        self.assertEqual(rules, [{"ObjectOwnership": "BucketOwnerEnforced"}])
 
     def catch_up_by_snapshot(self, follower, binary, bucket):
         """Keeps `follower` down until the others have compacted their logs, then starts `binary`."""
@@ -301,6 +260,7 @@ class TwoBinaries(unittest.TestCase):
         behind.start()
         self.cluster.wait_ready([behind, *self.cluster.of("gateway")])
         self.verify_all()
+        self.check_features()
         self.cluster.start()
         self.wait_healthy()
 
@@ -336,6 +296,8 @@ class TwoBinaries(unittest.TestCase):
         self.check_refused(gateway, request)
         self.assertLessEqual(set(outcomes), {503, "no connection"})
 
+
+class AutomaticFinalization(UpgradeCase):
     def test_automatic_finalization(self):
         """the version rises after UPGRADE_FINALIZE_AFTER, and a rollback restarts that wait"""
         self.start("finalize", gateways=1, UPGRADE_FINALIZE_AFTER=f"{FINALIZE_AFTER}s")
@@ -346,28 +308,25 @@ class TwoBinaries(unittest.TestCase):
 
         with self.load("automatic") as writers:
             self.roll([node for node in self.cluster.nodes if node is not storage], NEW, writers)
-            self.restart(storage, NEW)
-            first = wait_until("finalization is scheduled", scheduled)
-            self.restart(storage, OLD)
-            self.wait_blockers([storage.name])
-            time.sleep(max(0, first + 2 - time.time()))
-            self.assertEqual(scheduled(), 0)
+            for _ in range(2):
+                upgraded = time.time()
+                self.restart(storage, NEW)
+                due = wait_until("finalization is scheduled", scheduled)
+                self.assertGreaterEqual(due, upgraded + FINALIZE_AFTER)
+                self.assertLessEqual(due, time.time() + FINALIZE_AFTER)
+                self.restart(storage, OLD)
+                self.wait_blockers([storage.name])
+                self.assertEqual(scheduled(), 0)
+            # Both earlier waits would now be over, but the old node still blocks finalization.
+            for node in self.cluster.of("coordinator"):
+                node.environment["UPGRADE_FINALIZE_AFTER"] = "1s"
+                self.restart(node, NEW)
+                writers.wait_for(6)
             self.assertTrue(self.upgrade_status()["isPending"])
-            upgraded = time.time()
             self.restart(storage, NEW)
-            second = wait_until("finalization is scheduled again", scheduled)
-            self.assertGreaterEqual(second, upgraded + FINALIZE_AFTER)
             wait_until("finalization", lambda: not self.upgrade_status()["isPending"], 90, 0.5)
-            self.assertGreaterEqual(time.time(), second)
             self.assertEqual(self.upgrade_status()["activeFeatureVersion"], NEW_FEATURES)
             writers.wait_for(10)
-        self.replace_encryption_key(self.cluster.node("g1"))
+        rotate_encryption_key(self.cluster)
         self.verify_all()
         self.has_passed = True
-
-    def replace_encryption_key(self, gateway):
-        """The previous release encrypted data keys with the value itself."""
-        old, new = gateway.environment["ENCRYPTION_KEY"], secrets.token_hex(32)
-        for value in (f"{new},{old}", new):
-            gateway.environment["ENCRYPTION_KEY"] = value
-            self.restart(gateway, NEW)
