@@ -187,7 +187,7 @@ struct OfflineRebuild {
             serves requests, and background work deletes nothing.
 
             """
-        if report.finalizedUpgrade { text += "The pending upgrade was finalized.\n" }
+        if report.finalizedUpgrade { text += "The upgrade from release 0.1.0 was finalized.\n" }
         if !report.outdatedNodes.isEmpty {
             text +=
                 "These nodes last ran release 0.1.0 and are refused until they are upgraded: "
