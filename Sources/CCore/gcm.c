@@ -5,10 +5,11 @@
 
 // swift-crypto's copy of BoringSSL uses 256-bit AES instructions, which libcrypto 3.0 does not.
 // swift-crypto leaves that copy out on Apple's platforms; both have the interface used here.
-#if __has_include(<CCryptoBoringSSL_cipher.h>)
-#include <CCryptoBoringSSL_cipher.h>
-#else
+// The header is private: if an update moves it, the build fails instead of becoming slower.
+#ifdef __APPLE__
 #include <openssl/evp.h>
+#else
+#include <CCryptoBoringSSL_cipher.h>
 #endif
 
 enum { tag_bytes = 16 };
