@@ -9,7 +9,6 @@ import os
 import secrets
 import shutil
 import signal
-import socket
 import subprocess
 import tempfile
 import time
@@ -18,6 +17,7 @@ import urllib.request
 from pathlib import Path
 
 from certificates import Authority
+from ports import free_ports
 
 DSTNODE = os.environ.get("DSTNODE", "dstnode")
 LOGS = Path(os.environ.get("DST_TEST_LOGS", Path(tempfile.gettempdir()) / "dst-logs"))
@@ -29,27 +29,6 @@ def plain_environment():
     return {
         name: value for name, value in os.environ.items() if not name.upper().startswith(unwanted)
     }
-
-
-def free_ports(count):
-    """Ports nobody listens on now, below the range that outgoing connections take."""
-    low = 10000
-    try:
-        high = int(Path("/proc/sys/net/ipv4/ip_local_port_range").read_text().split()[0])
-    except (OSError, ValueError):
-        high = 32768
-    found = []
-    while len(found) < count:
-        port = low + secrets.randbelow(max(1000, high - low))
-        if port in found:
-            continue
-        with socket.socket() as probe:
-            try:
-                probe.bind(("127.0.0.1", port))
-            except OSError:
-                continue
-        found.append(port)
-    return found
 
 
 def wait_until(what, condition, seconds=60, pause=0.1):
