@@ -2,7 +2,7 @@
 #
 #   docker build -f docker/Dockerfile -t dstorage .
 #   docker build -f docker/Dockerfile -t dstorage --target runtime-prebuilt .
-#       with a program built outside in docker/prebuilt/dstnode (docker/build --prebuilt puts it there)
+#       with a program built outside in docker/prebuilt/dstnode
 #
 # Works with BuildKit and with the classic builder. The classic one runs every stage above the one
 # it was asked for, which is why the prebuilt stage comes first and does nothing without its program.
@@ -54,30 +54,21 @@ COPY docker/prebuilt/ /usr/bin/
 RUN [ -x /usr/bin/dstnode ] || [ -z "$TARGETARCH" ] \
     || { echo "no program in docker/prebuilt/dstnode: run docker/build --prebuilt" >&2; exit 1; }
 
-# The dependencies, compiled: a layer that changes with Package.swift only.
-FROM ${BUILD_IMAGE} AS dependencies
+# The same build as on a host. A change to the sources compiles the dependencies again: to iterate,
+# use docker/build --prebuilt.
+FROM ${BUILD_IMAGE} AS build
 RUN apt-get update \
     && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
         libsqlite3-dev libssl-dev pkg-config zlib1g-dev \
     && rm -rf /var/lib/apt/lists/*
 WORKDIR /build
-# Otherwise SwiftPM gives some dependencies other flags the second time, and compiles them anew.
-ENV SWIFT_DETERMINISTIC_HASHING=1
-COPY docker/stub-targets docker/stub-targets
-COPY Sources/CCore Sources/CCore
-COPY Sources/CLibCrypto Sources/CLibCrypto
-# Package.resolved, where there is one, pins the versions.
-COPY Package.swift Package.resolve[d] ./
-RUN docker/stub-targets \
-    && swift build -c release --product dstnode -debug-info-format none \
-    && docker/stub-targets --remove
-
-FROM dependencies AS build
-ARG REVISION=unknown
+COPY Package.swift ./
 COPY Sources Sources
-RUN docker/stub-targets \
-    && DST_COMMIT=$REVISION swift build -c release --product dstnode -debug-info-format none \
-    && strip -o /usr/bin/dstnode .build/release/dstnode
+ARG REVISION=unknown
+RUN DST_WITHOUT_TESTS=1 DST_COMMIT=$REVISION \
+        swift build -c release --product dstnode -debug-info-format none \
+    && strip -o /usr/bin/dstnode .build/release/dstnode \
+    && rm -rf .build /root/.cache
 
 FROM runtime-base AS runtime
 ARG VERSION=unknown
@@ -85,3 +76,5 @@ ARG REVISION=unknown
 LABEL org.opencontainers.image.version="${VERSION}" \
     org.opencontainers.image.revision="${REVISION}"
 COPY --from=build /usr/bin/dstnode /usr/bin/dstnode
+# Fails the build if the runtime image lacks a shared library.
+RUN ["/usr/bin/dstnode", "--version"]

@@ -34,6 +34,29 @@ as_root() {
     fi
 }
 
+require_docker() {
+    command -v docker >/dev/null || die "no docker command: install the Docker engine"
+    docker info >/dev/null 2>&1 ||
+        die "the Docker engine does not answer: start it, or join the group that may use it"
+}
+
+# The version that dstnode reports.
+source_version() {
+    local file=Sources/dstnode/Node/NodeBase.swift
+    sed -n 's/.*static let version = "\(.*\)"$/\1/p' "$ROOT/$file" | grep . || die "$file has no version"
+}
+
+# The version of packages. A commit without the release's tag sorts before that release.
+package_version() {
+    local version commit
+    version=$(source_version) || return
+    if [ -z "$(git -C "$ROOT" tag --points-at HEAD "v$version" 2>/dev/null)" ] &&
+        commit=$(git -C "$ROOT" log -1 --format=%cd.%h --date=format:%Y%m%d%H%M%S 2>/dev/null); then
+        version+="~git$commit"
+    fi
+    echo "$version"
+}
+
 # install PACKAGE...: what is missing of them.
 install_packages() {
     local missing=() package
@@ -51,6 +74,23 @@ install_packages() {
     as_root env DEBIAN_FRONTEND=noninteractive flock /run/lock/dstorage-packages bash -c \
         'apt-get update -qq && apt-get install -y -qq --no-install-recommends "$@" >/dev/null' \
         install "${missing[@]}"
+}
+
+# install_conda_packages PREFIX PACKAGE...: from conda-forge. Returns 1 without micromamba, so that the
+# caller skips its check; exits instead where CI=true.
+install_conda_packages() {
+    local prefix=$1
+    shift
+    [ ! -f "$prefix/packages.txt" ] || [ "$(<"$prefix/packages.txt")" != "$*" ] || return 0
+    if ! command -v micromamba >/dev/null; then
+        [ "${CI:-}" != true ] || die "micromamba is needed to install $*"
+        return 1
+    fi
+    say "installing $* into $prefix"
+    rm -rf "$prefix"
+    micromamba create --quiet --yes --prefix "$prefix" --override-channels --channel conda-forge "$@" \
+        >/dev/null || die "cannot install $*"
+    echo "$*" >"$prefix/packages.txt"
 }
 
 install_build_packages() {
@@ -87,18 +127,9 @@ install_clients() {
         export PATH=$CLIENTS/bin:$PATH
     fi
     # AWS CLI 2 is not on PyPI. Without micromamba its tests skip, or fail where CI=true.
-    local cli=$ROOT/.build/aws-cli-2
-    if [ ! -x "$cli/bin/aws" ] && command -v micromamba >/dev/null; then
-        say "installing AWS CLI 2"
-        micromamba create --quiet --yes --prefix "$cli" --override-channels --channel conda-forge 'awscli>=2' >/dev/null
-    fi
-    if [ -x "$cli/bin/aws" ]; then export AWS_CLI_2=$cli/bin/aws; fi
-    local mc=$ROOT/.build/minio-client
-    if [ ! -x "$mc/bin/mc" ] && command -v micromamba >/dev/null; then
-        say "installing mc"
-        micromamba create --quiet --yes --prefix "$mc" --override-channels --channel conda-forge minio-client >/dev/null
-    fi
-    if [ -x "$mc/bin/mc" ]; then export MINIO_CLIENT=$mc/bin/mc; fi
+    local cli=$ROOT/.build/aws-cli-2 mc=$ROOT/.build/minio-client
+    if install_conda_packages "$cli" 'awscli>=2'; then export AWS_CLI_2=$cli/bin/aws; fi
+    if install_conda_packages "$mc" minio-client; then export MINIO_CLIENT=$mc/bin/mc; fi
 }
 
 # The release program; its path in DSTNODE.
@@ -107,6 +138,12 @@ build_release() {
     say "building dstnode (release); the first time takes 12 to 25 minutes on two cores"
     (cd "$ROOT" && "${RELEASE[@]}")
     DSTNODE=$(cd "$ROOT" && "${RELEASE[@]}" --show-bin-path)/dstnode
+}
+
+# copy_release_build DIRECTORY: for another build to start from.
+copy_release_build() {
+    mkdir -p "$1" && (cd "$ROOT/.build" && cp -a --parents --reflink=auto build.db checkouts release release.yaml \
+        repositories workspace-state.json "$(readlink release)" "$1")
 }
 
 # The dev cluster's process id, if it runs.
