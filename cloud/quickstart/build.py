@@ -16,7 +16,7 @@ from .deployment import CHECKOUT
 from .package import ARCHITECTURES
 from .process import CommandFailed, capture, require
 
-BUILD_INPUTS = ("Package.swift", "Sources", "packaging")
+BUILD_INPUTS = ("Package.swift", "Sources", "packaging", "docker/Dockerfile")
 DOCKER_SECONDS = 60
 
 
