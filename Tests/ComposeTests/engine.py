@@ -7,6 +7,8 @@ import subprocess
 from pathlib import Path
 
 CHECKOUT = Path(__file__).resolve().parents[2]
+# Optional: starts an engine and makes the base images, on a host that reaches no registry.
+HOST_SETUP = CHECKOUT.parent / "shared" / "tools" / "docker-host"
 COMMAND_SECONDS_MAX = 300
 
 
@@ -44,14 +46,13 @@ def inspect(name):
 def prepare():
     """Makes sure of an engine and of compose, or says what is missing."""
     if shutil.which("docker") is None or run("docker", "info", check=False).returncode != 0:
-        tool = CHECKOUT.parent / "shared" / "tools" / "docker-host"
-        if not tool.exists():
+        if not HOST_SETUP.exists():
             raise SystemExit(
                 "the compose tests need a container engine: `docker info` fails. Install it "
                 "(https://docs.docker.com/engine/install) and start it, or run them as a user "
                 "that may talk to it."
             )
-        run(tool, seconds=1200)
+        run(HOST_SETUP, seconds=1200)
         docker("info")
     compose_command()
 

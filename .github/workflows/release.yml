@@ -1,0 +1,78 @@
+# On a tag vVERSION: builds and tries the release for amd64 and arm64, and attaches its files to a
+# GitHub release. See docs/deploy/releases.md.
+name: release
+
+on:
+  push:
+    tags: ["v*"]
+
+permissions:
+  contents: read
+
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  build:
+    strategy:
+      matrix:
+        include:
+          - {architecture: amd64, runner: ubuntu-24.04}
+          - {architecture: arm64, runner: ubuntu-24.04-arm}
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - name: Build
+        run: scripts/release --tag "$GITHUB_REF_NAME" --output "$RUNNER_TEMP/release"
+      - name: Store and read an object with the image
+        run: |
+          export DSTORAGE_IMAGE=dstorage:${GITHUB_REF_NAME#v}
+          compose/up
+          compose/down --volumes
+      - uses: actions/upload-artifact@v5
+        with:
+          name: ${{ matrix.architecture }}
+          path: ${{ runner.temp }}/release
+          if-no-files-found: error
+          compression-level: 0
+
+  publish:
+    needs: build
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    permissions:
+      contents: write
+    env:
+      IMAGE: ${{ vars.IMAGE_REPOSITORY }}
+    steps:
+      - uses: actions/download-artifact@v5
+      - name: Merge and verify the checksums
+        run: |
+          mkdir release
+          mv {amd64,arm64}/dst* release
+          cat {amd64,arm64}/SHA256SUMS >release/SHA256SUMS
+          cd release
+          sha256sum --check SHA256SUMS
+      - name: Push the multi-architecture image
+        if: vars.IMAGE_REPOSITORY != ''
+        env:
+          REGISTRY_USER: ${{ secrets.REGISTRY_USER }}
+          REGISTRY_TOKEN: ${{ secrets.REGISTRY_TOKEN }}
+        run: |
+          version=${GITHUB_REF_NAME#v}
+          docker login --username "$REGISTRY_USER" --password-stdin "${IMAGE%%/*}" <<<"$REGISTRY_TOKEN"
+          for architecture in amd64 arm64; do
+            docker load --input "release/dstorage-image-$version-$architecture.tar.gz"
+            docker tag "dstorage:$version" "$IMAGE:$version-$architecture"
+            docker push "$IMAGE:$version-$architecture"
+          done
+          docker buildx imagetools create --tag "$IMAGE:$version" "$IMAGE:$version"-{amd64,arm64}
+      - name: Create the GitHub release
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
+        run: gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes release/*

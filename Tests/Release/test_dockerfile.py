@@ -1,0 +1,58 @@
+"""Runs every stage of the Dockerfile on a small part of the program.
+
+The manifest, the pinned dependencies, the build context, the C targets, the static link and both base
+images are the real ones. Only test_source_build.py also compiles the Swift modules.
+"""
+
+import os
+import shutil
+import tempfile
+import unittest
+from pathlib import Path
+
+from engine import CHECKOUT, docker, run
+from images import build_image
+
+# They would add minutes, for BoringSSL.
+EXPENSIVE = {"CCore", "CTasks"}
+MAIN = """
+import Foundation
+
+var count = 0
+_ = dst_console_assets(&count)
+let revision = String(cString: dst_commit())
+print(revision, count > 0, dst_sqlite_count_no_memory(), EVP_sha256() != nil, Data(count: 1).count)
+"""
+
+
+class Dockerfile(unittest.TestCase):
+    seconds_max = 1800
+
+    def test_build_stage(self):
+        """the build stage compiles and links the C targets, and the result runs in the image"""
+        tag = f"dstorage-test-build-stage:{os.getpid()}"
+        with tempfile.TemporaryDirectory(prefix="dst-context-") as scratch:
+            write_context(Path(scratch))
+            run(
+                "docker", "build", "--file", "docker/Dockerfile", "--tag", tag,
+                "--build-arg", f"BUILD_IMAGE={build_image()}", "--build-arg", "REVISION=abc123", ".",
+                cwd=scratch, seconds=900,
+            )
+        self.addCleanup(docker, "image", "rm", "--no-prune", tag)
+        self.assertEqual(docker("run", "--rm", "--network", "none", tag), "abc123 true 0 true 1")
+
+
+def write_context(context):
+    """A copy of the checkout, whose dstnode only calls the C targets."""
+    listed = run("git", "ls-files", "-z", "--cached", "--others", "--exclude-standard", cwd=CHECKOUT)
+    for name in listed.stdout.split("\0"):
+        if (CHECKOUT / name).is_file() and not name.startswith("Sources/dstnode/"):
+            (context / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(CHECKOUT / name, context / name)
+    sources = context / "Sources"
+    targets = sorted({path.name for path in sources.iterdir() if not any(path.rglob("*.swift"))} - EXPENSIVE)
+    (sources / "dstnode").mkdir()
+    (sources / "dstnode/main.swift").write_text("".join(f"import {name}\n" for name in targets) + MAIN)
+    with (context / "Package.swift").open("a") as manifest:
+        names = ", ".join(f'"{name}"' for name in targets)
+        manifest.write(f'package.targets.first {{ $0.name == "dstnode" }}?.dependencies = [{names}]\n')
