@@ -103,10 +103,12 @@ class FsckCase(ClusterCase):
         return named
 
 
-class Fsck(FsckCase):
+class FsckSilentLoss(FsckCase):
+    """On its own cluster: a corrupt copy from another test starts a census that repairs the loss first."""
+
     @classmethod
     def make_cluster(cls):
-        return Cluster("fsck", coordinators=1, storage=3, gateways=1)
+        return Cluster("fsck-silent", coordinators=1, storage=3, gateways=1)
 
     def test_silently_missing_copies_are_counted_and_repaired(self):
         bucket = self.bucket()
@@ -136,6 +138,12 @@ class Fsck(FsckCase):
         self.assertEqual(metric(coordinator, "dst_census_chunks"), result["chunks"])
         age = metric(coordinator, "dst_census_age_seconds")
         self.assertGreaterEqual(time.time() - age, requested - 1, "the age is that of this census")
+
+
+class Fsck(FsckCase):
+    @classmethod
+    def make_cluster(cls):
+        return Cluster("fsck", coordinators=1, storage=3, gateways=1)
 
     def test_objects_without_a_copy_are_named_until_they_are_replaced(self):
         bucket, client = self.bucket(), self.cluster.s3(attempts=1)
