@@ -2,6 +2,8 @@
 
 import json
 import os
+import secrets
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -12,42 +14,33 @@ from pathlib import Path
 from botocore import UNSIGNED
 from botocore.exceptions import ClientError
 
+import features_v3
 from chunk_counts import wait_for_chunks
 from cluster import Cluster, clock_ahead, free_ports, http_get, s3_client, wait_until
 from content import MIB, content
+from first_release import FirstReleaseChecks
 from half_upload import HalfUpload
+from key_rotation import rotate_encryption_key
+from test_recovery import offline
 
 HERE = Path(__file__).resolve().parent
-MANIFESTS = sorted((HERE.parent / "Fixtures").glob("release-*.json"))
+FIXTURES = HERE.parent / "Fixtures"
 BUCKET = "fixture"
 
 
-class ReleaseFixture(unittest.TestCase):
-    def test_everything_reads_back(self):
-        """a cluster written by a release opens on other ports, with all its data and keys"""
-        self.assertTrue(MANIFESTS)
-        for path in MANIFESTS:
-            with self.subTest(path.stem):
-                self.manifest = json.loads(path.read_text())
-                self.cluster = self.unpack(path.with_suffix(".tar.xz"))
-                has_failed = True
-                try:
-                    self.check_cluster()
-                    has_failed = False
-                finally:
-                    self.cluster.close(keep=has_failed)
+class FixtureCase(unittest.TestCase):
+    """Each test has its own copy of the fixture of `release`, whose logs stay if it fails."""
 
-    def test_twenty_years_later(self):
-        """the same once every certificate, token and tombstone of the fixture has expired"""
-        with tempfile.TemporaryDirectory() as directory:
-            later = subprocess.run(
-                [sys.executable, HERE / "run.py", "ReleaseFixture.test_everything_reads_back"],
-                env={**os.environ, **clock_ahead(Path(directory), 20 * 366 * 86400)},
-                capture_output=True,
-                text=True,
-                check=False,
-            )
-        self.assertEqual(later.returncode, 0, later.stdout + later.stderr)
+    release = None
+
+    def run(self, result=None):
+        before = len(result.failures) + len(result.errors)
+        self.manifest = json.loads((FIXTURES / f"release-{self.release}.json").read_text())
+        self.cluster = self.unpack(FIXTURES / f"release-{self.release}.tar.xz")
+        try:
+            return super().run(result)
+        finally:
+            self.cluster.close(keep=len(result.failures) + len(result.errors) > before)
 
     def unpack(self, archive):
         cluster = Cluster(
@@ -58,6 +51,7 @@ class ReleaseFixture(unittest.TestCase):
             FORM_CLUSTER="never",
             GARBAGE_GRACE="1s",
             STALE_UPLOADS_EXPIRY="off",
+            **features_v3.SETTINGS,
             **self.manifest["secrets"],
         )
         cluster.access_key = self.manifest["secrets"]["ROOT_ACCESS_KEY"]
@@ -68,7 +62,8 @@ class ReleaseFixture(unittest.TestCase):
         subprocess.run(["tar", "-xmJf", archive, "-C", cluster.directory], check=True)
         return cluster
 
-    def check_cluster(self):
+    def check_unfinalized(self, feature_version):
+        """Starts the cluster on other ports, and checks what every fixture holds."""
         chunks = self.manifest["chunks"]
         # s2 rebuilds its index from the segments, where only tombstones hide deleted chunks.
         index = list(self.cluster.node("s2").data.glob("chunks/index.sqlite*"))
@@ -88,21 +83,33 @@ class ReleaseFixture(unittest.TestCase):
         self.check_objects(self.cluster.s3())
         self.check_keys()
         self.check_token()
+        self.check_wrong_encryption_key()
         self.sweep(chunks["live"])
         self.check_objects(self.cluster.s3())
-        self.check_acls_are_disabled("finish the upgrade")
-        self.finalize()
-        self.check_acls_are_disabled("AccessControlListNotSupported")
+        self.assertEqual(self.admin("upgrade", "status")["activeFeatureVersion"], feature_version)
+
+    def admin(self, *command):
+        def run():
+            done = self.cluster.dstnode(*command, "--json")
+            self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+            return json.loads(done.stdout)
+
+        return wait_until(" ".join(command), run, pause=0.5)
+
+    def check_finalized(self):
+        """Finalizes the upgrade, and replaces the release's ENCRYPTION_KEY."""
+        wait_until("finalization", lambda: not self.admin("upgrade", "finalize")["isPending"], pause=0.5)
+        self.check_objects(self.cluster.s3())
+        rotate_encryption_key(self.cluster)
         self.check_objects(self.cluster.s3())
         self.check_usage(uploads=1, uploadBytes=self.manifest["upload"]["size"])
         self.complete_upload()
-        self.publish()
 
     def check_usage(self, **open_uploads):
-        """What the release stored without counting is counted in the background."""
+        """What release 0.1.0 stored without counting is counted in the background."""
 
         def counted():
-            answer = self.cluster.dstnode("bucket", "list", "--json")
+            answer = self.cluster.dstnode("bucket", "list", "--owner", "dstorage", "--json")
             buckets = json.loads(answer.stdout)["buckets"] if answer.returncode == 0 else []
             return None if any(bucket["isCounting"] for bucket in buckets) else buckets
 
@@ -113,46 +120,6 @@ class ReleaseFixture(unittest.TestCase):
             expected = {"owner": "dstorage", "objects": len(sizes), "bytes": sum(sizes)}
             expected.update(open_uploads if bucket["name"] == BUCKET else {})
             self.assertEqual({name: bucket[name] for name in expected}, expected)
-
-    def check_acls_are_disabled(self, refusal):
-        """A bucket of the release keeps the settings that it reported, and accepts the same ACLs."""
-        s3 = self.cluster.s3()
-        rules = s3.get_bucket_ownership_controls(Bucket=BUCKET)["OwnershipControls"]["Rules"]
-        self.assertEqual(rules, [{"ObjectOwnership": "BucketOwnerEnforced"}])
-        blocks = s3.get_public_access_block(Bucket=BUCKET)["PublicAccessBlockConfiguration"]
-        self.assertEqual(list(blocks.values()), [True] * 4)
-        where = {"Bucket": BUCKET, "Key": "acl"}
-        for canned in ["private", "bucket-owner-read", "bucket-owner-full-control"]:
-            s3.put_object(**where, ACL=canned)
-        acl = s3.get_object_acl(**where)
-        s3.put_object_acl(**where, AccessControlPolicy={"Owner": acl["Owner"], "Grants": acl["Grants"]})
-        for call in [s3.put_object, s3.put_object_acl]:
-            with self.assertRaisesRegex(ClientError, f"(?i){refusal}"):
-                call(**where, ACL="public-read")
-        s3.delete_object(**where)
-
-    def publish(self):
-        """An object of the release becomes public only after both settings are deleted."""
-        s3 = self.cluster.s3()
-        stored = next(o for o in self.manifest["objects"] if o["bucket"] == BUCKET)
-        where = {"Bucket": BUCKET, "Key": stored["key"]}
-        s3.delete_bucket_ownership_controls(Bucket=BUCKET)
-        with self.assertRaisesRegex(ClientError, "BlockPublicAcls"):
-            s3.put_object_acl(**where, ACL="public-read")
-        s3.delete_public_access_block(Bucket=BUCKET)
-        s3.put_object_acl(**where, ACL="public-read")
-        got = self.cluster.s3(signature_version=UNSIGNED).get_object(**where)
-        self.assertEqual(got["Body"].read(), content(stored["key"], stored["size"]))
-
-    def finalize(self):
-        """The newest feature version's schema is added to the release's catalogue."""
-
-        def is_final():
-            answer = self.cluster.dstnode("upgrade", "finalize", "--json")
-            assert answer.returncode == 0, answer.stderr
-            return not json.loads(answer.stdout)["isPending"]
-
-        wait_until("the upgrade is finalized", is_final, pause=0.5)
 
     def check_objects(self, s3):
         buckets = [bucket["Name"] for bucket in s3.list_buckets()["Buckets"]]
@@ -191,8 +158,20 @@ class ReleaseFixture(unittest.TestCase):
             self.check_objects(self.cluster.s3(gateway=1))
         else:
             wait_until("the refusal", lambda: "expired" in http_get(gateway.address, "/ready")[1])
+        self.remove(gateway)
+
+    def check_wrong_encryption_key(self):
+        """A gateway goes by the key ring or, as 0.1.0 has none, by the stored objects."""
+        gateway = self.cluster.add("gateway", "g3", ENCRYPTION_KEY=secrets.token_hex(32)).start()
+        wait_until("the refusal", lambda: "not the cluster's" in http_get(gateway.address, "/ready")[1])
+        self.remove(gateway)
+
+    def remove(self, gateway):
+        """A gateway that is merely down would block the rotation of the encryption key."""
         gateway.terminate()
         self.cluster.nodes.remove(gateway)
+        if any(node["label"] == gateway.name for node in self.cluster.status()["nodes"]):
+            wait_until("the removal", lambda: not self.cluster.dstnode("node", "remove", gateway.name).returncode)
 
     def sweep(self, live):
         """Once a newer unreferenced chunk is swept, the fixture's chunks have been checked too."""
@@ -226,3 +205,106 @@ class ReleaseFixture(unittest.TestCase):
         got = s3.get_object(Bucket=BUCKET, Key=upload["key"])
         self.assertTrue(got["Body"].read() == head + content(upload["key"], upload["size"]))
         self.assertEqual({name: got[name] for name in upload["headers"]}, upload["headers"])
+
+
+class Release010(FirstReleaseChecks, FixtureCase):
+    release = "0.1.0"
+
+    def test_everything_reads_back(self):
+        """all data and keys of 0.1.0 work; later features are refused until finalization"""
+        (stored,) = (o for o in self.manifest["objects"] if o["bucket"] != BUCKET)
+        old, body = {"Bucket": stored["bucket"], "Key": stored["key"]}, content(stored["key"], stored["size"])
+        self.check_unfinalized(feature_version=2)
+        self.check_acls_are_disabled("finish the upgrade")
+        self.assert_new_features_refused(old, body)
+        self.check_finalized()
+        self.check_acls_are_disabled("AccessControlListNotSupported")
+        self.check_access_control(old["Bucket"])
+        self.check_null_version(old, body)
+        self.publish()
+
+    def check_acls_are_disabled(self, refusal):
+        """A bucket of the release keeps the settings that it reported, and accepts the same ACLs."""
+        s3 = self.cluster.s3()
+        rules = s3.get_bucket_ownership_controls(Bucket=BUCKET)["OwnershipControls"]["Rules"]
+        self.assertEqual(rules, [{"ObjectOwnership": "BucketOwnerEnforced"}])
+        blocks = s3.get_public_access_block(Bucket=BUCKET)["PublicAccessBlockConfiguration"]
+        self.assertEqual(list(blocks.values()), [True] * 4)
+        where = {"Bucket": BUCKET, "Key": "acl"}
+        for canned in ["private", "bucket-owner-read", "bucket-owner-full-control"]:
+            s3.put_object(**where, ACL=canned)
+        acl = s3.get_object_acl(**where)
+        s3.put_object_acl(**where, AccessControlPolicy={"Owner": acl["Owner"], "Grants": acl["Grants"]})
+        for call in [s3.put_object, s3.put_object_acl]:
+            with self.assertRaisesRegex(ClientError, f"(?i){refusal}"):
+                call(**where, ACL="public-read")
+        s3.delete_object(**where)
+
+    def publish(self):
+        """An object of the release becomes public only after both settings are deleted."""
+        s3 = self.cluster.s3()
+        stored = next(o for o in self.manifest["objects"] if o["bucket"] == BUCKET)
+        where = {"Bucket": BUCKET, "Key": stored["key"]}
+        s3.delete_bucket_ownership_controls(Bucket=BUCKET)
+        with self.assertRaisesRegex(ClientError, "BlockPublicAcls"):
+            s3.put_object_acl(**where, ACL="public-read")
+        s3.delete_public_access_block(Bucket=BUCKET)
+        s3.put_object_acl(**where, ACL="public-read")
+        got = self.cluster.s3(signature_version=UNSIGNED).get_object(**where)
+        self.assertEqual(got["Body"].read(), content(stored["key"], stored["size"]))
+
+
+class Release020(FixtureCase):
+    release = "0.2.0"
+
+    def check_features(self):
+        features_v3.Check(self, self.cluster, self.manifest["features_v3"]).run()
+
+    def test_everything_reads_back(self):
+        """all data of 0.2.0 is read, and its policies and locks hold, before and after finalization"""
+        self.check_unfinalized(feature_version=3)
+        self.check_features()
+        self.check_finalized()
+        self.check_features()
+        backups = self.admin("backup", "list")["backups"]
+        self.assertEqual([backup["id"] for backup in backups], [self.manifest["backup"]])
+
+    def test_backup(self):
+        """the backup of 0.2.0 is verified, and restored after the loss of all coordinators"""
+        cluster, first = self.cluster, self.cluster.node("c1")
+        backup = cluster.directory / "backups" / self.manifest["backup"]
+        for node in cluster.of("coordinator"):
+            shutil.rmtree(node.data)
+        verified = offline(first, "backup", "verify", backup, **cluster.client_environment())
+        self.assertEqual(verified.returncode, 0, verified.stderr)
+        self.assertIn("every block", verified.stdout)
+        restored = offline(first, "restore", "--from", backup, "--yes", "--json")
+        self.assertEqual(restored.returncode, 0, restored.stderr)
+        report = json.loads(restored.stdout)
+        self.assertEqual(report["cluster"], self.manifest["cluster"])
+        self.assertEqual((report["finalizedUpgrade"], report["outdatedNodes"]), (False, []))
+        cluster.start(seconds=120)
+        self.assertEqual(self.admin("hold", "status")["hold"]["cause"], "restore")
+        self.assertEqual(self.admin("upgrade", "status")["activeFeatureVersion"], 3)
+        self.check_keys()
+        self.check_features()
+
+
+class EveryRelease(unittest.TestCase):
+    def test_each_fixture_has_tests(self):
+        self.assertCountEqual(
+            [f"release-{case.release}.json" for case in FixtureCase.__subclasses__()],
+            [path.name for path in FIXTURES.glob("release-*.json")],
+        )
+
+    def test_twenty_years_later(self):
+        """the same tests once every certificate, token, pin and tombstone has expired"""
+        with tempfile.TemporaryDirectory() as directory:
+            later = subprocess.run(
+                [sys.executable, HERE / "run.py", "test_release_fixture.Release"],
+                env={**os.environ, **clock_ahead(Path(directory), 20 * 366 * 86400)},
+                capture_output=True,
+                text=True,
+                check=False,
+            )
+        self.assertEqual(later.returncode, 0, later.stdout + later.stderr)
