@@ -226,8 +226,9 @@ class RollingUpgrade(UpgradeCase):
         others = [node for node in self.cluster.of("coordinator") if node is not follower]
         self.assertNotIn(binary, [node.command[0] for node in others])
         follower.terminate()
+        # The upgraded gateway: the previous release is built unoptimized, and parses large XML slowly.
+        s3 = self.cluster.s3(gateway=-1)
         # An entry that the follower lacks in the system range, too.
-        s3 = self.cluster.s3()
         s3.create_bucket(Bucket=bucket)
         newest = [max((node.data / "raft-log").glob("*[0-9]*")) for node in others]
         offsets = [node.log.stat().st_size for node in others]
