@@ -44,10 +44,11 @@ def redirect(descriptor):
         os.dup2(descriptor, stream.fileno())
 
 
-def run(names, command, jobs):
+def run(names, argv, jobs):
     """The outcome of each class. Its output is printed in one piece when it is done."""
     with tempfile.TemporaryDirectory(prefix="dst-tests-") as scratch:
-        workers = [subprocess.Popen([*command, "--worker", scratch]) for _ in names[:jobs]]
+        command = [sys.executable, argv[0], "--worker", scratch, *argv[1:]]
+        workers = [subprocess.Popen(command) for _ in names[:jobs]]
         try:
             return list(collect(names, Path(scratch), workers))
         finally:

@@ -37,7 +37,7 @@ def main():
         return 0
     if options.jobs == 1 or len(classes) == 1:
         return runner.report([runner.run_class(name, tests) for name, tests in classes.items()])
-    return runner.report(parallel.run(list(classes), [sys.executable, *sys.argv], options.jobs))
+    return runner.report(parallel.run(list(classes), sys.argv, options.jobs))
 
 
 if __name__ == "__main__":

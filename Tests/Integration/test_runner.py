@@ -47,7 +47,7 @@ class Runner(unittest.TestCase):
         """each test runs once, in the group of its most specific entry, and a stale entry is refused"""
         other = "def test_it(self): pass"
         groups = "slow Suite test_samples.Good\ncpu Suite test_samples.Good.test_two\n"
-        for arguments in ((), ("--group", "quick"), ("--group", "slow"), ("--group", "cpu")):
+        for arguments in ((), ("--group", "cpu", "--", ""), ("--group", "quick"), ("--group", "slow"), ("--group", "cpu")):
             code, output = self.run_samples(other, *arguments, groups=groups)
             self.assertEqual(code, 0, output)
             self.assertIn(f"{1 if arguments else 3} passed, 0 failed", output)

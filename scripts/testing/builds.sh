@@ -1,0 +1,44 @@
+# The builds of scripts/test: the release binary, the test build, and earlier releases.
+# shellcheck shell=bash
+
+export DSTNODE=$ROOT/.build/release/dstnode TEST_BUILD=$ROOT/.build/tests/release
+
+release_build() { step build-release "${RELEASE[@]}"; }
+
+# test_build [OPTION...]: the Swift tests and a dstnode with mutations, or what the options name.
+test_build() { step build-tests compile_tests "${@:---build-tests}"; }
+
+# Dependencies are most of a build, and SwiftPM reuses them only at the same paths. So the test build
+# starts as a copy of the release build, mounted in its place. Without mount namespaces, the dependencies
+# are compiled again.
+compile_tests() {
+    local command=(env DST_TESTS=1 "${BUILD[@]}" -c release "$@") namespace=(unshare --mount)
+    [ "$(id -u)" = 0 ] || namespace=(unshare --user --map-root-user --mount)
+    if ! "${namespace[@]}" true 2>/dev/null; then
+        "${command[@]}" --scratch-path .build/tests
+        return
+    fi
+    if [ ! -e .build/tests ] && [ -e .build/release ]; then
+        rm -rf .build/tests.part && copy_release_build "$ROOT/.build/tests.part" &&
+            mv .build/tests.part .build/tests || return
+    fi
+    mkdir -p .build/tests/locks
+    # SwiftPM's locks go by the path, and would block builds of the release binary.
+    # shellcheck disable=SC2016
+    "${namespace[@]}" bash -c 'mount --bind .build/tests .build && TMPDIR=$PWD/.build/locks exec "$@"' \
+        build "${command[@]}"
+}
+
+# previous_build [RELEASE]: records the binary's path for upgrade_suite.
+previous_build() { step "build-${1:-previous}" compile_previous "$@"; }
+
+compile_previous() {
+    local record=$LOGS/${1:-previous}.path code=0
+    if [ $# = 0 ] && [ -n "${DSTNODE_PREVIOUS:-}" ]; then
+        echo "$DSTNODE_PREVIOUS" >"$record"
+        return
+    fi
+    scripts/build-previous "$@" >"$record" || code=$?
+    [ "$code" = 3 ] && [ "${CI:-}" != true ] || return "$code"
+    echo "SKIPPED upgrade tests: clone the repository with its full history"
+}

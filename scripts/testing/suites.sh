@@ -1,0 +1,102 @@
+# The suites of scripts/test that drive real processes. NAME_setup installs what NAME_suite needs, and
+# NAME_suite takes the groups of Tests/groups.txt to run; without any, it runs all.
+# shellcheck shell=bash
+
+export DST_TEST_LOGS=$LOGS AWS_EC2_METADATA_DISABLED=true CHECKPOINT_DISABLE=1
+# Most tests wait more than they compute.
+JOBS=$(($(nproc) < 4 ? 2 * $(nproc) : 8))
+# A command to run the suite with; `root_suite` sets it.
+LAUNCHER=()
+
+# suite NAME DIRECTORY JOBS [GROUP...]
+suite() {
+    local name=$1 options=(--in "Tests/$2" --jobs "${TEST_JOBS:-$3}") group
+    for group in "${@:4}"; do
+        name+=-$group
+        options+=(--group "$group")
+    done
+    step "$name" "${LAUNCHER[@]}" "$PYTHON" Tests/Integration/run.py "${options[@]}" -- "$FILTER"
+}
+
+# For suites that create network namespaces.
+root_suite() {
+    local LAUNCHER=(as_root env "PATH=$PATH:/usr/sbin:/sbin" "DSTNODE=$DSTNODE" "DST_TEST_LOGS=$LOGS"
+        "CI=${CI:-}" "FULL_PROOF=$FULL_PROOF" "DSTNODE_BUGS=${FULL_PROOF:+$TEST_BUILD/dstnode}"
+        AWS_EC2_METADATA_DISABLED=true)
+    suite "$@"
+}
+
+# On Ubuntu it is a snap.
+install_chromium() {
+    if grep -qsx ID=debian /etc/os-release; then install_packages chromium fonts-dejavu-core; fi
+}
+
+# prepare DIRECTORY CODE: makes what several test processes would otherwise each try to make.
+prepare() { as_root env "PATH=$PATH" "PYTHONPATH=Tests/Integration:Tests/ComposeTests:Tests/$1" "$PYTHON" -c "$2"; }
+
+integration_setup() {
+    install_packages gcc libc6-dev prometheus
+    install_chromium
+}
+integration_suite() { suite integration Integration "$JOBS" "$@"; }
+
+proof_setup() { install_packages gcc libc6-dev iproute2 iptables; }
+proof_suite() { root_suite proof Proof 1 "$@"; }
+
+# upgrade_suite [RELEASE]: after previous_build, which leaves no path where it skips.
+upgrade_suite() {
+    local binary
+    binary=$(<"$LOGS/${1:-previous}.path")
+    [ -z "$binary" ] || DSTNODE_PREVIOUS=$binary suite "upgrade${1:+-$1}" Upgrade 2
+}
+
+monitoring_setup() { install_packages prometheus prometheus-alertmanager; }
+monitoring_suite() { suite monitoring MonitoringTests 1 "$@"; }
+
+CONSOLE_TOOLS=$ROOT/.build/console-tests
+
+console_setup() {
+    local requirements=Tests/Console/requirements.txt
+    install_chromium
+    if ! command -v chromium >/dev/null; then
+        [ "${CI:-}" != true ] || die "the console tests need chromium"
+    elif ! cmp -s "$requirements" "$CONSOLE_TOOLS/requirements.txt"; then
+        say "installing Playwright and axe into $CONSOLE_TOOLS"
+        python3 -m venv "$CONSOLE_TOOLS"
+        "$CONSOLE_TOOLS/bin/pip" install --quiet --requirement "$requirements"
+        cp "$requirements" "$CONSOLE_TOOLS/requirements.txt"
+    fi
+}
+
+console_suite() {
+    if command -v chromium >/dev/null; then
+        PYTHON=$CONSOLE_TOOLS/bin/python3 suite console Console 1 "$@"
+    else
+        say "SKIPPED console tests: install chromium"
+    fi
+}
+
+cloud_setup() { install_packages dnsmasq-base iproute2 valgrind binutils; }
+cloud_suite() { root_suite cloud CloudTests "$JOBS" "$@"; }
+
+templates_suite() { step templates cloud/tests/check "$FILTER"; }
+
+packaging_setup() {
+    install_packages systemd-container debootstrap debian-archive-keyring lintian debhelper dpkg-dev \
+        iproute2 openssl mandoc zsh fish
+    prepare PackagingTests 'import machines; machines.base_root()'
+}
+packaging_suite() { root_suite packaging PackagingTests 1 "$@"; }
+
+compose_setup() {
+    [ "$(id -u)" = 0 ] || die "the compose tests cut containers off the network: run this as root"
+    install_packages openssl iptables util-linux
+    prepare ComposeTests 'import engine; engine.prepare()'
+}
+compose_suite() { suite compose ComposeTests 1 "$@"; }
+
+release_setup() {
+    install_packages binutils
+    prepare Release 'import images; images.build_image()'
+}
+release_suite() { PYTHONPATH=$ROOT/Tests/ComposeTests suite release Release 1 "$@"; }

@@ -1,0 +1,91 @@
+# The steps of scripts/test that are written in Swift: unit tests, simulations and mutations.
+# shellcheck shell=bash
+
+# These use sockets and wait for real time.
+SOCKETS='^(GatewayTests|WireTests|CoordinatorTests|ObjectStoreTests|CloudTests)\.|^DiscoveryTests\.DNSTransportTests'
+SOCKETS+='|^StorageNodeTests\.HolderAnswersTests|^NodeTests\.BenchRunnerTests'
+# These share process-wide state: SQLite's random numbers, and the active mutation.
+SIMULATIONS='^SimulationTests\.|\.CrashMutationTests'
+# A failure of these stops the process.
+FUZZ='^FuzzTests\.'
+
+# Run directly, since `swift test` would build again. A test that hangs fails its step, and the log's last
+# line names it. `sanitize` overrides both variables.
+SWIFT_TESTS=(timeout --foreground --verbose --kill-after 10 "${DST_SUITE_SECONDS:-1800}"
+    env NO_COLOR=1 "$TEST_BUILD/dstoragePackageTests.xctest" --testing-library swift-testing)
+STEP_PREFIX=''
+
+unit_tests() {
+    # If all start at once, a test spends its time limit waiting for a thread. Needs Swift 6.3.
+    SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH=$(nproc) step "${STEP_PREFIX}unit-tests" \
+        "${SWIFT_TESTS[@]}" --skip "$SOCKETS" --skip "$SIMULATIONS" --skip "$FUZZ"
+}
+
+socket_tests() { step "${STEP_PREFIX}socket-tests" "${SWIFT_TESTS[@]}" --no-parallel --filter "$SOCKETS" "$@"; }
+
+# Deterministic hashing gives sets the same order in each process.
+fuzz_tests() { SWIFT_DETERMINISTIC_HASHING=1 step fuzz-tests "${SWIFT_TESTS[@]}" --filter "$FUZZ"; }
+
+simulation_tests() {
+    SWIFT_DETERMINISTIC_HASHING=1 step "${STEP_PREFIX}simulation-tests" \
+        "${SWIFT_TESTS[@]}" --no-parallel --filter "$SIMULATIONS" "$@"
+}
+
+core_seeds() {
+    step raft-seeds "$DSTNODE" simulate raft --seeds "${DST_CORE_SEEDS:-10000}"
+    step formation-seeds "$DSTNODE" simulate formation --seeds "${DST_CORE_SEEDS:-10000}"
+    step wire-seeds "$DSTNODE" simulate wire --seeds "${DST_WIRE_SEEDS:-300}"
+}
+
+# cluster_seeds FIRST END: the seeds from FIRST to before END.
+cluster_seeds() {
+    [ "$1" -ge "$2" ] || step "cluster-seeds-$1-$(($2 - 1))" \
+        "$DSTNODE" simulate cluster --replay-every 10 --seed "$1" --seeds $(($2 - $1))
+}
+
+known_mutations() { step known-mutations "$TEST_BUILD/dstnode" simulate mutations --known; }
+
+# sampled_mutations COUNT: of those that any few runs detect. The commit's hash chooses which.
+sampled_mutations() {
+    local first=0 names chosen=() index
+    [[ ! $DST_COMMIT =~ ^[0-9a-f]{4} ]] || first=$((16#${DST_COMMIT:0:4}))
+    mapfile -t names < <("$TEST_BUILD/dstnode" simulate mutations --quick --list | cut -d : -f 1)
+    [ ${#names[@]} != 0 ] || die "the test build lists no mutations"
+    for ((index = first; index < first + $1; index++)); do
+        chosen+=(--mutation "${names[index % ${#names[@]}]}")
+    done
+    step sampled-mutations "$TEST_BUILD/dstnode" simulate mutations --quick "${chosen[@]}"
+}
+
+demangled() { "$@" 2>&1 | swift demangle --simplified; }
+
+# sanitize thread|address: the unit tests, in an instrumented build of their own.
+sanitize() {
+    local build=.build/$1 STEP_PREFIX=$1- wrappers symbol skipped=()
+    local flags=(--sanitize "$1" --scratch-path "$build")
+    mkdir -p "$build"
+    if [ "$1" = thread ]; then
+        # Named for its content: a build relinks when its command changes, not when this file does.
+        wrappers=$ROOT/$build/wrappers-$(cksum <Tests/Sanitizers/thread.c | cut -d ' ' -f 1).o
+        clang -Wall -Wextra -Werror -Wno-dollar-in-identifier-extension -O1 -fPIC \
+            -c Tests/Sanitizers/thread.c -o "$wrappers"
+        for symbol in __tsan_external_write swift_release "\$ss25isKnownUniquelyReferencedySbxzRlzClF"; do
+            flags+=(-Xlinker "--wrap=$symbol")
+        done
+        flags+=(-Xlinker "$wrappers")
+    fi
+    SWIFT_DETERMINISTIC_HASHING=1 step "$1-build" swift build --build-tests "${flags[@]}"
+    stop_if_failed
+    local SWIFT_TESTS=(demangled env TSAN_OPTIONS=halt_on_error=0:exitcode=66
+        ASAN_OPTIONS=halt_on_error=1:detect_leaks=0 swift test --skip-build "${flags[@]}")
+    if [ -n "$FILTER" ]; then
+        step "$1-tests" "${SWIFT_TESTS[@]}" --no-parallel --filter "$FILTER"
+        return
+    fi
+    unit_tests
+    # LongListTests measure memory, and this sanitizer keeps what was freed.
+    [ "$1" != address ] || skipped=(--skip LongListTests)
+    socket_tests "${skipped[@]}"
+    # Mutations take too long here, and scripts/fuzz has a sanitizer of its own.
+    simulation_tests --skip MutationTests
+}
