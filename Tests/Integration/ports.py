@@ -1,7 +1,6 @@
 """Free ports that no other test process takes, also while the node that uses one is stopped."""
 
 import errno
-import functools
 import itertools
 import socket
 from pathlib import Path
@@ -9,8 +8,7 @@ from pathlib import Path
 LOWEST, BLOCK = 10000, 500
 
 
-@functools.cache
-def _reserved_block():
+def _reserve_block():
     """The socket whose name reserves a block for as long as this process lives, and the ports in turn."""
     # Outgoing connections take the ports from there on.
     end = int(Path("/proc/sys/net/ipv4/ip_local_port_range").read_text().split()[0])
@@ -36,8 +34,12 @@ def _is_free(port):
         return _binds(probe, ("127.0.0.1", port))
 
 
+# At import, before a test enters another network namespace, where other processes would not see it.
+_RESERVATION, _PORTS = _reserve_block()
+
+
 def free_ports(count):
-    candidates = itertools.islice(_reserved_block()[1], BLOCK)
+    candidates = itertools.islice(_PORTS, BLOCK)
     found = list(itertools.islice(filter(_is_free, candidates), count))
     assert len(found) == count, f"only {len(found)} of {count} ports are free"
     return found
