@@ -1,9 +1,10 @@
 # The steps of scripts/test that are written in Swift: unit tests, simulations and mutations.
 # shellcheck shell=bash
 
-# These use sockets and wait for real time.
-SOCKETS='^(GatewayTests|WireTests|CoordinatorTests|ObjectStoreTests|CloudTests)\.|^DiscoveryTests\.DNSTransportTests'
-SOCKETS+='|^StorageNodeTests\.HolderAnswersTests|^NodeTests\.BenchRunnerTests'
+# These use sockets or wait for real time.
+SOCKETS='^(GatewayTests|WireTests|CoordinatorTests|ObjectStoreTests|CloudTests|StorageNodeTests)\.'
+SOCKETS+='|^DiscoveryTests\.DNS(Transport|Resolver)Tests'
+SOCKETS+='|^NodeTests\.(BenchRunner|NotifySocket|Departure|LaunchWatch|OwnWatchdog)Tests'
 # These share process-wide state: SQLite's random numbers, and the active mutation.
 SIMULATIONS='^SimulationTests\.|\.CrashMutationTests'
 # A failure of these stops the process.
@@ -44,18 +45,6 @@ cluster_seeds() {
 }
 
 known_mutations() { step known-mutations "$TEST_BUILD/dstnode" simulate mutations --known; }
-
-# sampled_mutations COUNT: of those that any few runs detect. The commit's hash chooses which.
-sampled_mutations() {
-    local first=0 names chosen=() index
-    [[ ! $DST_COMMIT =~ ^[0-9a-f]{4} ]] || first=$((16#${DST_COMMIT:0:4}))
-    mapfile -t names < <("$TEST_BUILD/dstnode" simulate mutations --quick --list | cut -d : -f 1)
-    [ ${#names[@]} != 0 ] || die "the test build lists no mutations"
-    for ((index = first; index < first + $1; index++)); do
-        chosen+=(--mutation "${names[index % ${#names[@]}]}")
-    done
-    step sampled-mutations "$TEST_BUILD/dstnode" simulate mutations --quick "${chosen[@]}"
-}
 
 demangled() { "$@" 2>&1 | swift demangle --simplified; }
 

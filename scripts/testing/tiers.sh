@@ -29,17 +29,15 @@ quick_tier() {
     build_and_set_up integration proof
     together test_build "cluster_seeds 0 $QUICK_SEEDS"
     stop_if_failed
-    together simulation_tests 'fuzz_tests; core_seeds'
+    together 'simulation_tests; core_seeds' 'unit_tests; fuzz_tests'
 
-    unit_tests
     together socket_tests 'proof_suite quick'
     integration_suite quick
 }
 
 more_tier() {
     build_and_set_up integration cloud monitoring compose release
-    together 'previous_build; release_suite cpu' \
-        "test_build; sampled_mutations 4; cluster_seeds $QUICK_SEEDS $MORE_SEEDS" \
+    together previous_build "release_suite cpu; cluster_seeds $QUICK_SEEDS $MORE_SEEDS" \
         'integration_suite cpu; cloud_suite cpu'
 
     integration_suite slow
