@@ -6,4 +6,6 @@ package enum FeatureVersion {
     package static let firstRelease = 2
     /// Release 0.2.0: the hold, timelines and backups.
     package static let recovery = 3
+    /// Release 0.3.0: more checksum algorithms, policy forms and bucket settings.
+    package static let interoperability = 4
 }
