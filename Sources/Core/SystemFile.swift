@@ -45,7 +45,7 @@ enum SystemFile {
     }
 
     /// Locks the file against other processes until the result is released, and writes our process
-    /// id into it for people.
+    /// id into it for people, unless the disk is full.
     static func lock(_ path: String) throws(Failure) -> FileHandleOwner {
         let file = FileHandleOwner(open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600))
         guard file.isOpen else { throw failure("open") }
@@ -53,6 +53,7 @@ enum SystemFile {
         let text = Array("\(getpid())\n".utf8)
         guard ftruncate(file.descriptor, 0) == 0,
             pwrite(file.descriptor, text, text.count, 0) == text.count
+                || errno == ENOSPC || errno == EDQUOT
         else { throw failure("write") }
         return file
     }
