@@ -28,6 +28,8 @@ package final class DiskThread: Sendable {
     private nonisolated(unsafe) let lock: UnsafeMutablePointer<pthread_mutex_t>
     private nonisolated(unsafe) let wakeUp: UnsafeMutablePointer<pthread_cond_t>
     private let state = Mutex(State())
+    private let unfinishedCount = Atomic<Int>(0)
+    private let stepCount = Atomic<UInt64>(0)
     private let jobCountMax: Int
     /// Instead of a thread.
     private let simulated: (@Sendable (@escaping Job) -> Void)?
@@ -64,6 +66,7 @@ package final class DiskThread: Sendable {
         let outcome = state.withLock { state -> Outcome in
             if state.isStopped || state.jobs.count >= jobCountMax { return .refused }
             state.jobs.append(job)
+            unfinishedCount.add(1, ordering: .relaxed)
             if !state.isStarted {
                 state.isStarted = true
                 return .start
@@ -107,6 +110,14 @@ package final class DiskThread: Sendable {
         }
     }
 
+    /// A number that changes with each finished job; `nil` while the thread has no work.
+    package var progress: UInt64? {
+        unfinishedCount.load(ordering: .relaxed) > 0 ? stepCount.load(ordering: .relaxed) : nil
+    }
+
+    /// Changes ``progress``, for a job that runs for as long as more work arrives.
+    package func noteProgress() { stepCount.wrappingAdd(1, ordering: .relaxed) }
+
     /// Refuses new jobs; those that wait still run, then the thread ends.
     package func stop() {
         state.withLock { $0.isStopped = true }
@@ -148,7 +159,11 @@ package final class DiskThread: Sendable {
     private func loop() {
         dst_name_thread(name)
         while let jobs = next() {
-            for job in jobs { job() }
+            for job in jobs {
+                job()
+                noteProgress()
+                unfinishedCount.subtract(1, ordering: .relaxed)
+            }
         }
     }
 

@@ -36,7 +36,7 @@ package struct RaftNode: Hashable, Sendable {
     var randomState: UInt64
     var electionDeadline: UInt64 = 0
     /// When a leader was last heard. Outlives terms: it is what leases of leaders rest on.
-    var leaderHeardAt: UInt64?
+    package internal(set) var leaderHeardAt: UInt64?
     var votes = VoteTally()
     /// Cleared by the shell while the state machine is unusable. The node votes and takes entries,
     /// but does not campaign; a leader steps down unless it is transferring leadership.
