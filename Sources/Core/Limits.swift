@@ -28,6 +28,8 @@ package enum Limits {
     package static let partCountMax = 10_000
     /// Nodes in one cluster, at most.
     package static let nodeCountMax = 2_000
+    /// Copies of a chunk, at most. No release has accepted a larger `REPLICATION_FACTOR`.
+    package static let replicationFactorMax = 8
 
     /// Relations between limits. Run once at start-up and once in a test.
     package static func check() {

@@ -854,6 +854,13 @@ package nonisolated struct ProtoRangeCommand: @unchecked Sendable {
     set {_uniqueStorage()._leaderTimeMs = newValue}
   }
 
+  /// Since feature version 4: by how much time_ms was moved ahead of the proposer's clock, so that
+  /// the ledger accepts the command.
+  package var postdatedMs: Int64 {
+    get {_storage._postdatedMs}
+    set {_uniqueStorage()._postdatedMs = newValue}
+  }
+
   package var kind: OneOf_Kind? {
     get {return _storage._kind}
     set {_uniqueStorage()._kind = newValue}
@@ -1231,6 +1238,12 @@ package nonisolated struct ProtoRangeResult: @unchecked Sendable {
   package var isLockEnabled: Bool {
     get {_storage._isLockEnabled}
     set {_uniqueStorage()._isLockEnabled = newValue}
+  }
+
+  /// Since feature version 4, with CHUNK_TOO_OLD: the sweep fence, if it is ahead of the leader's clock.
+  package var futureFenceS: UInt32 {
+    get {_storage._futureFenceS}
+    set {_uniqueStorage()._futureFenceS = newValue}
   }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -1763,6 +1776,8 @@ package nonisolated struct ProtoRangeUsageFound: Sendable {
 
   /// CountUsage has work left
   package var isCounting: Bool = false
+
+  package var sweepFenceS: UInt32 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -3546,12 +3561,13 @@ nonisolated extension ProtoCountUsage: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeCommand"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{3}put_object\0\u{3}delete_objects\0\u{3}create_upload\0\u{3}put_part\0\u{3}complete_upload\0\u{3}abort_upload\0\u{3}fence_bucket\0\u{3}confirm_fence\0\u{3}garbage_done\0\u{3}garbage_parts_done\0\u{3}repair_done\0\u{3}raise_sweep_fence\0\u{3}replace_head\0\u{3}raise_rules\0\u{3}pin_garbage\0\u{3}unpin_garbage\0\u{3}digest_span\0\u{3}record_findings\0\u{3}finish_census\0\u{3}set_object_access\0\u{3}set_quota\0\u{3}count_usage\0\u{3}set_versioning\0\u{3}set_object_lock\0\u{3}delete_versions\0\u{3}update_version\0\u{3}expire_versions\0\u{3}leader_time_ms\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{3}put_object\0\u{3}delete_objects\0\u{3}create_upload\0\u{3}put_part\0\u{3}complete_upload\0\u{3}abort_upload\0\u{3}fence_bucket\0\u{3}confirm_fence\0\u{3}garbage_done\0\u{3}garbage_parts_done\0\u{3}repair_done\0\u{3}raise_sweep_fence\0\u{3}replace_head\0\u{3}raise_rules\0\u{3}pin_garbage\0\u{3}unpin_garbage\0\u{3}digest_span\0\u{3}record_findings\0\u{3}finish_census\0\u{3}set_object_access\0\u{3}set_quota\0\u{3}count_usage\0\u{3}set_versioning\0\u{3}set_object_lock\0\u{3}delete_versions\0\u{3}update_version\0\u{3}expire_versions\0\u{3}leader_time_ms\0\u{3}postdated_ms\0")
 
   fileprivate class _StorageClass {
     var _id: Data = Data()
     var _timeMs: Int64 = 0
     var _leaderTimeMs: Int64 = 0
+    var _postdatedMs: Int64 = 0
     var _kind: ProtoRangeCommand.OneOf_Kind?
 
       // This property is used as the initial default value for new instances of the type.
@@ -3566,6 +3582,7 @@ nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._M
       _id = source._id
       _timeMs = source._timeMs
       _leaderTimeMs = source._leaderTimeMs
+      _postdatedMs = source._postdatedMs
       _kind = source._kind
     }
   }
@@ -3939,6 +3956,7 @@ nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._M
           }
         }()
         case 30: try { try decoder.decodeSingularInt64Field(value: &_storage._leaderTimeMs) }()
+        case 31: try { try decoder.decodeSingularInt64Field(value: &_storage._postdatedMs) }()
         default: break
         }
       }
@@ -4071,6 +4089,9 @@ nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._M
       if _storage._leaderTimeMs != 0 {
         try visitor.visitSingularInt64Field(value: _storage._leaderTimeMs, fieldNumber: 30)
       }
+      if _storage._postdatedMs != 0 {
+        try visitor.visitSingularInt64Field(value: _storage._postdatedMs, fieldNumber: 31)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -4083,6 +4104,7 @@ nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._M
         if _storage._id != rhs_storage._id {return false}
         if _storage._timeMs != rhs_storage._timeMs {return false}
         if _storage._leaderTimeMs != rhs_storage._leaderTimeMs {return false}
+        if _storage._postdatedMs != rhs_storage._postdatedMs {return false}
         if _storage._kind != rhs_storage._kind {return false}
         return true
       }
@@ -4145,7 +4167,7 @@ nonisolated extension ProtoDeleteOutcome: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension ProtoRangeResult: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeResult"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}head\0\u{3}deleted_count\0\u{3}forgotten_before_ms\0\u{1}findings\0\u{1}versioning\0\u{1}version\0\u{3}default_retention\0\u{1}outcomes\0\u{1}marker\0\u{3}null_sequence\0\u{3}is_lock_enabled\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}head\0\u{3}deleted_count\0\u{3}forgotten_before_ms\0\u{1}findings\0\u{1}versioning\0\u{1}version\0\u{3}default_retention\0\u{1}outcomes\0\u{1}marker\0\u{3}null_sequence\0\u{3}is_lock_enabled\0\u{3}future_fence_s\0")
 
   fileprivate class _StorageClass {
     var _failure: ProtoCatalogueFailure = .none
@@ -4161,6 +4183,7 @@ nonisolated extension ProtoRangeResult: SwiftProtobuf.Message, SwiftProtobuf._Me
     var _marker: ProtoDeleteMarker? = nil
     var _nullSequence: UInt64 = 0
     var _isLockEnabled: Bool = false
+    var _futureFenceS: UInt32 = 0
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -4184,6 +4207,7 @@ nonisolated extension ProtoRangeResult: SwiftProtobuf.Message, SwiftProtobuf._Me
       _marker = source._marker
       _nullSequence = source._nullSequence
       _isLockEnabled = source._isLockEnabled
+      _futureFenceS = source._futureFenceS
     }
   }
 
@@ -4215,6 +4239,7 @@ nonisolated extension ProtoRangeResult: SwiftProtobuf.Message, SwiftProtobuf._Me
         case 11: try { try decoder.decodeSingularMessageField(value: &_storage._marker) }()
         case 12: try { try decoder.decodeSingularUInt64Field(value: &_storage._nullSequence) }()
         case 13: try { try decoder.decodeSingularBoolField(value: &_storage._isLockEnabled) }()
+        case 14: try { try decoder.decodeSingularUInt32Field(value: &_storage._futureFenceS) }()
         default: break
         }
       }
@@ -4266,6 +4291,9 @@ nonisolated extension ProtoRangeResult: SwiftProtobuf.Message, SwiftProtobuf._Me
       if _storage._isLockEnabled != false {
         try visitor.visitSingularBoolField(value: _storage._isLockEnabled, fieldNumber: 13)
       }
+      if _storage._futureFenceS != 0 {
+        try visitor.visitSingularUInt32Field(value: _storage._futureFenceS, fieldNumber: 14)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -4288,6 +4316,7 @@ nonisolated extension ProtoRangeResult: SwiftProtobuf.Message, SwiftProtobuf._Me
         if _storage._marker != rhs_storage._marker {return false}
         if _storage._nullSequence != rhs_storage._nullSequence {return false}
         if _storage._isLockEnabled != rhs_storage._isLockEnabled {return false}
+        if _storage._futureFenceS != rhs_storage._futureFenceS {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -5333,7 +5362,7 @@ nonisolated extension ProtoRangeUsage: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoRangeUsageFound: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeUsageFound"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}object_count\0\u{3}object_bytes\0\u{3}upload_count\0\u{3}garbage_count\0\u{3}repair_count\0\u{3}is_counting\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}object_count\0\u{3}object_bytes\0\u{3}upload_count\0\u{3}garbage_count\0\u{3}repair_count\0\u{3}is_counting\0\u{3}sweep_fence_s\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -5347,6 +5376,7 @@ nonisolated extension ProtoRangeUsageFound: SwiftProtobuf.Message, SwiftProtobuf
       case 4: try { try decoder.decodeSingularUInt64Field(value: &self.garbageCount) }()
       case 5: try { try decoder.decodeSingularUInt64Field(value: &self.repairCount) }()
       case 6: try { try decoder.decodeSingularBoolField(value: &self.isCounting) }()
+      case 7: try { try decoder.decodeSingularUInt32Field(value: &self.sweepFenceS) }()
       default: break
       }
     }
@@ -5371,6 +5401,9 @@ nonisolated extension ProtoRangeUsageFound: SwiftProtobuf.Message, SwiftProtobuf
     if self.isCounting != false {
       try visitor.visitSingularBoolField(value: self.isCounting, fieldNumber: 6)
     }
+    if self.sweepFenceS != 0 {
+      try visitor.visitSingularUInt32Field(value: self.sweepFenceS, fieldNumber: 7)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -5381,6 +5414,7 @@ nonisolated extension ProtoRangeUsageFound: SwiftProtobuf.Message, SwiftProtobuf
     if lhs.garbageCount != rhs.garbageCount {return false}
     if lhs.repairCount != rhs.repairCount {return false}
     if lhs.isCounting != rhs.isCounting {return false}
+    if lhs.sweepFenceS != rhs.sweepFenceS {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
