@@ -131,8 +131,20 @@ extension RangeReader {
         if !scan.isTruncated {
             list.nextKey = Data()
             list.clearNextVersion()
+        } else if list.hasNextVersion, list.nextVersion.isEmpty {
+            list.nextVersion = try markerOfNullVersion(query.bucket, list.nextKey)
         }
         return Self.bytes { $0.versions = list }
+    }
+
+    /// A null version may be deleted, or replaced by a newer one, before the next page is read, so
+    /// the marker carries its position. Plain `null` is enough for a key without other versions.
+    private func markerOfNullVersion(_ bucket: UInt64, _ key: Data) throws(SQLiteError) -> Data {
+        let table = VersionTable(connection: connection)
+        guard let null = try table.find(bucket, key, version: Data()),
+            !null.isCurrent || null.state.nullSequence > 0
+        else { return Data() }
+        return Data(VersionID.marker(ofNullAt: null.state.nullSequence).bytes)
     }
 
     /// Where a listing continues within a key. An older version may have become the head since.
@@ -142,7 +154,7 @@ extension RangeReader {
         let table = VersionTable(connection: connection)
         let position =
             query.afterVersion.isEmpty
-            ? try table.find(query.bucket, query.afterKey, version: Data())?.order ?? 0
+            ? try table.find(query.bucket, query.afterKey, version: Data())?.order ?? .max
             : StoredVersion.position(of: query.afterVersion)
         let head = try table.head(query.bucket, query.afterKey)
         return (position, head.map { $0.order <= position } ?? true)

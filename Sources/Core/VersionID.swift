@@ -35,6 +35,13 @@ package struct VersionID: Hashable, Sendable, CustomStringConvertible {
         self = id
     }
 
+    /// A listing's marker for the position of a null version, which `null` itself does not carry.
+    /// It names no version.
+    package static func marker(ofNullAt sequence: UInt64) -> VersionID {
+        // "null" in ASCII.
+        VersionID(sequence: sequence, random: 0x6E75_6C6C)
+    }
+
     package var isNull: Bool { self == .null }
 
     /// As stored and sent between nodes: empty for the null version.

@@ -1,3 +1,4 @@
+import Core
 import Foundation
 import Messages
 
@@ -77,9 +78,16 @@ extension ModelBucket {
         list.isTruncated = entries.count > page.count
         if list.isTruncated, let last = page.last {
             list.nextKey = last.key
-            if let version = last.version { list.nextVersion = version.version }
+            if let version = last.version { list.nextVersion = marker(of: version) }
         }
         return list
+    }
+
+    private func marker(of listed: ProtoListedVersion) -> Data {
+        guard listed.version.isEmpty, let order = version(Data(), of: listed.key)?.order,
+            order > 0 || !listed.isLatest
+        else { return listed.version }
+        return Data(VersionID.marker(ofNullAt: UInt64(order)).bytes)
     }
 
     private func follows(_ version: Version, of key: Data, _ query: ProtoListVersions) -> Bool {
@@ -87,7 +95,7 @@ extension ModelBucket {
             return query.afterKey.lexicographicallyPrecedes(key)
         }
         let marker = self.version(query.afterVersion, of: key)?.order ?? orders[query.afterVersion]
-        return version.order < marker ?? .max
+        return version.order < marker ?? Int(VersionID(bytes: query.afterVersion)?.sequence ?? 0)
     }
 }
 

@@ -11,7 +11,7 @@ struct ModelBucket: Sendable {
         /// `nil`: a delete marker.
         var body: ProtoBody?
         var tags: [ProtoTag] = []
-        /// Rises with each version that the bucket gets.
+        /// Rises with each version that the bucket gets; 0 before versioning.
         var order = 0
         /// 0 while it is the newest.
         var noncurrentSince: Int64 = 0
@@ -82,7 +82,7 @@ struct ModelBucket: Sendable {
     @discardableResult
     private mutating func push(_ new: Version, to key: Data, id: Data?, at time: Time) -> Version {
         var new = new
-        count += 1
+        if settings.versioning != .never { count += 1 }
         new.order = count
         if settings.versioning == .enabled {
             new.head.version = id ?? Data(VersionID(sequence: UInt64(count), random: 7).bytes)

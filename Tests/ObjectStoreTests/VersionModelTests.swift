@@ -335,7 +335,8 @@ private struct VersionRun {
             (request.keyMarker, request.versionMarker) = (
                 page.nextKeyMarker, page.nextVersionMarker
             )
-            guard let version = page.nextVersionMarker, oneIn(4) else { continue }
+            guard page.nextVersionMarker != nil, let version = page.versions.last?.version, oneIn(4)
+            else { continue }
             let entry = DeleteEntry(key: try ObjectKey(page.nextKeyMarker), version: version)
             range.state.withLock { $0.between = nil }
             _ = try await gateways[0].delete([entry], in: bucket)

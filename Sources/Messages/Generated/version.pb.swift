@@ -483,8 +483,8 @@ package nonisolated struct ProtoListVersions: Sendable {
 
   package var afterKey: Data = Data()
 
-  /// Exclusive; absent: all of after_key is passed. The version need not exist any more, but after a
-  /// null version that does not, the key is listed from its newest version.
+  /// Exclusive; absent: all of after_key is passed. The version need not exist any more. A null
+  /// version that does not counts as the key's oldest.
   package var afterVersion: Data {
     get {_afterVersion ?? Data()}
     set {_afterVersion = newValue}
@@ -548,7 +548,8 @@ package nonisolated struct ProtoVersionList: Sendable {
 
   package var nextKey: Data = Data()
 
-  /// absent after a common prefix
+  /// Absent after a common prefix. After a null version it is an id with that version's sequence,
+  /// unless that is the only version of its key and older than the bucket's versioning.
   package var nextVersion: Data {
     get {_nextVersion ?? Data()}
     set {_nextVersion = newValue}
