@@ -53,6 +53,7 @@ package enum VersioningStatus: String, Sendable {
 /// `Delete`: the body of DeleteObjects.
 package struct DeleteDocument: Equatable, Sendable {
     package struct Entry: Equatable, Sendable {
+        /// An over-long key is cut, but stays over-long.
         package let key: [UInt8]
         /// ETag without quotes, or `*`; `nil`: no condition.
         package let ifMatch: String?
@@ -60,7 +61,7 @@ package struct DeleteDocument: Equatable, Sendable {
         package var size: Int?
         /// The object must have this time, in whole seconds; `nil`: no condition.
         package var modified: WallTime?
-        /// As sent: it may not be a valid id. `nil`: the current version.
+        /// As sent: it may be empty or otherwise invalid. `nil`: the current version.
         package var version: String?
     }
 
@@ -94,11 +95,12 @@ package struct DeleteDocument: Equatable, Sendable {
         }
         try element.expect(leaves: known)
         return Entry(
-            key: Array(key.utf8), ifMatch: element.text(of: "ETag").map(ETag.withoutQuotes),
+            key: Array(key.utf8.prefix(Limits.objectKeyBytesMax + 1)),
+            ifMatch: element.text(of: "ETag").map(ETag.withoutQuotes),
             size: try WriteConditionHeaders.size(element.text(of: "Size"), name: "Size"),
             modified: try WriteConditionHeaders.time(
                 element.text(of: "LastModifiedTime"), name: "LastModifiedTime"),
-            version: element.text(of: "VersionId").flatMap { $0.isEmpty ? nil : $0 })
+            version: element.text(of: "VersionId")?.excerpt())
     }
 }
 

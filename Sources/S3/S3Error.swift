@@ -12,8 +12,11 @@ package struct S3Error: Error, Equatable, Sendable {
 
     package init(_ code: S3ErrorCode, _ message: String? = nil, details: [(String, String)] = []) {
         self.code = code
-        self.message = message ?? code.message
-        self.details = details.map { Detail(name: $0.0, value: $0.1) }
+        self.message = message?.excerpt(ifOver: S3Limits.errorMessageBytesMax) ?? code.message
+        // A client needs the whole canonical request to find its mistake.
+        let bytesMax =
+            code == .signatureDoesNotMatch ? S3Limits.headerBytesMax : S3Limits.errorDetailBytesMax
+        self.details = details.map { Detail(name: $0.0, value: $0.1.excerpt(ifOver: bytesMax)) }
     }
 
     package var status: Int { code.status }
@@ -27,7 +30,8 @@ package struct S3Error: Error, Equatable, Sendable {
         xml.element("Code", code.rawValue)
         xml.element("Message", message)
         for detail in details { xml.element(detail.name, detail.value) }
-        xml.element("Resource", resource)
+        let bytesMax = code == .keyTooLong ? S3Limits.errorDetailBytesMax : S3Limits.pathBytesMax
+        xml.element("Resource", resource.excerpt(ifOver: bytesMax))
         xml.element("RequestId", requestID)
         xml.close("Error")
         return xml.bytes

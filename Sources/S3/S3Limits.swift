@@ -10,6 +10,11 @@ package enum S3Limits {
     package static let headerCountMax = 200
     /// Path and query as sent.
     package static let targetBytesMax = 16 << 10
+    /// The longest path of an object, with every byte of its key percent-encoded.
+    static let pathBytesMax = 256 + 3 * Limits.objectKeyBytesMax
+    /// Longer text in an error repeats over-long input, and is cut to an excerpt.
+    static let errorMessageBytesMax = 2 << 10
+    static let errorDetailBytesMax = Limits.objectKeyBytesMax
     /// Query parameters in one request.
     package static let queryCountMax = 100
     /// The line that opens a chunk of an aws-chunked body.

@@ -52,7 +52,7 @@ extension S3Application {
     ) {
         let name = if case .success = outcome { "Deleted" } else { "Error" }
         xml.open(name)
-        xml.element("Key", utf8: entry.key)
+        xml.element("Key", String(decoding: entry.key, as: UTF8.self).excerpt())
         if let version = entry.version { xml.element("VersionId", version) }
         switch outcome {
         case .success(let result) where result.isDeleteMarker:
