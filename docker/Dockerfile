@@ -59,7 +59,7 @@ RUN [ -x /usr/bin/dstnode ] || [ -z "$TARGETARCH" ] \
 FROM ${BUILD_IMAGE} AS build
 RUN apt-get update \
     && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
-        libsqlite3-dev libssl-dev pkg-config zlib1g-dev \
+        libsqlite3-dev libssl-dev libxxhash-dev pkg-config zlib1g-dev \
     && rm -rf /var/lib/apt/lists/*
 WORKDIR /build
 COPY Package.swift ./

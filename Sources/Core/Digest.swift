@@ -6,13 +6,14 @@ import CLibCrypto
 /// per call; everything that hashes goes through here, so that it can be exchanged in one place.
 package struct Digest: ~Copyable, Sendable {
     package enum Algorithm: Sendable {
-        case md5, sha1, sha256
+        case md5, sha1, sha256, sha512
 
         package var byteCount: Int {
             switch self {
             case .md5: 16
             case .sha1: 20
             case .sha256: 32
+            case .sha512: 64
             }
         }
 
@@ -21,6 +22,7 @@ package struct Digest: ~Copyable, Sendable {
             case .md5: EVP_md5()
             case .sha1: EVP_sha1()
             case .sha256: Self.fetchedSHA256 ?? EVP_sha256()
+            case .sha512: EVP_sha512()
             }
         }
 

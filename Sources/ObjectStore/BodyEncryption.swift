@@ -159,7 +159,8 @@ struct BodyEncryption: Sendable {
     /// identifies the content, so no pad is used for two different values.
     func pad(_ value: Data, _ algorithm: ProtoChecksumAlgorithm, etag: String) -> Data {
         guard let check, !value.isEmpty else { return value }
-        guard let key, value.count <= Self.digestBytes else { return Data() }
+        let bytesMax = ObjectChecksum.Algorithm.sha512.byteCount
+        guard let key, value.count <= bytesMax else { return Data() }
         let pad = Self.derive(
             key, salt: Array(check.salt), "checksum \(algorithm.rawValue) \(etag)",
             byteCount: value.count)

@@ -83,16 +83,9 @@ package struct BucketInfo: Hashable, Sendable {
 /// A checksum that S3 clients ask for, send and get back.
 package struct ObjectChecksum: Hashable, Sendable {
     package enum Algorithm: String, Hashable, Sendable, CaseIterable {
-        case crc32, crc32c, crc64nvme, sha1, sha256
+        case crc32, crc32c, crc64nvme, sha1, sha256, sha512, md5, xxhash64, xxhash3, xxhash128
 
-        package var byteCount: Int {
-            switch self {
-            case .crc32, .crc32c: 4
-            case .crc64nvme: 8
-            case .sha1: 20
-            case .sha256: 32
-            }
-        }
+        package var byteCount: Int { named.byteCount }
     }
 
     package let algorithm: Algorithm
@@ -171,6 +164,11 @@ extension ObjectChecksum.Algorithm {
         case .crc64Nvme: self = .crc64nvme
         case .sha1: self = .sha1
         case .sha256: self = .sha256
+        case .sha512: self = .sha512
+        case .md5: self = .md5
+        case .xxhash64: self = .xxhash64
+        case .xxhash3: self = .xxhash3
+        case .xxhash128: self = .xxhash128
         case .none, .UNRECOGNIZED: return nil
         }
     }
@@ -182,6 +180,11 @@ extension ObjectChecksum.Algorithm {
         case .crc64nvme: .crc64Nvme
         case .sha1: .sha1
         case .sha256: .sha256
+        case .sha512: .sha512
+        case .md5: .md5
+        case .xxhash64: .xxhash64
+        case .xxhash3: .xxhash3
+        case .xxhash128: .xxhash128
         }
     }
 }

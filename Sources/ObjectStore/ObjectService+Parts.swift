@@ -70,13 +70,12 @@ extension ObjectService {
         }
         let type = request.checksumType ?? (algorithm == .crc64nvme ? .fullObject : .composite)
         switch (algorithm, type) {
-        case (.crc64nvme, .composite), (.sha1, .fullObject), (.sha256, .fullObject):
+        case (.crc32, _), (.crc32c, _), (.crc64nvme, .fullObject): return type
+        case (.crc64nvme, .composite), (_, .fullObject):
             throw .invalidRequest(
                 "The \(type == .composite ? "COMPOSITE" : "FULL_OBJECT") checksum type cannot be "
                     + "used with the \(algorithm.rawValue) checksum algorithm.")
-        case (.crc32, _), (.crc32c, _), (.sha1, .composite), (.sha256, .composite),
-            (.crc64nvme, .fullObject):
-            return type
+        case (_, .composite): return type
         }
     }
 

@@ -7,13 +7,28 @@ package enum ChecksumAlgorithm: String, Sendable, CaseIterable {
     case crc64nvme = "CRC64NVME"
     case sha1 = "SHA1"
     case sha256 = "SHA256"
+    case sha512 = "SHA512"
+    case md5 = "MD5"
+    case xxhash64 = "XXHASH64"
+    case xxhash3 = "XXHASH3"
+    case xxhash128 = "XXHASH128"
 
     package var byteCount: Int {
         switch self {
         case .crc32, .crc32c: 4
-        case .crc64nvme: 8
+        case .crc64nvme, .xxhash64, .xxhash3: 8
+        case .md5, .xxhash128: 16
         case .sha1: 20
         case .sha256: 32
+        case .sha512: 64
+        }
+    }
+
+    /// The feature version that storing it needs; `nil` if every release knows it.
+    package var featureVersion: Int? {
+        switch self {
+        case .crc32, .crc32c, .crc64nvme, .sha1, .sha256: nil
+        case .sha512, .md5, .xxhash64, .xxhash3, .xxhash128: FeatureVersion.interoperability
         }
     }
 
@@ -25,6 +40,11 @@ package enum ChecksumAlgorithm: String, Sendable, CaseIterable {
         case .crc64nvme: "x-amz-checksum-crc64nvme"
         case .sha1: "x-amz-checksum-sha1"
         case .sha256: "x-amz-checksum-sha256"
+        case .sha512: "x-amz-checksum-sha512"
+        case .md5: "x-amz-checksum-md5"
+        case .xxhash64: "x-amz-checksum-xxhash64"
+        case .xxhash3: "x-amz-checksum-xxhash3"
+        case .xxhash128: "x-amz-checksum-xxhash128"
         }
     }
 
@@ -32,9 +52,9 @@ package enum ChecksumAlgorithm: String, Sendable, CaseIterable {
     package var elementName: String { "Checksum\(rawValue)" }
 
     package init?(headerName: String) {
-        guard let algorithm = Self.allCases.first(where: { $0.headerName == headerName }) else {
-            return nil
-        }
+        guard headerName.utf8.starts(with: "x-amz-checksum-".utf8),
+            let algorithm = Self.allCases.first(where: { $0.headerName == headerName })
+        else { return nil }
         self = algorithm
     }
 
@@ -44,7 +64,7 @@ package enum ChecksumAlgorithm: String, Sendable, CaseIterable {
             throw S3Error(
                 .invalidRequest,
                 "Checksum algorithm provided is unsupported. Please try again with any of the "
-                    + "valid types: [CRC32, CRC32C, CRC64NVME, SHA1, SHA256]")
+                    + "valid types: [\(Self.allCases.map(\.rawValue).joined(separator: ", "))]")
         }
         self = algorithm
     }
@@ -121,13 +141,19 @@ package struct ChecksumHasher: ~Copyable, Sendable {
     private var crc32c = CRC32C()
     private var crc64nvme = CRC64NVME()
     private var digest: Digest?
+    private var xxHash: XXHash?
 
     package init(_ algorithm: ChecksumAlgorithm) {
         self.algorithm = algorithm
         switch algorithm {
-        case .crc32, .crc32c, .crc64nvme: digest = nil
+        case .crc32, .crc32c, .crc64nvme: break
         case .sha1: digest = Digest(.sha1)
         case .sha256: digest = Digest(.sha256)
+        case .sha512: digest = Digest(.sha512)
+        case .md5: digest = Digest(.md5)
+        case .xxhash64: xxHash = XXHash(.xxh64)
+        case .xxhash3: xxHash = XXHash(.xxh3)
+        case .xxhash128: xxHash = XXHash(.xxh128)
         }
     }
 
@@ -136,7 +162,8 @@ package struct ChecksumHasher: ~Copyable, Sendable {
         case .crc32: crc32.update(bytes)
         case .crc32c: crc32c.update(bytes)
         case .crc64nvme: crc64nvme.update(bytes)
-        case .sha1, .sha256: digest?.update(bytes)
+        case .sha1, .sha256, .sha512, .md5: digest?.update(bytes)
+        case .xxhash64, .xxhash3, .xxhash128: xxHash?.update(bytes)
         }
     }
 
@@ -146,7 +173,8 @@ package struct ChecksumHasher: ~Copyable, Sendable {
             case .crc32: crc32.value.bigEndianBytes
             case .crc32c: crc32c.value.bigEndianBytes
             case .crc64nvme: crc64nvme.value.bigEndianBytes
-            case .sha1, .sha256: digest.take()?.finish() ?? []
+            case .sha1, .sha256, .sha512, .md5: digest.take()?.finish() ?? []
+            case .xxhash64, .xxhash3, .xxhash128: xxHash.take()?.digest() ?? []
             }
         return ChecksumValue(algorithm: algorithm, bytes: bytes)
     }

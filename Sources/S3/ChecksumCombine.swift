@@ -15,7 +15,7 @@ package enum ChecksumCombine {
     /// The checksum of all bytes, without reading them again.
     ///
     /// - Parameter parts: One or more, in order, of one of the CRCs, with their sizes in bytes.
-    /// - Returns: `nil` for SHA-1 and SHA-256, which cannot be combined.
+    /// - Returns: `nil` for the other algorithms, which cannot be combined.
     package static func fullObject(_ parts: [(checksum: ChecksumValue, bytes: Int)])
         -> ChecksumValue?
     {
@@ -44,7 +44,7 @@ private struct PolynomialField {
         case .crc32: (width, polynomial) = (32, 0xEDB8_8320)
         case .crc32c: (width, polynomial) = (32, 0x82F6_3B78)
         case .crc64nvme: (width, polynomial) = (64, 0x9A6C_9329_AC4B_C9B5)
-        case .sha1, .sha256: return nil
+        case .sha1, .sha256, .sha512, .md5, .xxhash64, .xxhash3, .xxhash128: return nil
         }
     }
 

@@ -107,7 +107,7 @@ import Testing
         "x-amz-copy-source-server-side-encryption-customer-algorithm: AES256",
         "x-amz-object-lock-mode: GOVERNANCE", "x-amz-website-redirect-location: /x",
         "x-amz-mfa: 1", "x-amz-if-something-new: 1", "x-amz-write-offset-bytes: 5",
-        "x-amz-checksum-xxhash3: x", "x-amz-rename-source: a", "x-amz-object-lock-event-hold: ON",
+        "x-amz-checksum-blake3: x", "x-amz-rename-source: a", "x-amz-object-lock-event-hold: ON",
         "x-amz-if-match-initiated-time: x", "x-amz-copy-source-if-newer: x",
     ]) func `asks for something that is not built`(header: String) {
         let parts = header.split(separator: ":", maxSplits: 1)

@@ -15,6 +15,16 @@ uint32_t dst_crc32(uint32_t crc, const void *bytes, size_t count);
 /// CRC-64/NVME (NVM Express base specification, 64-bit CRC).
 uint64_t dst_crc64nvme(uint64_t crc, const void *bytes, size_t count);
 
+/// A running xxHash with seed 0.
+typedef struct dst_xxhash dst_xxhash;
+typedef enum { DST_XXH64, DST_XXH3_64, DST_XXH3_128 } dst_xxhash_variant;
+/// A null pointer when out of memory.
+dst_xxhash *dst_xxhash_new(dst_xxhash_variant variant);
+void dst_xxhash_free(dst_xxhash *hash);
+void dst_xxhash_update(dst_xxhash *hash, const void *bytes, size_t count);
+/// Writes the hash, big-endian, and returns its size: 8 or 16 bytes.
+size_t dst_xxhash_digest(const dst_xxhash *hash, void *output);
+
 /// MD5's chaining value.
 typedef struct {
     uint32_t words[4];

@@ -85,11 +85,13 @@ final class AccessStore: Sendable {
         _ = await waitUntil { $0.featureVersion != 1 }
     }
 
-    /// Refuses a feature until ``isActive``.
+    /// Refuses a feature until its feature version is active.
     ///
     /// - Parameter feature: The subject of the message, such as "A bucket policy".
-    func require(_ feature: String) async throws(S3Error) {
-        let (version, needed) = (view.withLock { $0.featureVersion }, FeatureVersion.recovery)
+    func require(
+        _ feature: String, version needed: Int = FeatureVersion.recovery
+    ) async throws(S3Error) {
+        let version = view.withLock { $0.featureVersion }
         if version >= needed { return }
         if version == 1, await waitUntil({ $0.featureVersion >= needed }) { return }
         throw .needsVersion(needed, for: feature)

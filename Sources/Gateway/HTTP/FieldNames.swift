@@ -36,6 +36,11 @@ extension HTTPField.Name {
     static let checksumCRC64NVME = named("x-amz-checksum-crc64nvme")
     static let checksumSHA1 = named("x-amz-checksum-sha1")
     static let checksumSHA256 = named("x-amz-checksum-sha256")
+    static let checksumSHA512 = named("x-amz-checksum-sha512")
+    static let checksumMD5 = named("x-amz-checksum-md5")
+    static let checksumXXHASH64 = named("x-amz-checksum-xxhash64")
+    static let checksumXXHASH3 = named("x-amz-checksum-xxhash3")
+    static let checksumXXHASH128 = named("x-amz-checksum-xxhash128")
 
     /// Names that objects carry often need no table look-up by the library.
     static func stored(_ name: String) -> HTTPField.Name? {

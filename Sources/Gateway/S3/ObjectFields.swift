@@ -62,6 +62,11 @@ enum ObjectFields {
         case .crc64nvme: .checksumCRC64NVME
         case .sha1: .checksumSHA1
         case .sha256: .checksumSHA256
+        case .sha512: .checksumSHA512
+        case .md5: .checksumMD5
+        case .xxhash64: .checksumXXHASH64
+        case .xxhash3: .checksumXXHASH3
+        case .xxhash128: .checksumXXHASH128
         }
     }
 

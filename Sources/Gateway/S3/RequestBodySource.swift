@@ -68,6 +68,11 @@ extension ObjectChecksum.Algorithm {
         case .crc64nvme: self = .crc64nvme
         case .sha1: self = .sha1
         case .sha256: self = .sha256
+        case .sha512: self = .sha512
+        case .md5: self = .md5
+        case .xxhash64: self = .xxhash64
+        case .xxhash3: self = .xxhash3
+        case .xxhash128: self = .xxhash128
         }
     }
 }

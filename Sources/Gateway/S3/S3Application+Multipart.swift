@@ -19,7 +19,7 @@ extension S3Application {
                 .map { field in .with { ($0.name, $0.value) = field } }
         }
         let algorithm = try request.checksumAlgorithm()
-        create.checksum = algorithm.map { ObjectChecksum.Algorithm($0) }
+        create.checksum = try await storable(algorithm)
         create.checksumType = try request.checksumType()
         let result = try await objects.createUpload(create)
         request.audit?.created(result.upload)
@@ -49,7 +49,7 @@ extension S3Application {
             try request.upload(), number: try request.partNumber(), length: protection.bytes)
         put.customerKey = request.customerKey
         put.contentMD5 = protection.md5
-        put.checksum = protection.algorithm.map { ObjectChecksum.Algorithm($0) }
+        put.checksum = try await storable(protection.algorithm)
         put.declaredChecksum = protection.checksum.map { ObjectChecksum($0) }
         let part = try await objects.putPart(
             put, body: RequestBodySource(request.exchange, request.proof, protection))

@@ -82,10 +82,21 @@ extension S3Application {
         put.conditions = WriteConditions(try WriteConditionHeaders(request.headers))
         put.customerKey = request.customerKey
         put.contentMD5 = protection.md5
-        put.checksum = ObjectChecksum.Algorithm(
-            try protection.algorithm ?? request.checksumAlgorithm() ?? .crc64nvme)
+        put.checksum = try await storable(
+            protection.algorithm ?? request.checksumAlgorithm() ?? .crc64nvme)
         put.declaredChecksum = protection.checksum.map { ObjectChecksum($0) }
         return put
+    }
+
+    /// Refuses an algorithm until every gateway can read it.
+    func storable(
+        _ algorithm: ChecksumAlgorithm?
+    ) async throws(S3Error) -> ObjectChecksum.Algorithm? {
+        guard let algorithm else { return nil }
+        if let version = algorithm.featureVersion {
+            try await access.require("The \(algorithm.rawValue) checksum", version: version)
+        }
+        return ObjectChecksum.Algorithm(algorithm)
     }
 
     func attributes(of request: S3Request) async throws(S3Error) -> ObjectAttributes {
@@ -136,7 +147,7 @@ extension S3Application {
             throw S3Error.invalidArgument(
                 "x-amz-metadata-directive", directive, "Unknown metadata directive.")
         }
-        copy.checksum = try request.checksumAlgorithm().map { ObjectChecksum.Algorithm($0) }
+        copy.checksum = try await storable(request.checksumAlgorithm())
         copy.setsStorage =
             request.headers.has("x-amz-storage-class")
             || request.headers.has("x-amz-server-side-encryption")

@@ -36,6 +36,13 @@ package nonisolated enum ProtoChecksumAlgorithm: SwiftProtobuf.Enum, Swift.CaseI
   case crc64Nvme // = 3
   case sha1 // = 4
   case sha256 // = 5
+
+  /// Since feature version 4.
+  case sha512 // = 6
+  case md5 // = 7
+  case xxhash64 // = 8
+  case xxhash3 // = 9
+  case xxhash128 // = 10
   case UNRECOGNIZED(Int)
 
   package init() {
@@ -50,6 +57,11 @@ package nonisolated enum ProtoChecksumAlgorithm: SwiftProtobuf.Enum, Swift.CaseI
     case 3: self = .crc64Nvme
     case 4: self = .sha1
     case 5: self = .sha256
+    case 6: self = .sha512
+    case 7: self = .md5
+    case 8: self = .xxhash64
+    case 9: self = .xxhash3
+    case 10: self = .xxhash128
     default: self = .UNRECOGNIZED(rawValue)
     }
   }
@@ -62,6 +74,11 @@ package nonisolated enum ProtoChecksumAlgorithm: SwiftProtobuf.Enum, Swift.CaseI
     case .crc64Nvme: return 3
     case .sha1: return 4
     case .sha256: return 5
+    case .sha512: return 6
+    case .md5: return 7
+    case .xxhash64: return 8
+    case .xxhash3: return 9
+    case .xxhash128: return 10
     case .UNRECOGNIZED(let i): return i
     }
   }
@@ -74,6 +91,11 @@ package nonisolated enum ProtoChecksumAlgorithm: SwiftProtobuf.Enum, Swift.CaseI
     .crc64Nvme,
     .sha1,
     .sha256,
+    .sha512,
+    .md5,
+    .xxhash64,
+    .xxhash3,
+    .xxhash128,
   ]
 
 }
@@ -804,7 +826,7 @@ package nonisolated struct ProtoUpload: Sendable {
 fileprivate nonisolated let _protobuf_package = "dst.v1"
 
 nonisolated extension ProtoChecksumAlgorithm: SwiftProtobuf._ProtoNameProviding {
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0CHECKSUM_ALGORITHM_NONE\0\u{1}CHECKSUM_ALGORITHM_CRC32\0\u{1}CHECKSUM_ALGORITHM_CRC32C\0\u{1}CHECKSUM_ALGORITHM_CRC64NVME\0\u{1}CHECKSUM_ALGORITHM_SHA1\0\u{1}CHECKSUM_ALGORITHM_SHA256\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0CHECKSUM_ALGORITHM_NONE\0\u{1}CHECKSUM_ALGORITHM_CRC32\0\u{1}CHECKSUM_ALGORITHM_CRC32C\0\u{1}CHECKSUM_ALGORITHM_CRC64NVME\0\u{1}CHECKSUM_ALGORITHM_SHA1\0\u{1}CHECKSUM_ALGORITHM_SHA256\0\u{1}CHECKSUM_ALGORITHM_SHA512\0\u{1}CHECKSUM_ALGORITHM_MD5\0\u{1}CHECKSUM_ALGORITHM_XXHASH64\0\u{1}CHECKSUM_ALGORITHM_XXHASH3\0\u{1}CHECKSUM_ALGORITHM_XXHASH128\0")
 }
 
 nonisolated extension ProtoGranteeKind: SwiftProtobuf._ProtoNameProviding {
