@@ -120,6 +120,7 @@ package final class CatalogueClient: Sendable {
                 try await pause(&search, deadline, mayHaveRun, reason)
                 continue
             }
+            var isFull = false
             do throws(WireError) {
                 let attempt = min(deadline, pool.now + ClusterViewLimits.attemptDeadline)
                 let reply = try await pool.call(
@@ -136,7 +137,9 @@ package final class CatalogueClient: Sendable {
                     mayHaveRun = true
                     reason = "the leader of \(range) changed during the request"
                     search.failed(node)
-                case .overloaded: throw .remote(WireFailure(.overloaded, "\(range) is overloaded"))
+                case .overloaded:
+                    isFull = (reply as? ProtoProposeReply)?.isFull == true
+                    throw .remote(WireFailure(.overloaded, "\(range) is overloaded"))
                 case .noSuchRange, .unknown, .UNRECOGNIZED:
                     search.failed(node)
                     reason = "coordinator \(node) does not have \(range)"
@@ -149,6 +152,7 @@ package final class CatalogueClient: Sendable {
                     || error.mayHaveRun && !isIdempotent
                 reason = "\(error)"
                 if case .remote(let failure) = error, failure.code == .overloaded, !mayHaveRun {
+                    if isFull { throw CatalogueClientError.full }
                     throw CatalogueClientError.overloaded(failure.text)
                 }
             }
@@ -176,6 +180,8 @@ package enum CatalogueClientError: Error, Equatable {
     case unavailable(String)
     /// Nothing was done: a queue is full. The caller answers `SlowDown`.
     case overloaded(String)
+    /// Nothing was done: the coordinators' disks have too little free space.
+    case full
     /// The command may have been applied, or may be yet.
     case uncertain(String)
     /// Bytes that one side can't read: different versions, or a defect.
@@ -187,6 +193,7 @@ extension CatalogueClientError: CustomStringConvertible {
         switch self {
         case .unavailable(let reason): "the catalogue is unavailable: \(reason)"
         case .overloaded(let reason): "the catalogue is overloaded: \(reason)"
+        case .full: "the coordinators' disks are full"
         case .uncertain(let reason): "the outcome of the command is unknown: \(reason)"
         case .malformed(let reason): reason
         }

@@ -88,4 +88,9 @@ package enum ObjectStoreError: Error, Hashable, Sendable {
     /// The text of ``slowDown(_:)`` when too few storage nodes have free space; clients get it too.
     package static let clusterFull =
         "The cluster is full. Add storage nodes or disk space, or delete objects."
+
+    /// The same when too few coordinators have free space.
+    package static let coordinatorsFull =
+        "The cluster is full: the coordinators are out of disk space. Enlarge their disks, or "
+        + "delete objects."
 }

@@ -71,7 +71,10 @@ extension RaftHost: RunningConsensus {
             return propose(range, [UInt8](request.command), deadline: deadline, done: done)
         }
         let isQueued = readers.offer { [self] in
-            guard hasRoomWithin(range) else { return done(.overloaded) }
+            guard hasRoomWithin(range) else {
+                return call.reply(
+                    ProtoProposeReply.with { ($0.status, $0.isFull) = (.overloaded, true) })
+            }
             propose(range, [UInt8](request.command), deadline: deadline, done: done)
         }
         if !isQueued { done(.overloaded) }

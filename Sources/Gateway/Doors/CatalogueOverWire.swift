@@ -80,6 +80,7 @@ extension CatalogueDoorError {
     fileprivate init(_ error: CatalogueClientError, isCommand: Bool) {
         switch error {
         case .unavailable(let text), .overloaded(let text): self = .unavailable(text)
+        case .full: self = .unavailable(ObjectStoreError.coordinatorsFull)
         case .uncertain(let text): self = .uncertain(text)
         // A command whose answer is garbage may have been applied all the same.
         case .malformed(let text): self = isCommand ? .uncertain(text) : .unavailable(text)

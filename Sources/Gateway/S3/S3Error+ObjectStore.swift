@@ -55,6 +55,8 @@ extension S3Error {
         case .invalidArgument(let text): self.init(.invalidArgument, text)
         case .slowDown(ObjectStoreError.clusterFull):
             self.init(.slowDown, ObjectStoreError.clusterFull)
+        case .slowDown(ObjectStoreError.coordinatorsFull):
+            self.init(.slowDown, ObjectStoreError.coordinatorsFull)
         case .slowDown: self.init(.slowDown)
         case .uncertain, .damaged: self.init(.internalError)
         }

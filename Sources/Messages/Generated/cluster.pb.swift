@@ -168,6 +168,9 @@ package nonisolated struct ProtoProposeReply: Sendable {
   /// a serialized RangeResult or SystemResult
   package var result: Data = Data()
 
+  /// with OVERLOADED: the coordinators' disks have too little free space
+  package var isFull: Bool = false
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -971,7 +974,7 @@ nonisolated extension ProtoProposeRequest: SwiftProtobuf.Message, SwiftProtobuf.
 
 nonisolated extension ProtoProposeReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ProposeReply"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}leader\0\u{1}result\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}leader\0\u{1}result\0\u{3}is_full\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -982,6 +985,7 @@ nonisolated extension ProtoProposeReply: SwiftProtobuf.Message, SwiftProtobuf._M
       case 1: try { try decoder.decodeSingularEnumField(value: &self.status) }()
       case 2: try { try decoder.decodeSingularBytesField(value: &self.leader) }()
       case 3: try { try decoder.decodeSingularBytesField(value: &self.result) }()
+      case 4: try { try decoder.decodeSingularBoolField(value: &self.isFull) }()
       default: break
       }
     }
@@ -997,6 +1001,9 @@ nonisolated extension ProtoProposeReply: SwiftProtobuf.Message, SwiftProtobuf._M
     if !self.result.isEmpty {
       try visitor.visitSingularBytesField(value: self.result, fieldNumber: 3)
     }
+    if self.isFull != false {
+      try visitor.visitSingularBoolField(value: self.isFull, fieldNumber: 4)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1004,6 +1011,7 @@ nonisolated extension ProtoProposeReply: SwiftProtobuf.Message, SwiftProtobuf._M
     if lhs.status != rhs.status {return false}
     if lhs.leader != rhs.leader {return false}
     if lhs.result != rhs.result {return false}
+    if lhs.isFull != rhs.isFull {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

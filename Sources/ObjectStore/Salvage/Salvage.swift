@@ -149,6 +149,7 @@ package struct Salvage: Sendable {
                 result.action = try await copy(plan, to: key)
             } catch let error as ObjectStoreError {
                 if error == .slowDown(ObjectStoreError.clusterFull) { throw error }
+                if error == .slowDown(ObjectStoreError.coordinatorsFull) { throw error }
                 result.action = .failed
                 result.notes.append(Self.text(error))
             }
