@@ -6,7 +6,6 @@ import Wire
 /// Every bound of this module, and how they relate.
 package enum CoordinatorLimits {
     package static let foundersMax = 7
-    package static let replicationFactorMax = 9
     package static let rangeCountMax = 256
     /// Long polls that wait at once; more are answered at once.
     package static let watchesMax = 8_192

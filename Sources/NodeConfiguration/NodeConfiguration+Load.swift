@@ -36,7 +36,8 @@ extension NodeConfiguration {
             listenAddress: listenAddress ?? standIn,
             advertiseAddress: readAdvertiseAddress(&reader, listen: listenAddress) ?? standIn,
             dataPath: readDataPath(&reader) ?? "",
-            replicationFactor: reader.whole(.replicationFactor, in: 1...8) ?? 3,
+            replicationFactor: reader.whole(.replicationFactor, in: 1...Limits.replicationFactorMax)
+                ?? 3,
             seeds: reader.addresses(.seedNodes),
             capacityBytes: readCapacity(&reader, role) ?? 0,
             zone: reader.label(.zone) ?? "",

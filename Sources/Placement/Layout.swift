@@ -46,7 +46,7 @@ package enum Layout {
     ///     not in `nodes` are gone. Empty lists where nothing is assigned yet.
     ///   - nodes: The storage nodes that may hold chunks, each once, at most
     ///     `Limits.nodeCountMax`.
-    ///   - replicas: Copies wanted, 1...``PlacementLimits/replicasMax``. With fewer nodes, as many
+    ///   - replicas: Copies wanted, 1...`Limits.replicationFactorMax`. With fewer nodes, as many
     ///     as there are.
     ///   - partitionBytes: What a partition takes on a node
     ///     (``DiskUse/partitionBytes(of:on:)``); 0: nothing to speak of.
@@ -57,7 +57,7 @@ package enum Layout {
     package static func target(
         current: [[NodeID]], nodes: [LayoutNode], replicas: Int, partitionBytes: UInt64 = 0
     ) -> [[NodeID]] {
-        precondition(replicas >= 1 && replicas <= PlacementLimits.replicasMax)
+        precondition(replicas >= 1 && replicas <= Limits.replicationFactorMax)
         precondition(nodes.count <= Limits.nodeCountMax)
         if nodes.isEmpty { return current.map { _ in [] } }
         var solver = LayoutSolver(
