@@ -1,3 +1,5 @@
+import Core
+
 /// Finds variables of the environment that look like settings of ours and are none: a setting has
 /// no prefix, and `DST_…` belongs to the program and the scripts around it. Nearly a setting of
 /// discovery counts too: without it a node would find nobody, and not say why.

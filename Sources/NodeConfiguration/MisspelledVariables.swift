@@ -1,3 +1,5 @@
+import Core
+
 /// Finds variables that are nearly a setting. Settings have no prefix and share the environment
 /// with other software, so a match only warns, and it is strict: `NODE_IP` is not `NODE_ID`.
 enum MisspelledVariables {

@@ -1,7 +1,8 @@
 /// Finds what somebody meant to write.
-enum Suggestion {
+package enum Suggestion {
     /// - Returns: The candidate nearest to `word`; `nil` where none is near enough to be meant.
-    static func nearest(to word: String, among candidates: some Sequence<String>) -> String? {
+    package static func nearest(to word: String, among candidates: some Sequence<String>) -> String?
+    {
         let word = Array(word.utf8)
         let best = candidates.map { ($0, distance(word, Array($0.utf8))) }.min { $0.1 < $1.1 }
         guard let best, best.1 <= max(2, word.count / 3) else { return nil }
@@ -9,7 +10,7 @@ enum Suggestion {
     }
 
     /// Damerau–Levenshtein (optimal string alignment): insert, delete, replace, swap neighbours.
-    static func distance(_ left: [UInt8], _ right: [UInt8]) -> Int {
+    package static func distance(_ left: [UInt8], _ right: [UInt8]) -> Int {
         var beforeLast: [Int] = []
         var last = Array(0...right.count)
         for row in 0..<left.count {
