@@ -5,9 +5,9 @@ extension Policy {
     /// objects whose keys start with the prefix, and no change to the bucket or its settings.
     ///
     /// - Throws: `InvalidBucketName`; `InvalidArgument` for a prefix that no key can have.
-    package static func keyDocument(bucket: String, prefix: String?, readOnly: Bool)
-        throws(S3Error) -> [UInt8]
-    {
+    package static func keyDocument(
+        bucket: String, prefix: String?, readOnly: Bool, setsRetention: Bool = false
+    ) throws(S3Error) -> [UInt8] {
         guard BucketName.isValid(bucket) else { throw S3Error(.invalidBucketName) }
         // An empty prefix, as from an unset shell variable, must not mean the whole bucket.
         if let prefix, !(1...Limits.objectKeyBytesMax).contains(prefix.utf8.count) {
@@ -24,6 +24,9 @@ extension Policy {
                 "List", [.listBucket, .listBucketVersions, .listBucketMultipartUploads], on: arn,
                 if: prefix == nil ? nil : underPrefix),
         ]
+        if setsRetention {
+            statements.append(statement("Retention", [.putObjectRetention], on: "\(arn)/\(keys)"))
+        }
         if prefix != nil {
             // Clients check that the bucket exists. HeadBucket counts as a listing of no keys.
             statements.append(

@@ -13,6 +13,8 @@ struct KeyRestriction: ParsableArguments {
     var prefix: String?
     @Flag(help: "With --bucket: only reading and listing.")
     var readOnly = false
+    @Flag(help: "With --bucket: also setting and extending object lock retention, for backups.")
+    var allowRetention = false
 
     func validate() throws {
         if policy != nil, bucket != nil {
@@ -21,6 +23,9 @@ struct KeyRestriction: ParsableArguments {
         if bucket == nil, prefix != nil || readOnly {
             throw ValidationError("--prefix and --read-only need --bucket")
         }
+        if allowRetention, bucket == nil || readOnly {
+            throw ValidationError("--allow-retention needs --bucket, without --read-only")
+        }
     }
 
     /// The policy's JSON text; `nil` without a restriction. The gateway checks what it says.
@@ -28,7 +33,8 @@ struct KeyRestriction: ParsableArguments {
         if let policy { return try Self.read(policy) }
         guard let bucket else { return nil }
         do {
-            let bytes = try Policy.keyDocument(bucket: bucket, prefix: prefix, readOnly: readOnly)
+            let bytes = try Policy.keyDocument(
+                bucket: bucket, prefix: prefix, readOnly: readOnly, setsRetention: allowRetention)
             return String(decoding: bytes, as: UTF8.self)
         } catch {
             throw ValidationError("--bucket \(bucket.printable): \(error.message)")
