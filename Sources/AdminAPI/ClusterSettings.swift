@@ -23,18 +23,22 @@ package struct ClusterSettings: Codable, Sendable, Equatable {
     package var repairDelayMilliseconds: Int64
     /// Whether nothing is public, whatever ACLs and policies say.
     package var blockPublicAccess: Bool
+    /// The ownership controls of new buckets, or `none`. Release 0.2.0 does not report it.
+    package var defaultObjectOwnership: String?
     /// The coordinators that are up and report their setting.
     package var coordinators: [Coordinator]
 
     package init(
         clusterName: String, replicationFactor: Int, metadataRanges: Int,
-        repairDelayMilliseconds: Int64, blockPublicAccess: Bool, coordinators: [Coordinator]
+        repairDelayMilliseconds: Int64, blockPublicAccess: Bool, defaultObjectOwnership: String,
+        coordinators: [Coordinator]
     ) {
         self.clusterName = clusterName
         self.replicationFactor = replicationFactor
         self.metadataRanges = metadataRanges
         self.repairDelayMilliseconds = repairDelayMilliseconds
         self.blockPublicAccess = blockPublicAccess
+        self.defaultObjectOwnership = defaultObjectOwnership
         self.coordinators = coordinators
     }
 }

@@ -18,6 +18,7 @@ enum CommandVersions {
             .setUserEnabled, .deleteUser, .createAccessKey, .changeBucketDocuments,
             .setPublicAccessBlocked:
             FeatureVersion.recovery
+        case .setDefaultOwnership: FeatureVersion.interoperability
         }
     }
 

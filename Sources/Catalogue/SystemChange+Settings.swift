@@ -24,6 +24,14 @@ extension SystemChange {
         return try store(cluster)
     }
 
+    func setDefaultOwnership(_ ownership: String) throws(SQLiteError) -> [UInt8] {
+        guard var cluster = try cluster() else {
+            return result(.preconditionFailed, "the cluster is not initialized")
+        }
+        cluster.settings.defaultObjectOwnership = ownership
+        return try store(cluster)
+    }
+
     private func store(_ cluster: ProtoChanges) throws(SQLiteError) -> [UInt8] {
         guard let value: [UInt8] = try? cluster.serializedBytes() else {
             return result(.invalidCommand, "the settings cannot be encoded")
@@ -35,6 +43,11 @@ extension SystemChange {
 }
 
 extension SystemLimits {
+    static func ownership(_ name: String) -> String? {
+        ["", "BucketOwnerEnforced", "BucketOwnerPreferred", "ObjectWriter"].contains(name)
+            ? nil : "the object ownership is unknown"
+    }
+
     static func repairDelay(_ command: ProtoSetRepairDelay) -> String? {
         guard RepairDelay.milliseconds.contains(command.delayMs) else {
             return "the repair delay is out of range"

@@ -47,6 +47,7 @@ struct SystemChange {
         case .createAccessKey(let command): return try createAccessKey(command)
         case .changeBucketDocuments(let command): return try changeDocuments(command)
         case .setPublicAccessBlocked(let command): return try blockPublicAccess(command.isBlocked)
+        case .setDefaultOwnership(let command): return try setDefaultOwnership(command.ownership)
         case .digestSpan(let command):
             try writer.digest(command)
             return result(.none)

@@ -77,6 +77,7 @@ enum SystemLimits {
         case .revokeJoinToken, .raiseRules, .releaseHold, .endBackupSchedule, .requestCensus,
             .setPublicAccessBlocked:
             return nil
+        case .setDefaultOwnership(let command): return ownership(command.ownership)
         case .setRepairDelay(let command): return repairDelay(command)
         case .putKeyRing(let ring): return keyRing(ring)
         case .setAccessKeyExpiry(let command):

@@ -95,6 +95,8 @@ package struct ClusterState: Sendable {
     package private(set) var users: [String: ProtoUser] = [:]
     /// BLOCK_PUBLIC_ACCESS.
     package private(set) var blocksPublicAccess = false
+    /// DEFAULT_OBJECT_OWNERSHIP; empty for none.
+    package private(set) var defaultObjectOwnership = ""
     /// By start.
     package private(set) var ranges: [RangeBounds] = []
     private var bucketNames: [BucketID: String] = [:]
@@ -184,6 +186,7 @@ package struct ClusterState: Sendable {
             configuredRepairDelayMilliseconds = changes.settings.lastConfiguredRepairDelayMs
             wasRepairDelayChanged = changes.settings.configuredRepairDelayMs != 0
             blocksPublicAccess = changes.settings.blocksPublicAccess
+            defaultObjectOwnership = changes.settings.defaultObjectOwnership
         }
         if !changes.cluster.isEmpty { cluster = ClusterID(bytes: changes.cluster) }
         if !changes.clusterName.isEmpty { clusterName = changes.clusterName }

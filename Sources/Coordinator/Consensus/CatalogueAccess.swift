@@ -42,7 +42,7 @@ enum CatalogueAccess {
             .revokeJoinToken, .setHold, .releaseHold, .beginBackup, .endBackupSchedule,
             .putKeyRing, .setRepairDelay, .setAccessKeyExpiry, .recordAccessKeyUses, .createUser,
             .setUserEnabled, .deleteUser, .createAccessKey, .changeBucketDocuments,
-            .setPublicAccessBlocked:
+            .setPublicAccessBlocked, .setDefaultOwnership:
             [.gateway]
         // Only the leader releases a pin, because of its expiry or for space.
         case .changeBackup(let command):

@@ -11,6 +11,7 @@ struct AdminSettings: AdminRoute {
     enum Change: Equatable {
         case repairDelay(milliseconds: Int64)
         case blockPublicAccess(Bool)
+        case defaultOwnership(ObjectOwnership?)
     }
 
     private static let fixedNames = ["CLUSTER_NAME", "REPLICATION_FACTOR", "METADATA_RANGES"]
@@ -43,6 +44,8 @@ struct AdminSettings: AdminRoute {
             metadataRanges: state.ranges.count,
             repairDelayMilliseconds: state.repairDelayMilliseconds,
             blockPublicAccess: state.blocksPublicAccess,
+            defaultObjectOwnership: state.defaultObjectOwnership.isEmpty
+                ? "none" : state.defaultObjectOwnership,
             coordinators: coordinators.sorted { $0.label < $1.label })
     }
 
@@ -50,6 +53,7 @@ struct AdminSettings: AdminRoute {
         let name: String
         let value: String
         let command: ProtoSystemCommand.OneOf_Kind
+        var version = FeatureVersion.recovery
         switch try Self.change(in: body) {
         case .repairDelay(let delay):
             (name, value) = ("REPAIR_DELAY", DurationText.format(.milliseconds(delay)))
@@ -57,8 +61,12 @@ struct AdminSettings: AdminRoute {
         case .blockPublicAccess(let isBlocked):
             (name, value) = ("BLOCK_PUBLIC_ACCESS", "\(isBlocked)")
             command = .setPublicAccessBlocked(.with { $0.isBlocked = isBlocked })
+        case .defaultOwnership(let ownership):
+            (name, value) = ("DEFAULT_OBJECT_OWNERSHIP", ownership?.rawValue ?? "none")
+            command = .setDefaultOwnership(.with { $0.ownership = ownership?.rawValue ?? "" })
+            version = FeatureVersion.interoperability
         }
-        try await context.require(FeatureVersion.recovery, for: "Changing \(name)")
+        try await context.require(version, for: "Changing \(name)")
         let revision = try await context.system.propose(command)
         context.logger.notice("\(name) changed by an operator", metadata: ["value": "\(value)"])
         try await context.waitUntilInEffect(revision)
@@ -84,13 +92,25 @@ struct AdminSettings: AdminRoute {
                 )
             }
             return .blockPublicAccess(isBlocked)
+        case "DEFAULT_OBJECT_OWNERSHIP": return .defaultOwnership(try ownership(change.value))
         default:
             throw S3Error(
                 .invalidRequest,
-                "'\(change.name.printable)' is not a cluster-wide setting; only REPAIR_DELAY and "
-                    + "BLOCK_PUBLIC_ACCESS can be changed here. Each node reads its other settings "
-                    + "when it starts.")
+                "'\(change.name.printable)' is not a cluster-wide setting; only REPAIR_DELAY, "
+                    + "BLOCK_PUBLIC_ACCESS and DEFAULT_OBJECT_OWNERSHIP can be changed here. Each "
+                    + "node reads its other settings when it starts.")
         }
+    }
+
+    private static func ownership(_ text: String) throws(S3Error) -> ObjectOwnership? {
+        let (all, name) = (ObjectOwnership.allCases, text.lowercased())
+        if name == "none" { return nil }
+        if let known = all.first(where: { $0.rawValue.lowercased() == name }) { return known }
+        let names = all.map(\.rawValue).joined(separator: ", ")
+        throw S3Error(
+            .invalidRequest,
+            "DEFAULT_OBJECT_OWNERSHIP must be \(names) or none; "
+                + "'\(text.prefix(100).printable)' is not.")
     }
 
     /// - Returns: Milliseconds.

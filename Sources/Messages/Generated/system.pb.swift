@@ -559,6 +559,9 @@ package nonisolated struct ProtoSettings: Sendable {
 
   package var blocksPublicAccess: Bool = false
 
+  /// of new buckets, as S3 names it; empty: none
+  package var defaultObjectOwnership: String = String()
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -754,6 +757,18 @@ package nonisolated struct ProtoSetPublicAccessBlocked: Sendable {
   // methods supported on all messages.
 
   package var isBlocked: Bool = false
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+package nonisolated struct ProtoSetDefaultOwnership: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var ownership: String = String()
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1555,6 +1570,15 @@ package nonisolated struct ProtoSystemCommand: @unchecked Sendable {
     set {_uniqueStorage()._kind = .setPublicAccessBlocked(newValue)}
   }
 
+  /// feature version 4
+  package var setDefaultOwnership: ProtoSetDefaultOwnership {
+    get {
+      if case .setDefaultOwnership(let v)? = _storage._kind {return v}
+      return ProtoSetDefaultOwnership()
+    }
+    set {_uniqueStorage()._kind = .setDefaultOwnership(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Kind: Equatable, Sendable {
@@ -1590,6 +1614,8 @@ package nonisolated struct ProtoSystemCommand: @unchecked Sendable {
     case createAccessKey(ProtoCreateAccessKey)
     case changeBucketDocuments(ProtoChangeBucketDocuments)
     case setPublicAccessBlocked(ProtoSetPublicAccessBlocked)
+    /// feature version 4
+    case setDefaultOwnership(ProtoSetDefaultOwnership)
 
   }
 
@@ -2655,7 +2681,7 @@ nonisolated extension ProtoRangeBounds: SwiftProtobuf.Message, SwiftProtobuf._Me
 
 nonisolated extension ProtoSettings: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Settings"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}replication_factor\0\u{3}partition_count\0\u{3}repair_delay_ms\0\u{3}configured_repair_delay_ms\0\u{3}blocks_public_access\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}replication_factor\0\u{3}partition_count\0\u{3}repair_delay_ms\0\u{3}configured_repair_delay_ms\0\u{3}blocks_public_access\0\u{3}default_object_ownership\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2668,6 +2694,7 @@ nonisolated extension ProtoSettings: SwiftProtobuf.Message, SwiftProtobuf._Messa
       case 3: try { try decoder.decodeSingularInt64Field(value: &self.repairDelayMs) }()
       case 4: try { try decoder.decodeSingularInt64Field(value: &self.configuredRepairDelayMs) }()
       case 5: try { try decoder.decodeSingularBoolField(value: &self.blocksPublicAccess) }()
+      case 6: try { try decoder.decodeSingularStringField(value: &self.defaultObjectOwnership) }()
       default: break
       }
     }
@@ -2689,6 +2716,9 @@ nonisolated extension ProtoSettings: SwiftProtobuf.Message, SwiftProtobuf._Messa
     if self.blocksPublicAccess != false {
       try visitor.visitSingularBoolField(value: self.blocksPublicAccess, fieldNumber: 5)
     }
+    if !self.defaultObjectOwnership.isEmpty {
+      try visitor.visitSingularStringField(value: self.defaultObjectOwnership, fieldNumber: 6)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -2698,6 +2728,7 @@ nonisolated extension ProtoSettings: SwiftProtobuf.Message, SwiftProtobuf._Messa
     if lhs.repairDelayMs != rhs.repairDelayMs {return false}
     if lhs.configuredRepairDelayMs != rhs.configuredRepairDelayMs {return false}
     if lhs.blocksPublicAccess != rhs.blocksPublicAccess {return false}
+    if lhs.defaultObjectOwnership != rhs.defaultObjectOwnership {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -3089,6 +3120,36 @@ nonisolated extension ProtoSetPublicAccessBlocked: SwiftProtobuf.Message, SwiftP
 
   package static func ==(lhs: ProtoSetPublicAccessBlocked, rhs: ProtoSetPublicAccessBlocked) -> Bool {
     if lhs.isBlocked != rhs.isBlocked {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoSetDefaultOwnership: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".SetDefaultOwnership"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}ownership\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.ownership) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.ownership.isEmpty {
+      try visitor.visitSingularStringField(value: self.ownership, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoSetDefaultOwnership, rhs: ProtoSetDefaultOwnership) -> Bool {
+    if lhs.ownership != rhs.ownership {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -4125,7 +4186,7 @@ nonisolated extension ProtoRaiseDiskMarks: SwiftProtobuf.Message, SwiftProtobuf.
 
 nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SystemCommand"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{1}initialize\0\u{3}put_node\0\u{3}set_membership\0\u{3}create_bucket\0\u{3}delete_bucket\0\u{3}put_access_key\0\u{3}set_access_key_enabled\0\u{3}delete_access_key\0\u{3}change_partitions\0\u{3}put_join_token\0\u{3}revoke_join_token\0\u{3}raise_rules\0\u{3}set_hold\0\u{3}release_hold\0\u{3}begin_timeline\0\u{3}begin_backup\0\u{3}change_backup\0\u{3}end_backup_schedule\0\u{3}request_census\0\u{3}set_repair_delay\0\u{4}\u{2}raise_disk_marks\0\u{3}digest_span\0\u{3}put_key_ring\0\u{3}set_access_key_expiry\0\u{3}record_access_key_uses\0\u{3}create_user\0\u{3}set_user_enabled\0\u{3}delete_user\0\u{3}create_access_key\0\u{3}change_bucket_documents\0\u{3}set_public_access_blocked\0\u{c}\u{17}\u{1}")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{1}initialize\0\u{3}put_node\0\u{3}set_membership\0\u{3}create_bucket\0\u{3}delete_bucket\0\u{3}put_access_key\0\u{3}set_access_key_enabled\0\u{3}delete_access_key\0\u{3}change_partitions\0\u{3}put_join_token\0\u{3}revoke_join_token\0\u{3}raise_rules\0\u{3}set_hold\0\u{3}release_hold\0\u{3}begin_timeline\0\u{3}begin_backup\0\u{3}change_backup\0\u{3}end_backup_schedule\0\u{3}request_census\0\u{3}set_repair_delay\0\u{4}\u{2}raise_disk_marks\0\u{3}digest_span\0\u{3}put_key_ring\0\u{3}set_access_key_expiry\0\u{3}record_access_key_uses\0\u{3}create_user\0\u{3}set_user_enabled\0\u{3}delete_user\0\u{3}create_access_key\0\u{3}change_bucket_documents\0\u{3}set_public_access_blocked\0\u{3}set_default_ownership\0\u{c}\u{17}\u{1}")
 
   fileprivate class _StorageClass {
     var _id: Data = Data()
@@ -4567,6 +4628,19 @@ nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._
             _storage._kind = .setPublicAccessBlocked(v)
           }
         }()
+        case 35: try {
+          var v: ProtoSetDefaultOwnership?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .setDefaultOwnership(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .setDefaultOwnership(v)
+          }
+        }()
         default: break
         }
       }
@@ -4709,6 +4783,10 @@ nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._
       case .setPublicAccessBlocked?: try {
         guard case .setPublicAccessBlocked(let v)? = _storage._kind else { preconditionFailure() }
         try visitor.visitSingularMessageField(value: v, fieldNumber: 34)
+      }()
+      case .setDefaultOwnership?: try {
+        guard case .setDefaultOwnership(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 35)
       }()
       case nil: break
       }

@@ -31,12 +31,14 @@ struct SettingsCommand: AsyncParsableCommand {
             discussion: """
                 REPAIR_DELAY stays until it is set again, or until all coordinators are restarted \
                 with a value that differs from their previous one. While BLOCK_PUBLIC_ACCESS is \
-                true, no ACL or policy makes anything public.
+                true, no ACL or policy makes anything public. DEFAULT_OBJECT_OWNERSHIP is for \
+                new buckets: BucketOwnerEnforced (ACLs disabled), BucketOwnerPreferred, \
+                ObjectWriter or none.
                 """)
 
-        @Argument(help: "REPAIR_DELAY or BLOCK_PUBLIC_ACCESS.")
+        @Argument(help: "REPAIR_DELAY, BLOCK_PUBLIC_ACCESS or DEFAULT_OBJECT_OWNERSHIP.")
         var name: String
-        @Argument(help: "A duration from 10s to 7d, such as 30m; or true or false.")
+        @Argument(help: "A duration from 10s to 7d, such as 30m; true or false; or an ownership.")
         var value: String
         @Flag(help: "Print JSON.")
         var json = false
@@ -66,6 +68,10 @@ enum SettingsText {
             "BLOCK_PUBLIC_ACCESS", "\(settings.blockPublicAccess)",
             "dstnode settings set BLOCK_PUBLIC_ACCESS VALUE",
         ])
+        if let ownership = settings.defaultObjectOwnership {
+            let name = "DEFAULT_OBJECT_OWNERSHIP"
+            table.append([name, ownership, "dstnode settings set \(name) VALUE"])
+        }
         let others = settings.coordinators.filter { $0.repairDelayMilliseconds != delay }
             .map { "\($0.label.printable) (\(format($0.repairDelayMilliseconds)))" }
         guard !others.isEmpty else { return table.text }
