@@ -150,7 +150,8 @@ package final class Gateway: Service {
         self.status = status
         let context = AdminContext(
             pool: base.pool, follower: follower, catalogue: catalogue, chunks: chunks,
-            objects: objects, access: access, ring: ring, clocks: base.clocks, logger: base.logger)
+            objects: objects, access: access, ring: ring, clocks: base.clocks, logger: base.logger,
+            region: configuration.region ?? "us-east-1")
         backups = AdminBackups(
             context, version: configuration.node.version,
             configuredTarget: configuration.backupSchedule?.target)

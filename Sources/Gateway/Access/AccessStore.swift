@@ -14,6 +14,7 @@ final class AccessStore: Sendable {
         var featureVersion = 0
         var timeline: UInt64 = 0
         var blocksPublicAccess = false
+        var defaultOwnership: ObjectOwnership?
         var buckets: [String: ProtoBucket] = [:]
         var users: [String: ProtoUser] = [:]
         var usersByEmail: [String: String] = [:]
@@ -64,6 +65,7 @@ final class AccessStore: Sendable {
         new.featureVersion = cluster.featureVersion
         new.timeline = cluster.timeline
         new.blocksPublicAccess = cluster.blocksPublicAccess
+        new.defaultOwnership = ObjectOwnership(rawValue: cluster.defaultObjectOwnership)
         new.buckets = cluster.bucketsByName
         view.withLock { [new] in $0 = new }
     }
@@ -77,6 +79,9 @@ final class AccessStore: Sendable {
     var blocksPublicAccess: Bool {
         view.withLock { $0.blocksPublicAccess || $0.featureVersion < FeatureVersion.recovery }
     }
+
+    /// DEFAULT_OBJECT_OWNERSHIP.
+    var defaultOwnership: ObjectOwnership? { view.withLock { $0.defaultOwnership } }
 
     /// A new cluster is at version 1 for a moment, until its founders have reported. A bucket that
     /// was created then would count as one from before the upgrade.
@@ -104,6 +109,23 @@ final class AccessStore: Sendable {
 
     func userExists(_ name: String) -> Bool {
         name == UserName.builtIn || view.withLock { $0.users[name] != nil }
+    }
+
+    func callers(with keys: AccessKeys) -> CallerDirectory {
+        CallerDirectory(users: [UserName.builtIn] + view.withLock { $0.users }.keys) {
+            keys.entry($0)?.user
+        }
+    }
+
+    /// Checks a policy that is about to be stored or put into a session token.
+    func admit(_ policy: Policy, keys: AccessKeys) async throws(S3Error) {
+        try policy.checkDenies(against: callers(with: keys))
+        guard let element = policy.firstVersion4Element else { return }
+        await waitForFirstVersion()
+        let needed = FeatureVersion.interoperability
+        guard view.withLock({ $0.featureVersion >= needed }) else {
+            throw .needsVersion(needed, for: "A policy with \(element)")
+        }
     }
 
     func user(withEmail email: String) -> String? {

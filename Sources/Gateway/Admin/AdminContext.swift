@@ -23,6 +23,8 @@ struct AdminContext: Sendable {
     let ring: KeyRing
     let clocks: any Clocks
     let logger: Logger
+    /// The region that buckets are reported to be in.
+    let region: String
 
     var system: AdminCatalogue { AdminCatalogue(catalogue: catalogue, clocks: clocks) }
 

@@ -66,6 +66,7 @@ struct AdminPolicy: AdminRoute {
                 "The object does not exist. The answer is for a private object of the bucket's "
                     + "owner; a real request gets 404 with s3:ListBucket, and otherwise 403.")
         }
+        explanation.notes += notes(on: rules?.policy)
         let policies = [
             ("key", caller.requester.keyPolicy), ("session", caller.requester.sessionPolicy),
             ("bucket", rules?.policy),
@@ -78,6 +79,16 @@ struct AdminPolicy: AdminRoute {
             }
         }
         return explanation
+    }
+
+    /// A stored policy may name a user or a key that was deleted, or that was never checked.
+    private func notes(on policy: Policy?) -> [String] {
+        do {
+            try policy?.checkDenies(against: context.access.callers(with: keys))
+            return []
+        } catch {
+            return ["A Deny of the bucket policy needs correcting: \(error.message)"]
+        }
     }
 
     /// - Returns: An empty name for the service.
@@ -147,13 +158,14 @@ struct AdminPolicy: AdminRoute {
         of question: PolicyQuestion, _ action: PolicyAction, by principal: PolicyPrincipal
     ) throws(S3Error) -> PolicyContext {
         var facts = PolicyContext(principal: principal, now: context.clocks.wall)
+        facts.region = context.region
         if principal != .anonymous {
             facts.signature = .init(place: .header, isVersion4: true, signedAt: facts.requestTime)
         }
         if question.sessionPolicy != nil { facts.tokenIssueTime = facts.requestTime }
         if action == .putObject { facts.isObjectCreation = true }
         for (name, value) in question.conditions ?? [:] {
-            if case (.requestObjectTag, let tag?)? = ConditionKey.parse(name) {
+            if case (let key, let tag?)? = ConditionKey.parse(name), key != .existingObjectTag {
                 let tags = (facts.requestTags?.tags ?? []) + [TagSet.Tag(key: tag, value: value)]
                 facts.requestTags = try TagSet(tags, of: .object)
                 continue

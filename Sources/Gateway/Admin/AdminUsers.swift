@@ -119,7 +119,9 @@ struct AdminUsers: AdminRoute {
         try Self.check(user)
         let wish = try AdminBody.decode(
             NewAccessKey.self, from: body, fields: ["label", "expiresSeconds", "policy"])
-        if let policy = wish.policy { _ = try Policy(Array(policy.utf8), kind: .key) }
+        if let policy = wish.policy {
+            try await context.access.admit(try Policy(Array(policy.utf8), kind: .key), keys: keys)
+        }
         try await context.require(FeatureVersion.recovery, for: "A key with a user or a policy")
         let (key, created) = try keys.issue(wish, now: context.clocks.wall)
         let command = ProtoCreateAccessKey.with {

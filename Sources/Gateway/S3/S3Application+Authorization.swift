@@ -148,6 +148,7 @@ extension S3Application {
             context.tokenIssueTime = identity.session?.issued
         }
         let exchange = call.exchange
+        context.region = configuration.location
         context.sourceIP = exchange.clientIP
         context.isSecureTransport = exchange.isSecure
         if context.isSecureTransport { context.tlsVersion = await exchange.tlsVersion() }
@@ -369,6 +370,9 @@ extension S3Application {
                 $0.readSettings(of: operation)
             }
         } else {
+            // Its headers are gone with it. Nothing can be written any more: the response is
+            // NoSuchUpload, or that of the completion which this request repeats.
+            grant.changeContext { $0.unknownKeys = ConditionKey.inheritedByParts }
             // Only a client that could have initiated the upload learns that there is none.
             var creation = question
             creation.action = .putObject

@@ -48,6 +48,7 @@ extension S3Application {
             throw S3Error(
                 .accessDenied, "Temporary credentials cannot obtain other temporary credentials.")
         }
+        if !request.policy.isEmpty { try await admit(sessionPolicy: request.policy) }
         audit?.issuesCredentials()
         try await audit?.admit()
         let issued = try authenticator.issue(request, to: identity)
@@ -55,6 +56,15 @@ extension S3Application {
         return request.response(
             issuing: issued.token, secret: issued.secret, expires: issued.expires,
             user: identity.user, requestID: exchange.id)
+    }
+
+    private func admit(sessionPolicy document: [UInt8]) async throws(S3Error) {
+        do {
+            try await access.admit(try Policy(document, kind: .session), keys: authenticator.keys)
+        } catch {
+            guard error.code == .malformedPolicy else { throw error }
+            throw S3Error(.malformedPolicyDocument, error.message)
+        }
     }
 
     private static func readBody(_ exchange: Exchange) async throws -> [UInt8] {

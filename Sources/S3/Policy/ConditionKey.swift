@@ -9,6 +9,7 @@ package enum ConditionKey: String, CaseIterable, Sendable {
     case principalIsAWSService = "aws:PrincipalIsAWSService"
     case principalType = "aws:PrincipalType"
     case referer = "aws:Referer"
+    case requestedRegion = "aws:RequestedRegion"
     case resourceAccount = "aws:ResourceAccount"
     case secureTransport = "aws:SecureTransport"
     case sourceIP = "aws:SourceIp"
@@ -35,8 +36,10 @@ package enum ConditionKey: String, CaseIterable, Sendable {
     /// A tag's key follows the name of these two, after a slash.
     case existingObjectTag = "s3:ExistingObjectTag"
     case requestObjectTag = "s3:RequestObjectTag"
-    /// The only key with several values.
     case requestObjectTagKeys = "s3:RequestObjectTagKeys"
+    /// The same for the tags that a request gives to a bucket.
+    case requestTag = "aws:RequestTag"
+    case tagKeys = "aws:TagKeys"
 
     case lockMode = "s3:object-lock-mode"
     case retainUntilDate = "s3:object-lock-retain-until-date"
@@ -44,6 +47,8 @@ package enum ConditionKey: String, CaseIterable, Sendable {
     case legalHold = "s3:object-lock-legal-hold"
 
     case acl = "s3:x-amz-acl"
+    case annotationDirective = "s3:x-amz-object-annotation-directive"
+    case bucketNamespace = "s3:x-amz-bucket-namespace"
     case contentSHA256 = "s3:x-amz-content-sha256"
     case copySource = "s3:x-amz-copy-source"
     case grantFullControl = "s3:x-amz-grant-full-control"
@@ -59,6 +64,11 @@ package enum ConditionKey: String, CaseIterable, Sendable {
     case storageClass = "s3:x-amz-storage-class"
     case websiteRedirectLocation = "s3:x-amz-website-redirect-location"
 
+    /// Stands for every key of AWS or MinIO that no request has here, such as `aws:SourceVpc`.
+    case foreign
+
+    static let named = allCases.filter { $0 != .foreign }
+
     /// In any case. The keys about tags are not among these: see ``parse(_:)``.
     package init?(name: String) {
         guard let (key, _) = Self.parse(name), !key.isAboutTags else { return nil }
@@ -71,15 +81,33 @@ package enum ConditionKey: String, CaseIterable, Sendable {
             separator: UInt8(ascii: "/"), maxSplits: 1, omittingEmptySubsequences: false
         ).map { String(decoding: $0, as: UTF8.self) }
         guard let key = byName[parts[0].lowercased()] else { return nil }
-        guard key == .existingObjectTag || key == .requestObjectTag else {
+        guard key.takesTag else {
             return parts.count == 1 ? (key, nil) : nil
         }
         return parts.count == 2 && !parts[1].isEmpty ? (key, parts[1]) : nil
     }
 
-    private var isAboutTags: Bool {
-        self == .existingObjectTag || self == .requestObjectTag || self == .requestObjectTagKeys
+    var takesTag: Bool { [.existingObjectTag, .requestObjectTag, .requestTag].contains(self) }
+
+    var hasSeveralValues: Bool { self == .requestObjectTagKeys || self == .tagKeys }
+
+    private var isAboutTags: Bool { takesTag || hasSeveralValues }
+
+    var needsVersion4: Bool {
+        [.foreign, .requestedRegion, .requestTag, .tagKeys, .annotationDirective, .bucketNamespace]
+            .contains(self)
     }
+
+    /// Those that the later requests of a multipart upload take from CreateMultipartUpload.
+    package static let inheritedByParts = inDocuments.union(
+        named.filter { S3Operation.isInheritedByParts(header: String($0.rawValue.dropFirst(3))) })
+
+    /// Those that describe how an object is uploaded, and not by whom, when or from where.
+    static let chosenByUploader = inheritedByParts.union([
+        .authType, .signatureAge, .signatureVersion, .ifMatch, .ifNoneMatch, .contentSHA256,
+        .objectCreationOperation, .copySource, .metadataDirective, .annotationDirective,
+        .encryptionKMSKeyID,
+    ])
 
     /// Those whose value may be in the body of a request.
     package static let inDocuments: Set<ConditionKey> = [
@@ -88,7 +116,7 @@ package enum ConditionKey: String, CaseIterable, Sendable {
     ]
 
     private static let byName = Dictionary(
-        uniqueKeysWithValues: allCases.map { ($0.rawValue.lowercased(), $0) })
+        uniqueKeysWithValues: named.map { ($0.rawValue.lowercased(), $0) })
 
     /// Whether its values can be compared that way. Every value is also a string.
     func suits(_ family: ConditionOperator.Family) -> Bool {

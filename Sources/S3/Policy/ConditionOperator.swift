@@ -46,6 +46,8 @@ struct ConditionOperator: Sendable {
         holdsIfAbsent = ifExists || isForAllValues
     }
 
+    static var names: [String] { table.keys.sorted().flatMap { [$0, $0 + "IfExists"] } }
+
     private typealias Entry = (family: Family, order: Order, isNegated: Bool)
 
     private static let table: [String: Entry] = {

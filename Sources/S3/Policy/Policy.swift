@@ -31,8 +31,9 @@ package struct Policy: Sendable {
     }
 
     private let statements: [PolicyStatement]
-    /// Users in the principals of `Deny` statements, each with the position of its first mention.
-    private let deniedUsers: [(name: String, place: String)]
+    private let deniedCallers: [(caller: DeniedCaller, place: String)]
+    /// The first element that a gateway of feature version 3 cannot parse, for messages.
+    package let firstVersion4Element: String?
     /// Some `Allow` statement is for everyone, and no condition limits it to named users or a
     /// bounded network. `Deny` statements are not considered.
     package let isPublic: Bool
@@ -55,20 +56,24 @@ package struct Policy: Sendable {
         } catch {
             throw S3Error(.malformedPolicy, "\(parser.place(of: error.offset)): \(error.reason)")
         }
-        deniedUsers = parser.deniedUsers
+        deniedCallers = parser.deniedCallers
+        firstVersion4Element = parser.firstVersion4Element
         isPublic = kind != .key && kind != .session && statements.contains(where: \.isPublic)
         conditionKeys = Set(statements.flatMap { $0.conditions.map(\.key) })
-        memoryBytes = 256 + 2 * document.count + 128 * parser.valueCount
+        memoryBytes = 256 + 2 * document.count + 128 * parser.valueCount + 512 * deniedCallers.count
     }
 
     /// For a policy that is about to be stored: a misspelled name would leave a `Deny` without
     /// effect. An `Allow` may name a user that does not exist yet.
     ///
     /// - Throws: `MalformedPolicy`.
-    package func checkUsers(exist: (String) -> Bool) throws(S3Error) {
-        for (name, place) in deniedUsers where !exist(name) {
-            throw S3Error(
-                .malformedPolicy, "\(place): invalid principal: there is no user \(name.excerpt)")
+    package func checkDenies(against directory: @autoclosure () -> CallerDirectory) throws(S3Error)
+    {
+        guard !deniedCallers.isEmpty else { return }
+        let directory = directory()
+        for (caller, place) in deniedCallers {
+            guard let fault = caller.fault(in: directory) else { continue }
+            throw S3Error(.malformedPolicy, "\(place): \(fault)")
         }
     }
 

@@ -13,18 +13,24 @@ struct PolicyCondition: Sendable {
 
     let test: ConditionOperator
     let key: ConditionKey
-    /// The tag that the key names.
+    /// The tag that the key names; for ``ConditionKey/foreign``, the name of the key.
     let tag: String?
     private var operands: [Operand] = []
+    /// Feature version 3 cannot parse its key or one of its values.
+    private(set) var needsVersion4: Bool
 
     init(_ test: ConditionOperator, _ key: ConditionKey, tag: String? = nil) {
         self.test = test
         self.key = key
         self.tag = tag
+        needsVersion4 = key.needsVersion4
     }
 
     /// As a policy writes it.
-    var keyName: String { key.rawValue + (tag.map { "/" + $0.printable } ?? "") }
+    var keyName: String {
+        guard let tag = tag?.printable else { return key.rawValue }
+        return key == .foreign ? tag : key.rawValue + "/" + tag
+    }
 
     /// Adds one of the policy's values.
     mutating func add(_ text: String, offset: Int, hasVariables: Bool) throws(JSONError) {
@@ -38,7 +44,8 @@ struct PolicyCondition: Sendable {
             // A copy source may be written with or without its leading slash.
             let pattern =
                 key == .copySource && text.hasPrefix("/") ? String(text.dropFirst()) : text
-            let isValid = test.family != .arn || text == "*" || text.hasPrefix("arn:")
+            let isValid =
+                test.family != .arn || key == .foreign || text == "*" || text.hasPrefix("arn:")
             operand =
                 isValid ? .pattern(try PolicyPattern(pattern, syntax: syntax, offset: offset)) : nil
             expected = "an ARN"
@@ -55,18 +62,27 @@ struct PolicyCondition: Sendable {
         guard let operand else {
             throw JSONError(offset: offset, reason: "\(text.excerpt) is not \(expected)")
         }
+        if case .pattern(let pattern) = operand, pattern.needsVersion4 { needsVersion4 = true }
+        if test.family == .date, !Self.isVersion3Date(text) { needsVersion4 = true }
         operands.append(operand)
+    }
+
+    /// Seconds, or the W3C profile of ISO 8601.
+    private static func isVersion3Date(_ text: String) -> Bool {
+        let profile = #/\d{4}-\d\d(?:-\d\d(?:T\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[-+]\d\d:\d\d))?)?/#
+        return number(text) != nil || text.wholeMatch(of: profile) != nil
     }
 
     func holds(for action: PolicyAction, in context: PolicyContext, budget: inout MatchBudget)
         -> Bool
     {
-        if test.family == .address {
+        if test.family == .address, key == .sourceIP {
             guard let address = context.sourceAddress else { return test.holdsIfAbsent }
             return matches(address) != test.isNegated
         }
-        if key == .requestObjectTagKeys, test.family != .null {
-            guard let tags = context.requestTags?.tags, !tags.isEmpty else {
+        if key.hasSeveralValues, test.family != .null {
+            guard let tags = context.requestTags(seenBy: key, for: action)?.tags, !tags.isEmpty
+            else {
                 return test.holdsIfAbsent
             }
             let count = tags.count { holds(of: $0.key, for: action, in: context, budget: &budget) }
@@ -134,6 +150,7 @@ struct PolicyCondition: Sendable {
     /// `*` from being public (Amazon S3 User Guide, "The meaning of public").
     var limitsCallers: Bool {
         guard !test.isNegated, !test.holdsIfAbsent else { return false }
+        if key == .foreign { return test.family != .null }
         var budget = MatchBudget()
         return operands.allSatisfy {
             switch $0 {

@@ -79,6 +79,7 @@ package struct PolicyContext: Sendable {
     package var tokenIssueTime: WallTime?
     /// The bucket's owner.
     package var resourceOwner: String?
+    package var region: String?
     /// From the body of CreateBucket.
     package var locationConstraint: String?
     /// For `s3:PutObject`: false for the steps of a multipart upload before its completion.
@@ -91,6 +92,9 @@ package struct PolicyContext: Sendable {
     package var existingTags: TagSet?
     /// Values that replace the derived ones.
     package var overrides: [ConditionKey: String] = [:]
+    /// Keys whose values for `s3:PutObject` are not known. A condition on one of them is assumed to
+    /// hold in an `Allow` and to fail in a `Deny`, so this must never authorize a write.
+    package var unknownKeys: Set<ConditionKey> = []
 
     package init(principal: PolicyPrincipal, now: WallTime) {
         self.principal = principal
@@ -101,6 +105,8 @@ package struct PolicyContext: Sendable {
     func value(of key: ConditionKey, tag: String? = nil, for action: PolicyAction) -> String? {
         if !overrides.isEmpty, let value = overrides[key] { return value }
         switch key {
+        case .foreign: return nil
+        case .requestedRegion: return region
         case .currentTime: return ISODate.format(requestTime)
         case .epochTime: return String(requestTime.milliseconds / 1000)
         case .tokenIssueTime: return tokenIssueTime.map(ISODate.format)
@@ -126,9 +132,10 @@ package struct PolicyContext: Sendable {
             return nil
         case .existingObjectTag:
             return action.seesExistingTags ? Self.value(ofTag: tag, in: existingTags) : nil
-        case .requestObjectTag: return Self.value(ofTag: tag, in: requestTags)
-        case .requestObjectTagKeys:
-            let keys = requestTags?.tags.map(\.key) ?? []
+        case .requestObjectTag, .requestTag:
+            return Self.value(ofTag: tag, in: requestTags(seenBy: key, for: action))
+        case .requestObjectTagKeys, .tagKeys:
+            let keys = requestTags(seenBy: key, for: action)?.tags.map(\.key) ?? []
             return keys.isEmpty ? nil : keys.joined(separator: ", ")
         case .lockMode: return retention?.mode.rawValue
         case .retainUntilDate: return retention?.untilText
@@ -154,10 +161,15 @@ package struct PolicyContext: Sendable {
             return values.isEmpty ? nil : values.joined(separator: ",")
         case .ifMatch, .ifNoneMatch, .acl, .contentSHA256, .metadataDirective, .objectOwnership,
             .encryption, .encryptionKMSKeyID, .encryptionCustomerAlgorithm, .storageClass,
-            .websiteRedirectLocation:
+            .websiteRedirectLocation, .annotationDirective, .bucketNamespace:
             // An empty header asks for nothing, so it does not count as present.
             return headers[Self.headerName(key)].flatMap { $0.isEmpty ? nil : $0 }
         }
+    }
+
+    /// The `aws:` keys see the tags of a bucket, and the `s3:` keys those of an object.
+    func requestTags(seenBy key: ConditionKey, for action: PolicyAction) -> TagSet? {
+        (key == .requestTag || key == .tagKeys) == (action.scope == .bucket) ? requestTags : nil
     }
 
     /// `aws:SourceIp`, without the detour through text.

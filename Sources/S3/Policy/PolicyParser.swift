@@ -1,5 +1,5 @@
 /// Compiles a policy document (IAM User Guide, "Grammar of the IAM JSON policy language"). It
-/// rejects every element that evaluation would not honour.
+/// rejects every element that evaluation would not honour. ``ForeignNames`` match no request.
 struct PolicyParser {
     private typealias Scalar = (text: String, offset: Int)
 
@@ -9,7 +9,8 @@ struct PolicyParser {
     /// The element being read, for errors: `Statement[0]`, `Action`.
     private var path: [String] = []
     private(set) var valueCount = 0
-    private(set) var deniedUsers: [(name: String, place: String)] = []
+    private(set) var deniedCallers: [(caller: DeniedCaller, place: String)] = []
+    private(set) var firstVersion4Element: String?
 
     init(document: [UInt8], kind: Policy.Kind) {
         self.document = document
@@ -24,6 +25,10 @@ struct PolicyParser {
 
     private var bucket: String? {
         if case .bucket(let name) = kind { name } else { nil }
+    }
+
+    private mutating func noteVersion4(_ element: String) {
+        if firstVersion4Element == nil { firstVersion4Element = element }
     }
 
     mutating func statements() throws(JSONError) -> [PolicyStatement] {
@@ -74,8 +79,13 @@ struct PolicyParser {
                 offset: principal.offset,
                 reason: "only a bucket policy may have \(principal.name)")
         }
-        let scopes = try readResources(
-            try enter("Resource", in: fields, of: value), into: &statement)
+        var scopes: Set<PolicyAction.Scope> = []
+        if omitsResources(fields) {
+            noteVersion4("a statement without a resource")
+        } else {
+            scopes = try readResources(
+                try enter("Resource", in: fields, of: value), into: &statement)
+        }
         try readActions(
             try enter("Action", in: fields, of: value), scopes: scopes, into: &statement)
         if let block = fields["Condition"] { try readConditions(block.value, into: &statement) }
@@ -84,6 +94,20 @@ struct PolicyParser {
 
     // MARK: Elements of a statement
 
+    /// MinIO's `admin:` and `kms:` statements have no resources.
+    private func omitsResources(_ fields: [String: JSONValue.Member]) -> Bool {
+        if let resource = fields["NotResource"] ?? fields["Resource"] {
+            guard case .array(let list) = resource.value.content, list.isEmpty else { return false }
+        }
+        guard let value = fields["Action"]?.value, let actions = try? elements(of: value) else {
+            return false
+        }
+        return actions.allSatisfy {
+            guard case .string(let name) = $0.content else { return false }
+            return ForeignNames.isOfAnotherService(name)
+        }
+    }
+
     private mutating func readPrincipals(
         _ field: JSONValue.Member, into statement: inout PolicyStatement
     ) throws(JSONError) {
@@ -91,19 +115,34 @@ struct PolicyParser {
         guard statement.isDeny || !statement.isNotPrincipal else {
             throw JSONError(offset: field.offset, reason: "NotPrincipal requires the Effect Deny")
         }
-        if case .string("*") = field.value.content { return }
+        if case .string("*") = field.value.content {
+            if statement.isNotPrincipal { deniedCallers.append((.nobody, place(of: field.offset))) }
+            return
+        }
         guard case .object(let types) = field.value.content, !types.isEmpty else {
             throw JSONError(
                 offset: field.value.offset, reason: #"expected "*" or {"AWS": [USER, ...]}"#)
         }
         statement.principals = []
         for type in types {
-            guard type.name == "AWS" || type.name == "CanonicalUser" else {
+            let isService = type.name == "Service" || type.name == "Federated"
+            guard isService || type.name == "AWS" || type.name == "CanonicalUser" else {
                 throw JSONError(
                     offset: type.offset,
                     reason: "the principal type \(type.name.excerpt) is not supported")
             }
             for (text, offset) in try scalars(of: type.value) {
+                if isService || ForeignNames.isPrincipal(text) {
+                    // Exempting a role would deny the very people that it stands for.
+                    guard !statement.isDeny || isService && statement.isNotPrincipal else {
+                        throw JSONError(
+                            offset: offset,
+                            reason: "invalid principal \(text.excerpt) in a Deny: it matches no "
+                                + "caller, because there are only users and access keys")
+                    }
+                    noteVersion4("the principal \(text.excerpt)")
+                    continue
+                }
                 guard let principal = PrincipalPattern(text) else {
                     throw JSONError(
                         offset: offset,
@@ -111,11 +150,11 @@ struct PolicyParser {
                             + "arn:aws:iam::USER:root or arn:aws:iam::USER:user/ACCESSKEYID")
                 }
                 statement.principals.append(principal)
-                if statement.isDeny, let name = principal.userName,
-                    !deniedUsers.contains(where: { $0.name == name })
-                {
-                    deniedUsers.append((name, place(of: offset)))
+                guard statement.isDeny, principal != .everyone || statement.isNotPrincipal else {
+                    continue
                 }
+                let caller: DeniedCaller = principal == .everyone ? .nobody : .principal(principal)
+                deniedCallers.append((caller, place(of: offset)))
             }
         }
     }
@@ -127,7 +166,9 @@ struct PolicyParser {
         statement.isNotResource = field.name == "NotResource"
         var scopes: Set<PolicyAction.Scope> = statement.isNotResource ? [.bucket, .object] : []
         for (text, offset) in try scalars(of: field.value) {
-            guard let path = Self.resourcePath(text) else {
+            guard let path = resourcePath(text) else {
+                noteVersion4("the resource \(text.excerpt)")
+                if ForeignNames.isResource(text) { continue }
                 throw JSONError(
                     offset: offset,
                     reason: "invalid resource \(text.excerpt): expected arn:aws:s3:::BUCKET or "
@@ -136,6 +177,7 @@ struct PolicyParser {
             let pattern = try PolicyPattern(
                 path, syntax: .init(wildcards: true, variables: hasVariables), offset: offset)
             statement.resources.append(pattern)
+            if pattern.needsVersion4 { noteVersion4("the resource \(text.excerpt)") }
             guard let bucket else { continue }
             var budget = MatchBudget()
             let isBucket = pattern.widest.matches(Array(bucket.utf8), budget: &budget)
@@ -152,11 +194,15 @@ struct PolicyParser {
     }
 
     /// The part of an ARN after `arn:aws:s3:::`. The parts before it may be `*`.
-    private static func resourcePath(_ arn: String) -> String? {
+    private mutating func resourcePath(_ arn: String) -> String? {
         if arn == "*" { return arn }
-        let parts = arn.utf8.split(
+        var parts = arn.utf8.split(
             separator: UInt8(ascii: ":"), maxSplits: 5, omittingEmptySubsequences: false
         ).map { String(decoding: $0, as: UTF8.self) }
+        if parts.count == 6, parts[1] == "aws-cn" || parts[1] == "aws-us-gov" {
+            noteVersion4("the resource \(arn.excerpt)")
+            parts[1] = "aws"
+        }
         guard parts.count == 6, !parts[5].isEmpty,
             zip(parts, ["arn", "aws", "s3", "", ""]).allSatisfy({ $0 == $1 || $0 == "*" })
         else { return nil }
@@ -170,28 +216,50 @@ struct PolicyParser {
         for (text, offset) in try scalars(of: field.value) {
             let isS3 = text == "*" || text.lowercased().hasPrefix("s3:")
             let actions = isS3 ? PolicyAction.matching(text) : []
-            guard !actions.isEmpty else {
+            guard
+                !actions.isEmpty || isS3 && ForeignNames.matchesAction(text)
+                    || ForeignNames.isOfAnotherService(text)
+            else {
                 throw JSONError(
-                    offset: offset, reason: "the action \(text.excerpt) is unknown or not supported"
-                )
+                    offset: offset,
+                    reason: "the action \(text.excerpt) is unknown or not supported"
+                        + ForeignNames.suggestion(forAction: text))
             }
             for action in actions { statement.actions.insert(action) }
-            guard let bucket, field.name == "Action" else { continue }
-            let usable = actions.filter { $0 != .listAllMyBuckets && $0 != .createBucket }
-            guard let first = usable.first else {
-                throw JSONError(
-                    offset: offset,
-                    reason: "the action \(text.excerpt) has no effect in a bucket policy")
+            var effective = actions
+            if let bucket, field.name == "Action", !actions.isEmpty {
+                effective = try Self.applicable(actions, of: (text, offset), to: scopes, in: bucket)
             }
-            guard usable.contains(where: { scopes.contains($0.scope) }) else {
-                let example = "arn:aws:s3:::\(bucket)\(first.scope == .object ? "/*" : "")"
-                throw JSONError(
-                    offset: offset,
-                    reason: "the action \(text.excerpt) does not apply to any resource in the "
-                        + "statement; it needs one such as \(example)")
+            if effective.allSatisfy(ForeignNames.implementedActions.contains) {
+                noteVersion4("the action \(text.excerpt)")
+            }
+            // MinIO's name for an operation that exists here, so denying it must have an effect.
+            if statement.isDeny, field.name == "Action", text.lowercased() == "s3:deletebucketcors"
+            {
+                statement.actions.insert(.putBucketCORS)
             }
         }
         if field.name == "NotAction" { statement.actions.invert() }
+    }
+
+    /// Those of the actions that a statement of a bucket policy can apply to: at least one.
+    private static func applicable(
+        _ actions: [PolicyAction], of value: Scalar, to scopes: Set<PolicyAction.Scope>,
+        in bucket: String
+    ) throws(JSONError) -> [PolicyAction] {
+        let usable = actions.filter { $0 != .listAllMyBuckets && $0 != .createBucket }
+        guard let first = usable.first else {
+            throw JSONError(
+                offset: value.offset,
+                reason: "the action \(value.text.excerpt) has no effect in a bucket policy")
+        }
+        let applicable = usable.filter { scopes.contains($0.scope) }
+        guard applicable.isEmpty else { return applicable }
+        let example = "arn:aws:s3:::\(bucket)\(first.scope == .object ? "/*" : "")"
+        throw JSONError(
+            offset: value.offset,
+            reason: "the action \(value.text.excerpt) does not apply to any resource in the "
+                + "statement; it needs one such as \(example)")
     }
 
     private mutating func readConditions(_ block: JSONValue, into statement: inout PolicyStatement)
@@ -203,36 +271,54 @@ struct PolicyParser {
             guard let test = ConditionOperator(entry.name) else {
                 throw JSONError(
                     offset: entry.offset,
-                    reason: "the condition operator \(entry.name.excerpt) is not supported")
+                    reason: "the condition operator \(entry.name.excerpt) is not supported"
+                        + ForeignNames.suggestion(for: entry.name, among: ConditionOperator.names))
             }
             path.append(test.name)
             let keys = try members(of: entry.value)
             guard !keys.isEmpty else {
                 throw JSONError(offset: entry.value.offset, reason: "expected a condition key")
             }
-            for field in keys {
-                guard let (key, tag) = ConditionKey.parse(field.name) else {
-                    throw JSONError(
-                        offset: field.offset,
-                        reason: "the condition key \(field.name.excerpt) is not supported")
-                }
-                guard key.suits(test.family) else {
-                    throw JSONError(
-                        offset: field.offset,
-                        reason: "\(test.name) cannot compare values of \(key.rawValue)")
-                }
-                guard key != .existingObjectTag || statement.namesActionWithExistingTags else {
-                    throw JSONError(
-                        offset: field.offset,
-                        reason: "\(key.rawValue) does not apply to any action in the statement")
-                }
-                var condition = PolicyCondition(test, key, tag: tag)
-                for (text, offset) in try scalars(of: field.value, stringsOnly: false) {
-                    try condition.add(text, offset: offset, hasVariables: hasVariables)
-                }
-                statement.conditions.append(condition)
-            }
+            for field in keys { try readCondition(test, field, into: &statement) }
         }
+    }
+
+    private mutating func readCondition(
+        _ test: ConditionOperator, _ field: JSONValue.Member, into statement: inout PolicyStatement
+    ) throws(JSONError) {
+        let known = ConditionKey.parse(field.name)
+        guard known != nil || ForeignNames.isConditionKey(field.name) else {
+            throw JSONError(
+                offset: field.offset,
+                reason: "the condition key \(field.name.excerpt) is not supported"
+                    + ForeignNames.suggestion(forConditionKey: field.name))
+        }
+        let key = known?.key ?? .foreign
+        guard key == .foreign || key.suits(test.family) else {
+            throw JSONError(
+                offset: field.offset,
+                reason: "\(test.name) cannot compare values of \(key.rawValue)")
+        }
+        if key == .existingObjectTag, statement.ignoresExistingTags {
+            throw JSONError(
+                offset: field.offset,
+                reason: "\(key.rawValue) does not apply to any action in the statement")
+        }
+        let selectsCallers = statement.isDeny && (key.namesCaller || key == .principalType)
+        var condition = PolicyCondition(test, key, tag: key == .foreign ? field.name : known?.tag)
+        for (text, offset) in try scalars(of: field.value, stringsOnly: false) {
+            try condition.add(text, offset: offset, hasVariables: hasVariables)
+            guard selectsCallers, test.family != .null, test.family != .binary,
+                !(hasVariables && text.contains("${"))
+            else { continue }
+            var single = PolicyCondition(test, key)
+            try single.add(text, offset: offset, hasVariables: false)
+            deniedCallers.append((.condition(single, text), place(of: offset)))
+        }
+        if condition.needsVersion4 || key == .existingObjectTag && statement.namedActions.isEmpty {
+            noteVersion4("this condition on \(field.name.excerpt)")
+        }
+        statement.conditions.append(condition)
     }
 
     // MARK: Shapes of JSON

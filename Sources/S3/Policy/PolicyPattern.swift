@@ -50,9 +50,16 @@ struct PolicyPattern: Sendable {
         let parts = body.split(
             separator: UInt8(ascii: ","), maxSplits: 1, omittingEmptySubsequences: false
         ).map { String(decoding: $0, as: UTF8.self).trimmingSpaces }
-        guard let key = ConditionKey(name: parts[0]) else {
+        let name = parts[0]
+        guard
+            let key = ConditionKey(name: name)
+                ?? (ForeignNames.isConditionKey(name) ? .foreign : nil)
+        else {
+            let isKey = ConditionKey.parse(name) != nil
             throw JSONError(
-                offset: offset, reason: "the policy variable \(parts[0].excerpt) is not supported")
+                offset: offset,
+                reason: "the policy variable \(name.excerpt) is not supported"
+                    + (isKey ? "" : ForeignNames.suggestion(forConditionKey: name)))
         }
         guard parts.count == 2 else { return Variable(key: key, defaultValue: nil) }
         let quoted = parts[1].utf8
@@ -77,6 +84,8 @@ struct PolicyPattern: Sendable {
     }
 
     private func folded(_ text: String) -> String { ignoresCase ? text.lowercased() : text }
+
+    var needsVersion4: Bool { variables.contains { $0.key.needsVersion4 } }
 
     /// It matches one text only, whatever the request.
     var isFixed: Bool { variables.isEmpty && !start.hasWildcards }

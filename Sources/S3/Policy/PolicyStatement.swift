@@ -35,13 +35,6 @@ enum PrincipalPattern: Equatable, Sendable {
             }
     }
 
-    var userName: String? {
-        switch self {
-        case .everyone: nil
-        case .user(let name), .key(let name, _): name
-        }
-    }
-
     func matches(_ principal: PolicyPrincipal) -> Bool {
         switch (self, principal) {
         case (.everyone, _): true
@@ -87,12 +80,18 @@ struct PolicyStatement: Sendable {
             $0.matches(resource.path, for: action, in: context, budget: &budget) ?? ifUnresolved
         }
         guard isListed != isNotResource else { return .resource }
-        return conditions.firstIndex { !$0.holds(for: action, in: context, budget: &budget) }
-            .map { .condition($0) }
+        let failing = conditions.firstIndex {
+            if action == .putObject, context.unknownKeys.contains($0.key) { return isDeny }
+            return !$0.holds(for: action, in: context, budget: &budget)
+        }
+        return failing.map { .condition($0) }
     }
 
-    var namesActionWithExistingTags: Bool {
-        PolicyAction.allCases.contains { $0.seesExistingTags && actions.contains($0) }
+    var namedActions: [PolicyAction] { PolicyAction.allCases.filter(actions.contains) }
+
+    /// It applies to some actions, and none of them has `s3:ExistingObjectTag`.
+    var ignoresExistingTags: Bool {
+        !namedActions.isEmpty && !namedActions.contains(where: \.seesExistingTags)
     }
 
     /// Whether it has a condition on the object's tags, and its other elements may match.

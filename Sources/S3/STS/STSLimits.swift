@@ -10,6 +10,8 @@ package enum STSLimits {
     /// `DurationSeconds` of GetSessionToken, as in AWS.
     static let sessionSeconds = 900...36 * 3600
     static let sessionSecondsDefault = 12 * 3600
+    /// Session tags, as in AWS.
+    static let tagsMax = 50
     /// The end of the year 9999.
     static let expiryMillisecondsMax: UInt64 = 253_402_300_799_000
 }

@@ -28,9 +28,10 @@ package struct STSRequest: Equatable, Sendable {
             throw S3Error(.invalidAction, "Version must be \(Self.version).")
         }
         // Ignoring PolicyArns or TokenCode would issue more than the caller meant.
-        if let other = parameters.keys.filter({ !Self.takes($0, action) }).min() {
+        if let other = parameters.filter({ !Self.takes($0.key, $0.value, action) }).keys.min() {
             throw S3Error(
-                .invalidParameterValue, "\(name) does not support the parameter \(other) here.")
+                .invalidParameterValue,
+                "\(name) does not support the parameter \(other.prefix(100)) here.")
         }
         self.action = action
         seconds = try Self.seconds(parameters["DurationSeconds"], action)
@@ -53,14 +54,29 @@ package struct STSRequest: Equatable, Sendable {
         return parameters
     }
 
-    /// There are no roles. `RoleArn` and `ExternalId` are accepted because SDKs send them.
-    private static func takes(_ parameter: String, _ action: Action) -> Bool {
+    /// There are no roles. `RoleArn` and `ExternalId` are accepted because SDKs send them. So are
+    /// session tags and `SourceIdentity`, which policies do not see: the caller chooses them freely.
+    private static func takes(_ parameter: String, _ value: String, _ action: Action) -> Bool {
         switch parameter {
         case "Action", "Version": true
         case "DurationSeconds": action != .getCallerIdentity
-        case "Policy", "RoleArn", "RoleSessionName", "ExternalId": action == .assumeRole
-        default: false
+        case "Policy", "RoleArn", "RoleSessionName", "ExternalId", "SourceIdentity":
+            action == .assumeRole
+        // An empty list is sent as its name without a value.
+        case "Tags", "TransitiveTagKeys", "PolicyArns", "ProvidedContexts":
+            action == .assumeRole && value.isEmpty
+        default: action == .assumeRole && isTag(parameter)
         }
+    }
+
+    /// `Tags.member.1.Key`, `Tags.member.1.Value` or `TransitiveTagKeys.member.1`.
+    private static func isTag(_ parameter: String) -> Bool {
+        var parts = parameter.split(separator: ".", omittingEmptySubsequences: false)
+        guard parts.count >= 3, let number = Int(parts.remove(at: 2)),
+            (1...STSLimits.tagsMax).contains(number)
+        else { return false }
+        return ["Tags.member.Key", "Tags.member.Value", "TransitiveTagKeys.member"]
+            .contains(parts.joined(separator: "."))
     }
 
     private static func seconds(_ text: String?, _ action: Action) throws(S3Error) -> Int {
