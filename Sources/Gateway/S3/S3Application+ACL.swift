@@ -36,9 +36,17 @@ extension S3Application {
         let address = try request.address()
         let info = try await objects.changeAccess(
             of: address, checksTags: request.checksTags, authorize: request.objectCheck
-        ) {
-            try rules.replacingObject($0.access.map(ACL.init), by: wanted)
-                .map(ProtoObjectAccess.init)
+        ) { object in
+            let stored = object.access.map(ACL.init)
+            let acl = try rules.replacingObject(stored, by: wanted, from: request.user)
+            if rules.sharesWritersObject(stored, as: acl) {
+                request.grant.changeContext { $0.existingTags = object.tags.map { TagSet($0) } }
+                try request.grant.require(
+                    AccessGrant.Question(
+                        .putObjectAcl, on: address.key.bytes, version: request.versionText,
+                        in: try request.bucketAccess(), .new))
+            }
+            return acl.map(ProtoObjectAccess.init)
         }
         var reply = Reply(200)
         ObjectFields.addVersion(of: info, to: &reply.fields)
@@ -71,7 +79,7 @@ extension S3Application {
     /// The ACL and the ownership controls that CreateBucket asks for.
     func newBucketDocuments(_ request: S3Request, owner: String) async throws -> [ProtoDocument] {
         let wanted = try ACLRequest.parse(request.headers)
-        let ownership = try ObjectOwnership.parse(request.headers)
+        let ownership = try ObjectOwnership.parse(request.headers) ?? access.defaultOwnership
         await access.waitForFirstVersion()
         if wanted?.isCannedForOwners == false { try await access.require("An ACL") }
         if let ownership, ownership != .bucketOwnerEnforced {

@@ -72,6 +72,9 @@ extension S3Application {
     private func create(_ name: String, owner: String, _ request: S3Request) async throws {
         let documents = try await newBucketDocuments(request, owner: owner)
         let namesACL = try ACLRequest.parse(request.headers) != nil
+        // DEFAULT_OBJECT_OWNERSHIP is not something that a repeated request asks for.
+        let namesOwnership = try ObjectOwnership.parse(request.headers) != nil
+        let requested = documents.filter { namesOwnership || $0.kind != .ownershipControls }
         let withLock = try await enablesObjectLock(request)
         let bucket: BucketInfo
         do {
@@ -80,7 +83,7 @@ extension S3Application {
         } catch {
             // S3 answers 200 in this region alone. Swift 6.3.1 crashes on this as a catch pattern.
             guard error == .bucketAlreadyOwnedByYou, configuration.location == "us-east-1",
-                try await bucketHas(documents, namesACL: namesACL, name: name)
+                try await bucketHas(requested, namesACL: namesACL, name: name)
             else { throw error }
             if withLock, try await !objects.settings(of: name).isLockEnabled { throw error }
             return

@@ -67,20 +67,34 @@ package struct ACLRules: Sendable {
         return nil
     }
 
-    /// PutObjectAcl. The owner never changes.
+    /// PutObjectAcl. The bucket's owner takes the object over, so that `private` excludes its
+    /// writer too, unless it sends a document that names the present owner.
     ///
     /// While ACLs are disabled, the ACL that GetObjectAcl returns is accepted and changes nothing:
     /// s3cmd sends it after each copy.
-    package func replacingObject(_ stored: ACL?, by request: ACLRequest) throws(S3Error) -> ACL? {
+    package func replacingObject(
+        _ stored: ACL?, by request: ACLRequest, from user: String? = nil
+    ) throws(S3Error) -> ACL? {
         let current = effective(stored)
         if areDisabled, case .canned(let canned) = request, canned != .bucketOwnerFullControl {
             throw Self.disabled
         }
-        let acl = try objectACL(
-            request, owner: current.owner, users: users.including(usersOf: current))
+        var owner = user == bucketOwner ? bucketOwner : current.owner
+        if case .document(let named, _) = request, named == current.owner { owner = named }
+        let acl = try objectACL(request, owner: owner, users: users.including(usersOf: current))
         guard areDisabled else { return try admitted(acl) }
         guard acl.isExclusive(to: bucketOwner) else { throw Self.disabled }
         return stored
+    }
+
+    /// Whether the change gives a third party more access to an object that is not the bucket
+    /// owner's. That needs the same permission as uploading the object with such an ACL.
+    package func sharesWritersObject(_ stored: ACL?, as new: ACL?) -> Bool {
+        guard let stored, let new, stored.owner != bucketOwner else { return false }
+        return new.grants.contains {
+            $0.grantee != .user(stored.owner) && $0.grantee != .user(bucketOwner)
+                && !stored.grants.contains($0)
+        }
     }
 
     private func objectACL(

@@ -25,6 +25,8 @@ package enum AccessDecision: Equatable, Sendable, CustomStringConvertible {
     /// The bucket's owner and policy do not reach an object that this user wrote.
     case ownedByAnother(String)
     case initiatedByAnother(String)
+    /// The right came from an upload, and lasts only while the requester may write the key.
+    case notAWriter
     case unexpectedOwner
     case noGrant
 
@@ -34,7 +36,8 @@ package enum AccessDecision: Equatable, Sendable, CustomStringConvertible {
             .allowedByBucketACL, .allowedByObjectACL:
             true
         case .denied, .notAllowed, .anonymousAccessBlocked, .publicPolicyIgnored,
-            .publicGrantIgnored, .ownedByAnother, .initiatedByAnother, .unexpectedOwner, .noGrant:
+            .publicGrantIgnored, .ownedByAnother, .initiatedByAnother, .notAWriter,
+            .unexpectedOwner, .noGrant:
             false
         }
     }
@@ -60,6 +63,7 @@ package enum AccessDecision: Equatable, Sendable, CustomStringConvertible {
         case .ownedByAnother(let owner):
             "denied: the object belongs to \(owner), and its ACL does not allow it"
         case .initiatedByAnother(let user): "denied: the upload was initiated by \(user)"
+        case .notAWriter: "denied: rights from an upload need s3:PutObject on the key"
         case .unexpectedOwner: "denied: the bucket's owner is not the expected one"
         case .noGrant: "denied: no policy or ACL allows it"
         }

@@ -93,7 +93,7 @@ package struct Authorizer: Sendable {
             case .allow, .noMatch: break
             }
         }
-        return decide(action, in: bucket, object: object, standing: standing)
+        return decide(action, on: resource, in: bucket, object: object, standing: standing)
     }
 
     /// ``decide(_:on:in:object:)`` for facts that are complete.
@@ -181,8 +181,8 @@ package struct Authorizer: Sendable {
 
     /// - Parameter standing: What the bucket's ownership and policy give the requester.
     private func decide(
-        _ action: PolicyAction, in bucket: BucketRules, object: ObjectFacts,
-        standing: AccessDecision
+        _ action: PolicyAction, on resource: PolicyResource, in bucket: BucketRules,
+        object: ObjectFacts, standing: AccessDecision
     ) -> AccessDecision? {
         switch (action.aclRule, object) {
         case (.none, _): return standing
@@ -197,11 +197,11 @@ package struct Authorizer: Sendable {
             return grant(of: .write, in: bucket, standing: standing)
         case (.writer, _): return standing
         case (.object(let permission), _):
-            return grant(of: permission, on: object, in: bucket, standing: standing)
+            return grant(of: permission, on: object, at: resource, in: bucket, standing: standing)
         case (.initiator, _) where standing.isAllowed: return standing
         case (.initiator, .unknown): return nil
         case (.initiator, .upload(let initiator)) where isRequester(initiator):
-            return .uploadInitiator
+            return mayWrite(resource, in: bucket) ? .uploadInitiator : .notAWriter
         case (.initiator, _): return standing
         }
     }
@@ -222,18 +222,49 @@ package struct Authorizer: Sendable {
     }
 
     private func grant(
-        of permission: ACL.Permission, on object: ObjectFacts, in bucket: BucketRules,
-        standing: AccessDecision
+        of permission: ACL.Permission, on object: ObjectFacts, at resource: PolicyResource,
+        in bucket: BucketRules, standing: AccessDecision
     ) -> AccessDecision? {
         if bucket.ownership == .bucketOwnerEnforced { return standing }
         // Without ownership controls, all data is the bucket owner's to read and to share.
         if bucket.ownership == nil, permission == .read, standing.isAllowed { return standing }
         guard object != .unknown else { return nil }
         guard case .stored(let acl?, _) = object else { return standing }
-        if acl.owner == bucket.owner, standing.isAllowed { return standing }
-        if acl.owner == requester.user { return .objectOwner }
-        return grant(of: permission, by: acl, in: bucket, AccessDecision.allowedByObjectACL)
-            ?? (standing.isAllowed ? .ownedByAnother(acl.owner) : standing)
+        let granted = grant(of: permission, by: acl, in: bucket, AccessDecision.allowedByObjectACL)
+        if acl.owner == bucket.owner { return standing.isAllowed ? standing : granted ?? standing }
+        // The bucket's owner can always see how another user's object is shared, and end that.
+        if standing == .bucketOwner, permission != .read,
+            permission == .writeACP || !acl.grantsNothing(beyond: acl.owner)
+        {
+            return standing
+        }
+        if acl.owner == requester.user {
+            if standing.isAllowed || mayWrite(resource, in: bucket) { return .objectOwner }
+            // A former writer may read what every user may, but its grants to itself are void.
+            let rest = ACL(owner: acl.owner, grants: acl.grants.filter(\.grantee.isPublic))
+            guard permission != .writeACP else { return .notAWriter }
+            return grant(of: permission, by: rest, in: bucket, AccessDecision.allowedByObjectACL)
+                ?? .notAWriter
+        }
+        guard let granted else { return standing.isAllowed ? .ownedByAnother(acl.owner) : standing }
+        // Otherwise a writer could keep control through another user or an anonymous request.
+        let needsWrite = permission == .writeACP && granted.isAllowed && !standing.isAllowed
+        return needsWrite && !mayWrite(resource, in: bucket) ? .notAWriter : granted
+    }
+
+    /// Whether the bucket's policy or ACL would let the requester upload this key now, given
+    /// suitable headers. The rights of an object's owner and an upload's initiator last that long.
+    private func mayWrite(_ resource: PolicyResource, in bucket: BucketRules) -> Bool {
+        if let policy = bucket.policy {
+            var upload = context
+            upload.unknownKeys = ConditionKey.chosenByUploader
+            switch policy.evaluate(.putObject, on: resource, in: upload) {
+            case .deny: return false
+            case .allow where !ignoresAllows(of: policy, in: bucket): return true
+            case .allow, .noMatch: break
+            }
+        }
+        return grant(of: .write, in: bucket, standing: .noGrant).isAllowed
     }
 
     private func grant(
