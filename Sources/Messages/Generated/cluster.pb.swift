@@ -412,6 +412,22 @@ package nonisolated struct ProtoHeartbeatRequest: @unchecked Sendable {
   /// Clears the value of `missingKeyRing`. Subsequent reads from it will return its default value.
   package mutating func clearMissingKeyRing() {_uniqueStorage()._missingKeyRing = nil}
 
+  /// shown by `dstnode status`, but not as problems
+  package var notes: [String] {
+    get {_storage._notes}
+    set {_uniqueStorage()._notes = newValue}
+  }
+
+  /// Of a storage node: tells the leader whether it shares its disk with a coordinator.
+  package var fileSystemFreeBytes: UInt64 {
+    get {_storage._fileSystemFreeBytes ?? 0}
+    set {_uniqueStorage()._fileSystemFreeBytes = newValue}
+  }
+  /// Returns true if `fileSystemFreeBytes` has been explicitly set.
+  package var hasFileSystemFreeBytes: Bool {_storage._fileSystemFreeBytes != nil}
+  /// Clears the value of `fileSystemFreeBytes`. Subsequent reads from it will return its default value.
+  package mutating func clearFileSystemFreeBytes() {_uniqueStorage()._fileSystemFreeBytes = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -812,6 +828,12 @@ package nonisolated struct ProtoGroupStatus: @unchecked Sendable {
   /// Clears the value of `comparison`. Subsequent reads from it will return its default value.
   package mutating func clearComparison() {_uniqueStorage()._comparison = nil}
 
+  /// by how much the sweep fence is ahead of this coordinator's clock
+  package var fenceAheadS: UInt32 {
+    get {_storage._fenceAheadS}
+    set {_uniqueStorage()._fenceAheadS = newValue}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -898,6 +920,8 @@ package nonisolated struct ProtoNodeDetail: Sendable {
 
   /// a coordinator's REPAIR_DELAY setting; 0: not known
   package var repairDelayMs: Int64 = 0
+
+  package var notes: [String] = []
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1259,7 +1283,7 @@ nonisolated extension ProtoNodeLiveness: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".HeartbeatRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{3}used_bytes\0\u{3}free_bytes\0\u{3}refuses_writes\0\u{3}is_leaving\0\u{1}epoch\0\u{1}problems\0\u{3}wants_drain\0\u{3}is_behind\0\u{3}is_back\0\u{3}is_short_of_room\0\u{1}process\0\u{3}uptime_ms\0\u{3}time_ms\0\u{3}encryption_keys\0\u{3}wants_census\0\u{3}disk_mark\0\u{3}repair_delay_ms\0\u{3}missing_key_ring\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{3}used_bytes\0\u{3}free_bytes\0\u{3}refuses_writes\0\u{3}is_leaving\0\u{1}epoch\0\u{1}problems\0\u{3}wants_drain\0\u{3}is_behind\0\u{3}is_back\0\u{3}is_short_of_room\0\u{1}process\0\u{3}uptime_ms\0\u{3}time_ms\0\u{3}encryption_keys\0\u{3}wants_census\0\u{3}disk_mark\0\u{3}repair_delay_ms\0\u{3}missing_key_ring\0\u{2}\u{2}notes\0\u{3}file_system_free_bytes\0")
 
   fileprivate class _StorageClass {
     var _node: ProtoNode? = nil
@@ -1281,6 +1305,8 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
     var _diskMark: UInt64 = 0
     var _repairDelayMs: Int64 = 0
     var _missingKeyRing: ProtoWrappedKeyRing? = nil
+    var _notes: [String] = []
+    var _fileSystemFreeBytes: UInt64? = nil
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -1310,6 +1336,8 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
       _diskMark = source._diskMark
       _repairDelayMs = source._repairDelayMs
       _missingKeyRing = source._missingKeyRing
+      _notes = source._notes
+      _fileSystemFreeBytes = source._fileSystemFreeBytes
     }
   }
 
@@ -1347,6 +1375,8 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
         case 17: try { try decoder.decodeSingularUInt64Field(value: &_storage._diskMark) }()
         case 18: try { try decoder.decodeSingularInt64Field(value: &_storage._repairDelayMs) }()
         case 19: try { try decoder.decodeSingularMessageField(value: &_storage._missingKeyRing) }()
+        case 21: try { try decoder.decodeRepeatedStringField(value: &_storage._notes) }()
+        case 22: try { try decoder.decodeSingularUInt64Field(value: &_storage._fileSystemFreeBytes) }()
         default: break
         }
       }
@@ -1416,6 +1446,12 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
       try { if let v = _storage._missingKeyRing {
         try visitor.visitSingularMessageField(value: v, fieldNumber: 19)
       } }()
+      if !_storage._notes.isEmpty {
+        try visitor.visitRepeatedStringField(value: _storage._notes, fieldNumber: 21)
+      }
+      try { if let v = _storage._fileSystemFreeBytes {
+        try visitor.visitSingularUInt64Field(value: v, fieldNumber: 22)
+      } }()
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1444,6 +1480,8 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
         if _storage._diskMark != rhs_storage._diskMark {return false}
         if _storage._repairDelayMs != rhs_storage._repairDelayMs {return false}
         if _storage._missingKeyRing != rhs_storage._missingKeyRing {return false}
+        if _storage._notes != rhs_storage._notes {return false}
+        if _storage._fileSystemFreeBytes != rhs_storage._fileSystemFreeBytes {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -1966,7 +2004,7 @@ nonisolated extension ProtoStatusRequest: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension ProtoGroupStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GroupStatus"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{1}leader\0\u{1}term\0\u{3}commit_index\0\u{3}applied_index\0\u{1}voters\0\u{1}learners\0\u{3}log_first_index\0\u{3}missing_copies\0\u{3}missing_s\0\u{1}census\0\u{3}object_count\0\u{3}object_bytes\0\u{1}shortfalls\0\u{1}comparison\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{1}leader\0\u{1}term\0\u{3}commit_index\0\u{3}applied_index\0\u{1}voters\0\u{1}learners\0\u{3}log_first_index\0\u{3}missing_copies\0\u{3}missing_s\0\u{1}census\0\u{3}object_count\0\u{3}object_bytes\0\u{1}shortfalls\0\u{1}comparison\0\u{4}\u{2}fence_ahead_s\0")
 
   fileprivate class _StorageClass {
     var _range: UInt32 = 0
@@ -1984,6 +2022,7 @@ nonisolated extension ProtoGroupStatus: SwiftProtobuf.Message, SwiftProtobuf._Me
     var _objectBytes: UInt64 = 0
     var _shortfalls: [ProtoPartitionNodes] = []
     var _comparison: ProtoComparisonStatus? = nil
+    var _fenceAheadS: UInt32 = 0
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -2009,6 +2048,7 @@ nonisolated extension ProtoGroupStatus: SwiftProtobuf.Message, SwiftProtobuf._Me
       _objectBytes = source._objectBytes
       _shortfalls = source._shortfalls
       _comparison = source._comparison
+      _fenceAheadS = source._fenceAheadS
     }
   }
 
@@ -2042,6 +2082,7 @@ nonisolated extension ProtoGroupStatus: SwiftProtobuf.Message, SwiftProtobuf._Me
         case 13: try { try decoder.decodeSingularUInt64Field(value: &_storage._objectBytes) }()
         case 14: try { try decoder.decodeRepeatedMessageField(value: &_storage._shortfalls) }()
         case 15: try { try decoder.decodeSingularMessageField(value: &_storage._comparison) }()
+        case 17: try { try decoder.decodeSingularUInt32Field(value: &_storage._fenceAheadS) }()
         default: break
         }
       }
@@ -2099,6 +2140,9 @@ nonisolated extension ProtoGroupStatus: SwiftProtobuf.Message, SwiftProtobuf._Me
       try { if let v = _storage._comparison {
         try visitor.visitSingularMessageField(value: v, fieldNumber: 15)
       } }()
+      if _storage._fenceAheadS != 0 {
+        try visitor.visitSingularUInt32Field(value: _storage._fenceAheadS, fieldNumber: 17)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -2123,6 +2167,7 @@ nonisolated extension ProtoGroupStatus: SwiftProtobuf.Message, SwiftProtobuf._Me
         if _storage._objectBytes != rhs_storage._objectBytes {return false}
         if _storage._shortfalls != rhs_storage._shortfalls {return false}
         if _storage._comparison != rhs_storage._comparison {return false}
+        if _storage._fenceAheadS != rhs_storage._fenceAheadS {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -2228,7 +2273,7 @@ nonisolated extension ProtoStatusReply: SwiftProtobuf.Message, SwiftProtobuf._Me
 
 nonisolated extension ProtoNodeDetail: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".NodeDetail"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{3}clock_skew_ms\0\u{3}repair_delay_ms\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{3}clock_skew_ms\0\u{3}repair_delay_ms\0\u{1}notes\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2239,6 +2284,7 @@ nonisolated extension ProtoNodeDetail: SwiftProtobuf.Message, SwiftProtobuf._Mes
       case 1: try { try decoder.decodeSingularBytesField(value: &self.node) }()
       case 2: try { try decoder.decodeSingularSInt64Field(value: &self._clockSkewMs) }()
       case 3: try { try decoder.decodeSingularInt64Field(value: &self.repairDelayMs) }()
+      case 4: try { try decoder.decodeRepeatedStringField(value: &self.notes) }()
       default: break
       }
     }
@@ -2258,6 +2304,9 @@ nonisolated extension ProtoNodeDetail: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if self.repairDelayMs != 0 {
       try visitor.visitSingularInt64Field(value: self.repairDelayMs, fieldNumber: 3)
     }
+    if !self.notes.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.notes, fieldNumber: 4)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -2265,6 +2314,7 @@ nonisolated extension ProtoNodeDetail: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if lhs.node != rhs.node {return false}
     if lhs._clockSkewMs != rhs._clockSkewMs {return false}
     if lhs.repairDelayMs != rhs.repairDelayMs {return false}
+    if lhs.notes != rhs.notes {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
