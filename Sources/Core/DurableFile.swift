@@ -58,7 +58,7 @@ package enum DurableFile {
 
     /// Makes the directory's entries durable: new, renamed and removed files.
     package static func syncDirectory(_ path: String) throws(DurableFileError) {
-        let directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+        let directory = openWaiting(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard directory >= 0 else { throw DurableFileError("open", path) }
         defer { close(directory) }
         guard fsync(directory) == 0 else { throw DurableFileError("fsync", path) }
