@@ -150,7 +150,9 @@ enum SystemLimits {
         if command.settings.partitionCount != UInt32(PartitionID.count) {
             return "there are \(PartitionID.count) partitions"
         }
-        if !(1...16).contains(command.settings.replicationFactor) { return "1 to 16 copies" }
+        if !(1...Limits.replicationFactorMax).contains(Int(command.settings.replicationFactor)) {
+            return "1 to \(Limits.replicationFactorMax) copies"
+        }
         if !(1...CatalogueLimits.rangesMax).contains(command.ranges.count) { return "no ranges" }
         var last: ProtoRangeBounds?
         for bounds in command.ranges {
@@ -181,8 +183,10 @@ enum SystemLimits {
             + command.begin.map { ($0.partition, $0.next) }
         for (partition, nodes) in lists {
             if partition >= UInt32(PartitionID.count) { return "no such partition" }
-            if !(1...16).contains(nodes.count) || Set(nodes).count != nodes.count {
-                return "a partition has 1 to 16 distinct nodes"
+            if !(1...Limits.replicationFactorMax).contains(nodes.count)
+                || Set(nodes).count != nodes.count
+            {
+                return "a partition has 1 to \(Limits.replicationFactorMax) distinct nodes"
             }
             if let broken = nodes.lazy.compactMap(id).first { return broken }
         }

@@ -44,7 +44,7 @@ extension FormationProposal {
         guard let id = CommandID(bytes: message.id),
             let cluster = ClusterID(bytes: message.cluster),
             let proposer = NodeID(bytes: message.proposer),
-            (1...CoordinatorLimits.replicationFactorMax).contains(
+            (1...Limits.replicationFactorMax).contains(
                 Int(message.settings.replicationFactor)),
             (1...CoordinatorLimits.rangeCountMax).contains(Int(message.rangeCount)),
             message.settings.partitionCount == PartitionID.count,
