@@ -107,13 +107,18 @@ extension [ProtoDocument] {
 
 extension SystemLimits {
     /// A kind that a later feature version adds must stay refused until that version is active.
-    static func documents(_ put: [ProtoDocument], deleting: [ProtoDocumentKind] = []) -> String? {
+    static func documents(
+        _ put: [ProtoDocument], deleting: [ProtoDocumentKind] = [],
+        version: Int = FeatureVersion.recovery
+    ) -> String? {
         let kinds = put.map(\.kind) + deleting
         for kind in kinds {
             switch kind {
             case .policy, .acl, .ownershipControls, .publicAccessBlock, .cors, .website,
                 .lifecycle, .tagging, .encryption:
                 break
+            case .acceleration, .mfaDelete, .transitionMinimum:
+                if version < FeatureVersion.interoperability { fallthrough }
             case .unknown, .UNRECOGNIZED: return "an unknown kind of document"
             }
         }

@@ -136,6 +136,11 @@ package nonisolated enum ProtoDocumentKind: SwiftProtobuf.Enum, Swift.CaseIterab
   case lifecycle // = 7
   case tagging // = 8
   case encryption // = 9
+
+  /// From feature version 4 on: values that have no effect, kept for clients that read them back.
+  case acceleration // = 10
+  case mfaDelete // = 11
+  case transitionMinimum // = 12
   case UNRECOGNIZED(Int)
 
   package init() {
@@ -154,6 +159,9 @@ package nonisolated enum ProtoDocumentKind: SwiftProtobuf.Enum, Swift.CaseIterab
     case 7: self = .lifecycle
     case 8: self = .tagging
     case 9: self = .encryption
+    case 10: self = .acceleration
+    case 11: self = .mfaDelete
+    case 12: self = .transitionMinimum
     default: self = .UNRECOGNIZED(rawValue)
     }
   }
@@ -170,6 +178,9 @@ package nonisolated enum ProtoDocumentKind: SwiftProtobuf.Enum, Swift.CaseIterab
     case .lifecycle: return 7
     case .tagging: return 8
     case .encryption: return 9
+    case .acceleration: return 10
+    case .mfaDelete: return 11
+    case .transitionMinimum: return 12
     case .UNRECOGNIZED(let i): return i
     }
   }
@@ -186,6 +197,9 @@ package nonisolated enum ProtoDocumentKind: SwiftProtobuf.Enum, Swift.CaseIterab
     .lifecycle,
     .tagging,
     .encryption,
+    .acceleration,
+    .mfaDelete,
+    .transitionMinimum,
   ]
 
 }
@@ -2209,7 +2223,7 @@ nonisolated extension ProtoMembership: SwiftProtobuf._ProtoNameProviding {
 }
 
 nonisolated extension ProtoDocumentKind: SwiftProtobuf._ProtoNameProviding {
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0DOCUMENT_KIND_UNKNOWN\0\u{1}DOCUMENT_KIND_POLICY\0\u{1}DOCUMENT_KIND_ACL\0\u{1}DOCUMENT_KIND_OWNERSHIP_CONTROLS\0\u{1}DOCUMENT_KIND_PUBLIC_ACCESS_BLOCK\0\u{1}DOCUMENT_KIND_CORS\0\u{1}DOCUMENT_KIND_WEBSITE\0\u{1}DOCUMENT_KIND_LIFECYCLE\0\u{1}DOCUMENT_KIND_TAGGING\0\u{1}DOCUMENT_KIND_ENCRYPTION\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0DOCUMENT_KIND_UNKNOWN\0\u{1}DOCUMENT_KIND_POLICY\0\u{1}DOCUMENT_KIND_ACL\0\u{1}DOCUMENT_KIND_OWNERSHIP_CONTROLS\0\u{1}DOCUMENT_KIND_PUBLIC_ACCESS_BLOCK\0\u{1}DOCUMENT_KIND_CORS\0\u{1}DOCUMENT_KIND_WEBSITE\0\u{1}DOCUMENT_KIND_LIFECYCLE\0\u{1}DOCUMENT_KIND_TAGGING\0\u{1}DOCUMENT_KIND_ENCRYPTION\0\u{1}DOCUMENT_KIND_ACCELERATION\0\u{1}DOCUMENT_KIND_MFA_DELETE\0\u{1}DOCUMENT_KIND_TRANSITION_MINIMUM\0")
 }
 
 nonisolated extension ProtoHoldCause: SwiftProtobuf._ProtoNameProviding {
