@@ -32,6 +32,8 @@ let mutations: [SwiftSetting] =
 /// and not by `--static-swift-stdlib`, which compiles all dependencies in a way that tests can't use.
 let standalone = ["-static-stdlib"]
 let isStandalone = BuildSettingCondition.when(platforms: [.linux], configuration: .release)
+/// See Sources/CCore/dispatch_open.c.
+let wrappedOpen = ["-Xlinker", "--wrap=open"]
 
 /// For the ground that simulated nodes stand on, never for nodes: a twentieth of a world's time goes
 /// into looking for overlapping accesses there. Builds for tests look for them everywhere.
@@ -237,7 +239,7 @@ let package = Package(
             ] + pinnedOnly,
             swiftSettings: settings
                 + (isTested ? [] : [.unsafeFlags(standalone, isStandalone)]),
-            linkerSettings: isTested ? [] : [.unsafeFlags(standalone, isStandalone)]),
+            linkerSettings: isTested ? [] : [.unsafeFlags(standalone + wrappedOpen, isStandalone)]),
 
         tests("Core", ["Core"]),
         tests("Raft", ["Raft", "Simulation"]),
