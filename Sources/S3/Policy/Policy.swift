@@ -31,7 +31,7 @@ package struct Policy: Sendable {
     }
 
     private let statements: [PolicyStatement]
-    private let deniedCallers: [(caller: DeniedCaller, place: String)]
+    private let deniedCallers: [(caller: DeniedCaller, place: PolicyPlace)]
     /// The first element that a gateway of feature version 3 cannot parse, for messages.
     package let firstVersion4Element: String?
     /// Some `Allow` statement is for everyone, and no condition limits it to named users or a
@@ -54,7 +54,7 @@ package struct Policy: Sendable {
         do {
             statements = try parser.statements()
         } catch {
-            throw S3Error(.malformedPolicy, "\(parser.place(of: error.offset)): \(error.reason)")
+            throw parser.place(of: error.offset).error(error.reason)
         }
         deniedCallers = parser.deniedCallers
         firstVersion4Element = parser.firstVersion4Element
@@ -73,7 +73,7 @@ package struct Policy: Sendable {
         let directory = directory()
         for (caller, place) in deniedCallers {
             guard let fault = caller.fault(in: directory) else { continue }
-            throw S3Error(.malformedPolicy, "\(place): \(fault)")
+            throw place.error(fault)
         }
     }
 

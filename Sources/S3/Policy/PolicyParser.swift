@@ -9,7 +9,7 @@ struct PolicyParser {
     /// The element being read, for errors: `Statement[0]`, `Action`.
     private var path: [String] = []
     private(set) var valueCount = 0
-    private(set) var deniedCallers: [(caller: DeniedCaller, place: String)] = []
+    private(set) var deniedCallers: [(caller: DeniedCaller, place: PolicyPlace)] = []
     private(set) var firstVersion4Element: String?
 
     init(document: [UInt8], kind: Policy.Kind) {
@@ -17,10 +17,8 @@ struct PolicyParser {
         self.kind = kind
     }
 
-    /// `line 3, column 15 (Statement[0].Action)`
-    func place(of offset: Int) -> String {
-        let position = JSONError(offset: offset, reason: "").position(in: document)
-        return path.isEmpty ? position : "\(position) (\(path.joined(separator: ".")))"
+    func place(of offset: Int) -> PolicyPlace {
+        PolicyPlace(offset: offset, in: document, path: path)
     }
 
     private var bucket: String? {
