@@ -14,7 +14,9 @@ export DST_COMMIT
 # anew.
 # Debug information is most of the binary's size and much of the build time; backtraces still name
 # functions without it. DST_DEBUG_INFO=dwarf includes it, and rebuilds everything.
-BUILD=(env SWIFT_DETERMINISTIC_HASHING=1 swift build -debug-info-format "${DST_DEBUG_INFO:-none}")
+# The compiler is faster with its heap in transparent huge pages.
+BUILD=(env SWIFT_DETERMINISTIC_HASHING=1 GLIBC_TUNABLES=glibc.malloc.hugetlb=1
+    swift build -debug-info-format "${DST_DEBUG_INFO:-none}")
 RELEASE=("${BUILD[@]}" -c release --product dstnode)
 
 say() { printf '\033[1m== [%3ds] %s\033[0m\n' $((SECONDS - STARTED)) "$*"; }

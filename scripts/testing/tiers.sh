@@ -13,35 +13,65 @@ lint() {
     stop_if_failed
 }
 
-# build_and_set_up SUITE...: installs the clients and the suites' tools during the release build.
-build_and_set_up() {
-    local name build
+# beside_release_build COMMANDS: runs a line of shell in this process meanwhile.
+beside_release_build() {
+    local build
     release_build &
     build=$!
-    install_clients
-    for name in "$@"; do "${name}_setup"; done
+    eval "$1"
     wait "$build"
     stop_if_failed
 }
 
-quick_tier() {
-    lint
-    build_and_set_up integration proof
-    together test_build "cluster_seeds 0 $QUICK_SEEDS"
+# set_up SUITE...: installs the clients and the suites' tools.
+set_up() {
+    local name
+    install_clients
+    for name in "$@"; do "${name}_setup"; done
+}
+
+build_and_set_up() { beside_release_build "set_up $*"; }
+
+MORE_SUITES=(integration cloud monitoring compose release)
+
+# The Swift tests that wait for no real time.
+build_and_simulate() {
+    test_build
     stop_if_failed
     together 'simulation_tests; core_seeds' 'unit_tests; fuzz_tests'
+}
+
+deployment_suites() {
+    together 'compose_suite quick slow; monitoring_suite' upgrade_suite 'JOBS=2 cloud_suite quick slow'
+}
+
+quick_tier() {
+    beside_release_build 'lint; set_up integration proof'
+    together build_and_simulate "cluster_seeds 0 $QUICK_SEEDS"
 
     together socket_tests 'proof_suite quick'
     integration_suite quick
 }
 
 more_tier() {
-    build_and_set_up integration cloud monitoring compose release
+    build_and_set_up "${MORE_SUITES[@]}"
     together previous_build "release_suite cpu; cluster_seeds $QUICK_SEEDS $MORE_SEEDS" \
         'integration_suite cpu; cloud_suite cpu'
 
     integration_suite slow
-    together 'compose_suite quick slow; monitoring_suite' upgrade_suite 'JOBS=2 cloud_suite quick slow'
+    deployment_suites
+}
+
+# The steps of both tiers. A build often uses only one core, so the second tier's first phase runs beside
+# the builds.
+both_tiers() {
+    beside_release_build "lint; set_up proof ${MORE_SUITES[*]}; release_suite cpu"
+    together build_and_simulate \
+        "integration_suite cpu; cloud_suite cpu; cluster_seeds 0 $MORE_SEEDS; previous_build"
+
+    together socket_tests 'proof_suite quick'
+    integration_suite quick slow
+    deployment_suites
 }
 
 # After the other two, which have built and installed the rest.
