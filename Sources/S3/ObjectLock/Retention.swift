@@ -57,16 +57,10 @@ package struct Retention: Equatable, Sendable {
     /// A date with a time and a zone. Milliseconds are kept, so that a client reads back the date
     /// that it set.
     static func date(_ text: String) -> WallTime? {
-        guard text.utf8.contains(UInt8(ascii: "T")), let whole = ISODate.parse(text) else {
-            return nil
-        }
-        let fraction = text.utf8.drop { $0 != UInt8(ascii: ".") }.dropFirst()
-            .prefix { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }
-        let thousandths = zip(fraction, [100, 10, 1] as [Int64]).reduce(Int64(0)) { sum, digit in
-            sum + Int64(digit.0 - UInt8(ascii: "0")) * digit.1
-        }
-        let milliseconds = whole.milliseconds + thousandths
-        return milliseconds <= millisecondsMax ? WallTime(milliseconds: milliseconds) : nil
+        guard let time = ISODate.parseWithMilliseconds(text),
+            text.utf8.contains(where: { "Tt".utf8.contains($0) })
+        else { return nil }
+        return time.milliseconds <= millisecondsMax ? time : nil
     }
 
     /// `2030-01-31T12:00:00.250Z`
