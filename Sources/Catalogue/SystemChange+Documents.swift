@@ -108,8 +108,7 @@ extension [ProtoDocument] {
 extension SystemLimits {
     /// A kind that a later feature version adds must stay refused until that version is active.
     static func documents(
-        _ put: [ProtoDocument], deleting: [ProtoDocumentKind] = [],
-        version: Int = FeatureVersion.recovery
+        _ put: [ProtoDocument], deleting: [ProtoDocumentKind] = [], version: Int
     ) -> String? {
         let kinds = put.map(\.kind) + deleting
         for kind in kinds {

@@ -24,7 +24,7 @@ struct SystemMachine: StoreMachine {
             CommandVersions.needed(by: kind) <= writer.rules,
             (0...CatalogueLimits.timeMillisecondsMax).contains(command.timeMs)
         else { return change.result(.invalidCommand, "the command cannot be decoded") }
-        if let broken = SystemLimits.broken(by: kind) {
+        if let broken = SystemLimits.broken(by: kind, version: writer.rules) {
             return change.result(.invalidCommand, broken)
         }
         switch try CommandLedger.find(time: command.timeMs, id: command.id, in: writer) {
@@ -48,7 +48,7 @@ struct SystemMachine: StoreMachine {
 
 /// What a command may not be, whatever the state.
 enum SystemLimits {
-    static func broken(by kind: ProtoSystemCommand.OneOf_Kind) -> String? {
+    static func broken(by kind: ProtoSystemCommand.OneOf_Kind, version: Int) -> String? {
         switch kind {
         case .initialize(let command): return initialize(command)
         case .putNode(let command): return node(command.node)
@@ -69,7 +69,7 @@ enum SystemLimits {
         case .setUserEnabled(let command): return text(command.name)
         case .deleteUser(let command): return text(command.name)
         case .changeBucketDocuments(let command):
-            return documents(command.put, deleting: command.delete)
+            return documents(command.put, deleting: command.delete, version: version)
         case .setAccessKeyEnabled(let command): return text(command.id)
         case .deleteAccessKey(let command): return text(command.id)
         case .changePartitions(let command): return partitions(command)

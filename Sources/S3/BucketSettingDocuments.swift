@@ -1,39 +1,72 @@
-/// What S3 itself answers for a bucket whose settings nobody has touched.
+/// The documents of settings whose features are always off.
 extension BucketSetting {
+    /// Large enough that a real configuration is refused for what it asks, not for its size.
+    package static let bytesMax = 256 << 10
+
+    private var root: String {
+        switch self {
+        case .location: "LocationConstraint"
+        case .logging: "BucketLoggingStatus"
+        case .notification: "NotificationConfiguration"
+        case .replication: "ReplicationConfiguration"
+        case .requestPayment: "RequestPaymentConfiguration"
+        case .accelerate: "AccelerateConfiguration"
+        case .abac: "AbacStatus"
+        }
+    }
+
+    /// The only element of a setting with two values.
+    private var toggle: (name: String, off: String, on: String)? {
+        switch self {
+        case .requestPayment: ("Payer", "BucketOwner", "Requester")
+        case .accelerate: ("Status", "Suspended", "Enabled")
+        case .abac: ("Status", "Disabled", "Enabled")
+        case .location, .logging, .notification, .replication: nil
+        }
+    }
+
     /// The document, or the error that says there is none.
     ///
-    /// - Parameter region: Of this server.
-    package func document(region: String) throws(S3Error) -> [UInt8] {
+    /// - Parameters:
+    ///   - region: Of this server.
+    ///   - isAccelerationSet: As in S3, a bucket has no acceleration status until one is put.
+    package func document(
+        region: String, isAccelerationSet: Bool = false
+    ) throws(S3Error) -> [UInt8] {
+        guard self != .replication else { throw S3Error(.replicationConfigurationNotFound) }
         var xml = XMLWriter()
-        switch self {
-        case .location:
-            xml.openRoot("LocationConstraint")
-            // The first region has no name here, for history's sake.
-            if region != "us-east-1" { return Self.location(region) }
-            xml.close("LocationConstraint")
-        case .logging: Self.empty("BucketLoggingStatus", &xml)
-        case .notification: Self.empty("NotificationConfiguration", &xml)
-        case .accelerate: Self.empty("AccelerateConfiguration", &xml)
-        case .requestPayment:
-            xml.openRoot("RequestPaymentConfiguration")
-            xml.element("Payer", "BucketOwner")
-            xml.close("RequestPaymentConfiguration")
-        case .replication: throw S3Error(.replicationConfigurationNotFound)
+        xml.openRoot(root)
+        // S3 reports its first region as an empty name.
+        if self == .location, region != "us-east-1" { xml.text(region) }
+        if let toggle, self != .accelerate || isAccelerationSet {
+            xml.element(toggle.name, toggle.off)
         }
+        xml.close(root)
         return xml.bytes
     }
 
-    private static func empty(_ name: String, _ xml: inout XMLWriter) {
-        xml.openRoot(name)
-        xml.close(name)
-    }
-
-    private static func location(_ region: String) -> [UInt8] {
-        var xml = XMLWriter()
-        xml.openRoot("LocationConstraint")
-        xml.text(region)
-        xml.close("LocationConstraint")
-        return xml.bytes
+    /// Checks that a document which is put leaves the feature off.
+    ///
+    /// - Returns: Its value, such as `Suspended`; `nil` for an empty document.
+    /// - Throws: `MalformedXML`; `NotImplemented` if it turns the feature on.
+    package func offValue(in document: [UInt8]) throws(S3Error) -> String? {
+        let element = try XMLElement(settings: document, root: root, bytesMax: Self.bytesMax)
+        guard element.trimmedText.isEmpty else { throw XMLReader.malformed }
+        guard let child = element.children.first else {
+            guard self == .requestPayment else { return nil }
+            throw S3Error(.malformedXML, "\(root) needs a Payer.")
+        }
+        guard let toggle else {
+            throw S3Error(
+                .notImplemented, "\(child.name) is not supported: a \(root) must be empty.")
+        }
+        try element.expect(leaves: [toggle.name])
+        guard child.trimmedText == toggle.off else {
+            throw S3Error(
+                child.trimmedText == toggle.on ? .notImplemented : .malformedXML,
+                "\(root) supports only the \(toggle.name) \(toggle.off).")
+        }
+        return toggle.off
     }
 }
 

@@ -1,27 +1,48 @@
 import Core
 
 /// `CreateBucketConfiguration`
-package enum CreateBucketDocument {
-    /// - Returns: The region the client wants; `nil` where it does not say.
-    package static func locationConstraint(_ bytes: [UInt8]) throws(S3Error) -> String? {
-        guard !bytes.isEmpty else { return nil }
+package struct CreateBucketDocument: Sendable {
+    /// The region that the client wants; `nil` if it names none.
+    package private(set) var locationConstraint: String?
+    package private(set) var tags = TagSet.empty
+
+    package init() {}
+
+    package init(_ bytes: [UInt8]) throws(S3Error) {
+        guard !bytes.isEmpty else { return }
         let root = try XMLReader.read(bytes)
         guard root.name == "CreateBucketConfiguration" else { throw XMLReader.malformed }
-        for child in root.children where child.name != "LocationConstraint" {
-            // Location, Bucket (directory buckets) and Tags ask for what is not built.
-            throw .notImplemented("CreateBucketConfiguration/\(child.name)")
+        let (supported, ofDirectoryBuckets) = (
+            ["LocationConstraint", "Tags"], ["Location", "Bucket"]
+        )
+        for child in root.children where !supported.contains(child.name) {
+            guard ofDirectoryBuckets.contains(child.name), child.children.isEmpty,
+                child.trimmedText.isEmpty
+            else { throw .notImplemented("CreateBucketConfiguration/\(child.name)") }
         }
-        let text = root.text(of: "LocationConstraint") ?? ""
-        return text.isEmpty ? nil : text
+        try root.expect(single: supported + ofDirectoryBuckets)
+        locationConstraint = root.text(of: "LocationConstraint").flatMap { $0.isEmpty ? nil : $0 }
+        if let list = root.child("Tags") { tags = try TagSet(list: list, of: .bucket) }
     }
 }
 
-/// `VersioningConfiguration`
-package enum VersioningStatus: String, Sendable {
-    case enabled = "Enabled"
-    case suspended = "Suspended"
+package struct VersioningConfiguration: Sendable {
+    package enum Status: String, Sendable {
+        case enabled = "Enabled"
+        case suspended = "Suspended"
+    }
+
+    /// `nil` for a bucket whose versioning was never enabled or suspended.
+    package let status: Status?
+    /// It has `MfaDelete`, which can only be `Disabled`.
+    package let namesMFADelete: Bool
 
     package static let bytesMax = 4 << 10
+
+    package init(status: Status?, namesMFADelete: Bool) {
+        self.status = status
+        self.namesMFADelete = namesMFADelete
+    }
 
     package init(document: [UInt8]) throws(S3Error) {
         let root = try XMLElement(
@@ -36,15 +57,15 @@ package enum VersioningStatus: String, Sendable {
             throw S3Error(
                 .illegalVersioningConfiguration, "The Versioning element must be specified")
         }
-        guard let status = Self(rawValue: text) else { throw XMLReader.malformed }
-        self = status
+        guard let status = Status(rawValue: text) else { throw XMLReader.malformed }
+        self.init(status: status, namesMFADelete: root.children.count > 1)
     }
 
-    /// - Parameter status: `nil` for a bucket whose versioning was never enabled or suspended.
-    package static func document(of status: VersioningStatus?) -> [UInt8] {
+    package var document: [UInt8] {
         var xml = XMLWriter()
         xml.openRoot("VersioningConfiguration")
         if let status { xml.element("Status", status.rawValue) }
+        if namesMFADelete { xml.element("MfaDelete", "Disabled") }
         xml.close("VersioningConfiguration")
         return xml.bytes
     }

@@ -1,10 +1,22 @@
 /// Maps a request to its operation.
 ///
 /// At most one parameter names a sub-resource, and it must fit the method and the target. A read
-/// ignores other parameters. A write is refused unless its operation takes every parameter, because
-/// an unknown one may be a sub-resource, and the plain operation would overwrite or delete.
+/// ignores other parameters, unless they look like another server's sub-resource. A write is
+/// refused unless its operation takes every parameter, because an unknown one may be a
+/// sub-resource, and the plain operation would overwrite or delete.
 extension S3Operation {
     package static func of(
+        _ head: S3RequestHead, target: S3Target, query: S3Query
+    ) -> S3Operation {
+        if head.isForS3Control { return .methodNotAllowed }
+        let operation = route(head, target: target, query: query)
+        guard let foreign = query.parameters.first(where: operation.isForeignSubresource) else {
+            return operation
+        }
+        return .notImplemented("\(head.method) ?\(foreign.name)")
+    }
+
+    private static func route(
         _ head: S3RequestHead, target: S3Target, query: S3Query
     ) -> S3Operation {
         let method = head.method
@@ -41,7 +53,7 @@ extension S3Operation {
     /// Every sub-resource of S3's buckets and objects, supported or not.
     private static let subresources = Set(
         BucketSetting.allCases.map(\.rawValue) + [
-            "abac", "acl", "analytics", "annotation", "append", "attributes", "cors", "delete",
+            "acl", "analytics", "annotation", "append", "attributes", "cors", "delete",
             "encryption", "intelligent-tiering", "inventory", "legal-hold", "lifecycle",
             "metadataAnnotationTable", "metadataConfiguration", "metadataInventoryTable",
             "metadataJournalTable", "metadataTable", "metrics", "object-lock", "ownershipControls",
@@ -99,6 +111,7 @@ extension S3Operation {
         }
         if let setting = subresource.flatMap(BucketSetting.init(rawValue:)) {
             if method == "GET" { return .getBucketSetting(setting) }
+            if method == "PUT", setting.putAction != nil { return .putBucketSetting(setting) }
             if method == "DELETE", setting.deleteAction != nil {
                 return .deleteBucketSetting(setting)
             }
@@ -138,6 +151,31 @@ extension S3Operation {
     private static func unsupported(_ method: String, _ subresource: String?) -> S3Operation {
         subresource.map { .notImplemented("\(method) ?\($0)") } ?? .methodNotAllowed
     }
+
+    /// Whether the client of this plain read expects something else, such as a stream of events.
+    /// Links to objects carry arbitrary parameters, so only a listing refuses any bare word.
+    private func isForeignSubresource(_ parameter: S3Query.Parameter) -> Bool {
+        let name = parameter.name
+        switch self {
+        case .getObject: return name == "lambdaArn"
+        case .listBuckets, .listObjects:
+            return Self.foreignSubresources.contains(name)
+                || parameter.value.isEmpty && name.first?.isLetter == true
+                    && !Self.listingParameters.contains(name)
+                    && !Self.selectsNothing(name.lowercased())
+        default: return false
+        }
+    }
+
+    /// Those of MinIO that take a value.
+    private static let foreignSubresources: Set<String> = ["events", "replication-metrics"]
+
+    /// Clients send these empty when they have no value for them.
+    private static let listingParameters: Set<String> = [
+        "bucket-region", "continuation-token", "delimiter", "encoding-type", "fetch-owner",
+        "key-marker", "marker", "max-buckets", "max-keys", "prefix", "start-after",
+        "version-id-marker", "versionId",
+    ]
 
     /// The first parameter that this write does not take, or takes only once.
     private func strayParameter(in query: S3Query, beside subresource: String?) -> String? {

@@ -7,6 +7,8 @@ package enum S3Operation: Equatable, Sendable {
     case createBucket, headBucket, deleteBucket
     /// A setting of the bucket that is read and has S3's default, since it cannot be changed.
     case getBucketSetting(BucketSetting)
+    /// Succeeds for a document that leaves the feature off.
+    case putBucketSetting(BucketSetting)
     /// Removes a setting that cannot be there.
     case deleteBucketSetting(BucketSetting)
     case getBucketPolicy, putBucketPolicy, deleteBucketPolicy, getBucketPolicyStatus
@@ -48,6 +50,7 @@ package enum S3Operation: Equatable, Sendable {
         case .headBucket: "HeadBucket"
         case .deleteBucket: "DeleteBucket"
         case .getBucketSetting(let setting): setting.getOperationName
+        case .putBucketSetting: "PutBucketSetting"
         case .deleteBucketSetting: "DeleteBucketSetting"
         case .getBucketPolicy: "GetBucketPolicy"
         case .putBucketPolicy: "PutBucketPolicy"
@@ -124,7 +127,7 @@ package enum S3Operation: Equatable, Sendable {
 
 /// Settings of a bucket that S3 has and this server reads out as they are by default.
 package enum BucketSetting: String, Sendable, CaseIterable {
-    case location, logging, notification, replication, requestPayment, accelerate
+    case location, logging, notification, replication, requestPayment, accelerate, abac
 
     var getOperationName: String { self == .location ? "GetBucketLocation" : "GetBucketSetting" }
 }

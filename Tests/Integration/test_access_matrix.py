@@ -81,6 +81,16 @@ BUCKET_OPERATIONS = {
     "GetBucketRequestPayment": Entry("GET /{b}?requestPayment", "GetBucketRequestPayment"),
     "GetBucketAccelerateConfiguration": Entry("GET /{b}?accelerate", "GetAccelerateConfiguration"),
     "GetBucketNotificationConfiguration": Entry("GET /{b}?notification", "GetBucketNotification"),
+    "GetBucketAbac": Entry("GET /{b}?abac", "GetBucketAbac"),
+    "PutBucketAbac": Entry("PUT /{b}?abac", "PutBucketAbac", 200, "<AbacStatus/>"),
+    "PutBucketLogging": Entry("PUT /{b}?logging", "PutBucketLogging", 200, "<BucketLoggingStatus/>"),
+    "PutBucketNotificationConfiguration": Entry(
+        "PUT /{b}?notification", "PutBucketNotification", 200, "<NotificationConfiguration/>"),
+    "PutBucketAccelerateConfiguration": Entry(
+        "PUT /{b}?accelerate", "PutAccelerateConfiguration", 200, "<AccelerateConfiguration/>"),
+    "PutBucketRequestPayment": Entry(
+        "PUT /{b}?requestPayment", "PutBucketRequestPayment", 200,
+        "<RequestPaymentConfiguration><Payer>BucketOwner</Payer></RequestPaymentConfiguration>"),
     "GetObjectLockConfiguration": Entry(
         "GET /{b}?object-lock", "GetBucketObjectLockConfiguration"),
     "PutObjectLockConfiguration": Entry(
@@ -210,7 +220,7 @@ class Completeness(unittest.TestCase):
         rows = re.findall(r"(?m)^\| (supported|fixed value|never set|succeeds)[^|]*\| (.*) \|$", page)
         names = {name for _, row in rows for name in row.split(", ")}
         names |= set(re.findall(r'case \.\w+: "(\w+)"', read("Sources/S3/S3Operation.swift")))
-        names -= {"DeleteBucketSetting", "NotImplemented", "MethodNotAllowed"}
+        names -= {"PutBucketSetting", "DeleteBucketSetting", "NotImplemented", "MethodNotAllowed"}
         self.assertEqual(names, {*BUCKET_OPERATIONS, *OTHER_OPERATIONS})
 
     def test_every_admin_route_has_an_entry(self):

@@ -25,6 +25,7 @@ import Testing
                 _ = try setting.document(region: "us-east-1")
                 return "fixed value"
             } catch { return "never set: `\(error.code.rawValue)`" }
+        case .putBucketSetting: return "succeeds if it leaves the feature off"
         case .deleteBucketSetting: return "succeeds: never set"
         case .listObjectAnnotations: return "fixed value"
         default: return "supported"

@@ -50,7 +50,8 @@ import Testing
     @Test func invalidRulesGetTheirError() {
         let (day, tag) = (Self.day, Self.tag)
         let cases: [(String, S3ErrorCode)] = [
-            (day, .malformedXML),
+            ("logs/\(day)", .malformedXML),
+            ("<prefix>logs/</prefix>\(day)", .malformedXML),
             ("<Filter/><Prefix/>\(day)", .malformedXML),
             ("<Filter>logs/</Filter>\(day)", .malformedXML),
             ("<Filter><prefix>a</prefix></Filter>\(day)", .malformedXML),
@@ -77,6 +78,12 @@ import Testing
         for (rule, code) in cases {
             #expect(#expect(throws: S3Error.self) { try parse([rule]) }?.code == code, "\(rule)")
         }
+    }
+
+    @Test func aRuleWithoutAFilterSelectsAllObjects() throws {
+        #expect(try expiry([Self.day])?.time == time("2027-01-17"))
+        #expect(try parse(["<Filter/>" + Self.day, Self.keep(1)]).hasRuleWithoutFilter)
+        #expect(try !parse(["<Filter/>" + Self.day, "<Prefix/>" + Self.day]).hasRuleWithoutFilter)
     }
 
     @Test func aThousandRulesRoundTrip() throws {

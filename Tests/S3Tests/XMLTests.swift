@@ -87,12 +87,13 @@ import Testing
 
     @Test func `the documents of requests`() throws {
         func bytes(_ text: String) -> [UInt8] { Array(text.utf8) }
-        #expect(try CreateBucketDocument.locationConstraint([]) == nil)
+        #expect(try CreateBucketDocument([]).locationConstraint == nil)
         #expect(
-            try CreateBucketDocument.locationConstraint(
+            try CreateBucketDocument(
                 bytes(
                     "<CreateBucketConfiguration><LocationConstraint>eu</LocationConstraint>"
-                        + "</CreateBucketConfiguration>")) == "eu")
+                        + "</CreateBucketConfiguration>")
+            ).locationConstraint == "eu")
         let delete = try DeleteDocument(
             bytes(
                 "<Delete><Quiet>true</Quiet><Object><Key>a</Key></Object>"

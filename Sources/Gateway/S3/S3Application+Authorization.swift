@@ -273,16 +273,26 @@ extension S3Application {
         let grant = request.grant
         let resource = request.target.bucket.map { PolicyResource(bucket: $0) } ?? .service
         if operation == .createBucket, request.user != nil {
-            let document = try await document(of: request)
-            let location = try CreateBucketDocument.locationConstraint(document)
-            request.locationConstraint = location
-            grant.changeContext { $0.locationConstraint = location }
+            let bucket = try CreateBucketDocument(try await document(of: request))
+            request.newBucket = bucket
+            grant.changeContext {
+                ($0.locationConstraint, $0.requestTags) = (bucket.locationConstraint, bucket.tags)
+            }
         }
         try request.checkExpectedOwners(for: action)
         let additional = operation.additionalActions(request.headers, owner: request.user ?? "")
         for action in [action] + additional {
             try grant.require(Question(action: action, resource: resource))
         }
+        guard !request.newBucket.tags.isEmpty else { return }
+        // Policies that predate s3:TagResource allow the same result in two requests.
+        let tagging = Question(action: .tagResource, resource: resource)
+        if case .notAllowed? = try grant.decide(tagging),
+            try grant.allows(Question(action: .putBucketTagging, resource: resource))
+        {
+            return
+        }
+        try grant.require(tagging)
     }
 
     private func authorizeBucket(

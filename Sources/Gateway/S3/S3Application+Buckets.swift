@@ -56,7 +56,7 @@ extension S3Application {
         guard BucketName.isValid(name) else {
             throw S3Error(.invalidBucketName, details: [("BucketName", name)])
         }
-        if let wanted = request.locationConstraint, !configuration.isRegion(wanted) {
+        if let wanted = request.newBucket.locationConstraint, !configuration.isRegion(wanted) {
             throw S3Error(
                 .illegalLocationConstraint,
                 "The \(wanted) location constraint is incompatible for the region specific "
@@ -70,7 +70,11 @@ extension S3Application {
     }
 
     private func create(_ name: String, owner: String, _ request: S3Request) async throws {
-        let documents = try await newBucketDocuments(request, owner: owner)
+        var documents = try await newBucketDocuments(request, owner: owner)
+        if !request.newBucket.tags.isEmpty {
+            try await access.require("Bucket tagging")
+            documents += DocumentChange.put(.tagging, request.newBucket.tags.document).documents
+        }
         let namesACL = try ACLRequest.parse(request.headers) != nil
         // DEFAULT_OBJECT_OWNERSHIP is not something that a repeated request asks for.
         let namesOwnership = try ObjectOwnership.parse(request.headers) != nil

@@ -43,8 +43,8 @@ extension S3Application {
         -> Reply
     {
         switch operation {
-        case .getBucketSetting(let setting):
-            .xml(200, try setting.document(region: configuration.location))
+        case .getBucketSetting(let setting): try getBucketSetting(setting, request)
+        case .putBucketSetting(let setting): try await putBucketSetting(setting, request)
         case .deleteBucketSetting: Reply(204)
         case .getBucketPolicy: try await getBucketPolicy(request)
         case .putBucketPolicy: try await putBucketPolicy(request)

@@ -13,34 +13,55 @@ extension S3Application {
             throw S3Error(
                 .noSuchLifecycleConfiguration, details: [("BucketName", bucket.info.name)])
         }
-        return withTransitionMinimum(.xml(200, document))
+        var reply = Reply.xml(200, document)
+        reply.fields[.transitionMinimum] =
+            bucket.content(of: .transitionMinimum).map { String(decoding: $0, as: UTF8.self) }
+            ?? TransitionMinimum.standard.rawValue
+        return reply
     }
 
     func putBucketLifecycle(_ request: S3Request) async throws -> Reply {
         try await access.require("A lifecycle configuration")
         let bytesMax = LifecycleConfiguration.bytesMax
         let sent = try await settings(of: request, bytesMax: bytesMax)
-        let document = try LifecycleConfiguration(document: sent) { _ in
+        let lifecycle = try LifecycleConfiguration(document: sent) { _ in
             UUID().uuidString.lowercased()
-        }.document
+        }
+        let version = FeatureVersion.interoperability
+        if lifecycle.hasRuleWithoutFilter {
+            try await access.require("A lifecycle rule without a Filter", version: version)
+        }
+        let document = lifecycle.document
         guard document.count <= bytesMax else {
             throw S3Error(
                 .maxMessageLengthExceeded,
                 "With its rule ids, the document is too large: the limit is \(bytesMax) bytes.")
         }
-        try await changeDocuments(request) { _ in .put(.lifecycle, document) }
-        return withTransitionMinimum(Reply(200))
+        // Release 0.2.0 accepts the header, and reports the default.
+        let wanted = try TransitionMinimum(request.headers)
+        let minimum = await access.supports(version) ? wanted : .standard
+        try await changeDocuments(request) { bucket in
+            var change = DocumentChange.put(.lifecycle, document)
+            if minimum != .standard {
+                change.put[.transitionMinimum] = Array(minimum.rawValue.utf8)
+            } else if bucket.content(of: .transitionMinimum) != nil {
+                change.delete = [.transitionMinimum]
+            }
+            return change
+        }
+        var reply = Reply(200)
+        reply.fields[.transitionMinimum] = minimum.rawValue
+        return reply
     }
 
     func deleteBucketLifecycle(_ request: S3Request) async throws -> Reply {
-        try await deleteDocument(.lifecycle, request)
-    }
-
-    /// S3's default. It has no effect without transitions, but Terraform waits until it reads it.
-    private func withTransitionMinimum(_ reply: Reply) -> Reply {
-        var reply = reply
-        reply.fields[.transitionMinimum] = "all_storage_classes_128K"
-        return reply
+        guard try request.bucketAccess().content(of: .transitionMinimum) != nil else {
+            return try await deleteDocument(.lifecycle, request)
+        }
+        try await changeDocuments(request) { _ in
+            DocumentChange(delete: [.lifecycle, .transitionMinimum])
+        }
+        return Reply(204)
     }
 }
 

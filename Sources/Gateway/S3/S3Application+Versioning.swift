@@ -1,28 +1,38 @@
 import Core
 import HTTPTypes
+import Messages
 import ObjectStore
 import S3
 
 /// A bucket's versioning state. The catalogue reads it at each commit, so no gateway caches it.
 extension S3Application {
     func getBucketVersioning(_ request: S3Request) async throws -> Reply {
-        let settings = try await objects.settings(of: try request.bucketAccess().info)
-        let status: VersioningStatus? =
+        let bucket = try request.bucketAccess()
+        let settings = try await objects.settings(of: bucket.info)
+        let status: VersioningConfiguration.Status? =
             switch settings.versioning {
             case .unversioned: nil
             case .enabled: .enabled
             case .suspended: .suspended
             }
-        return .xml(200, VersioningStatus.document(of: status))
+        let versioning = VersioningConfiguration(
+            status: status, namesMFADelete: bucket.content(of: .mfaDelete) != nil)
+        return .xml(200, versioning.document)
     }
 
     func putBucketVersioning(_ request: S3Request) async throws -> Reply {
         try await access.require("Versioning")
-        let status = try VersioningStatus(
-            document: try await settings(of: request, bytesMax: VersioningStatus.bytesMax))
+        let wanted = try VersioningConfiguration(
+            document: try await settings(of: request, bytesMax: VersioningConfiguration.bytesMax))
         try await request.grant.checkBeforeCommit()
-        try await objects.setVersioning(
-            enabled: status == .enabled, of: try request.bucketAccess().info)
+        let bucket = try request.bucketAccess()
+        try await objects.setVersioning(enabled: wanted.status == .enabled, of: bucket.info)
+        // As in S3, it is reported once it has been named. Release 0.2.0 accepts it, and drops it.
+        if wanted.namesMFADelete, bucket.content(of: .mfaDelete) == nil,
+            await access.supports(FeatureVersion.interoperability)
+        {
+            try await changeDocuments(request) { _ in .put(.mfaDelete, Array("Disabled".utf8)) }
+        }
         return Reply(200)
     }
 }

@@ -20,8 +20,8 @@ struct S3Request {
     var authorizedBucket: BucketAccess?
     /// Of a copy.
     var source: (bucket: BucketAccess, object: CopySource)?
-    /// From the body of CreateBucket.
-    var locationConstraint: String?
+    /// The body of CreateBucket.
+    var newBucket = CreateBucketDocument()
     /// The `versionId` of an operation that takes one. It may not be a valid id.
     var versionText: String?
     /// The body of an operation whose policy conditions may ask about it.

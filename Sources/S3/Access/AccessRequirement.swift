@@ -37,6 +37,7 @@ extension S3Operation {
         case .headBucket: .init(.listBucket, on: .bucket)
         case .deleteBucket: .init(.deleteBucket, on: .bucket)
         case .getBucketSetting(let setting): .init(setting.readAction, on: .bucket)
+        case .putBucketSetting(let setting): setting.putAction.map { .init($0, on: .bucket) }
         case .deleteBucketSetting(let setting): setting.deleteAction.map { .init($0, on: .bucket) }
         case .getBucketPolicy: .init(.getBucketPolicy, on: .bucket)
         case .putBucketPolicy: .init(.putBucketPolicy, on: .bucket)
@@ -192,6 +193,19 @@ extension BucketSetting {
         case .replication: .getReplicationConfiguration
         case .requestPayment: .getBucketRequestPayment
         case .accelerate: .getAccelerateConfiguration
+        case .abac: .getBucketAbac
+        }
+    }
+
+    /// `nil` for a setting that has no document which leaves it off.
+    var putAction: PolicyAction? {
+        switch self {
+        case .location, .replication: nil
+        case .logging: .putBucketLogging
+        case .notification: .putBucketNotification
+        case .requestPayment: .putBucketRequestPayment
+        case .accelerate: .putAccelerateConfiguration
+        case .abac: .putBucketAbac
         }
     }
 

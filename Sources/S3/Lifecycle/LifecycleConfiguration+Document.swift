@@ -25,6 +25,7 @@ extension LifecycleRule {
             case .date(let date): xml.element("Date", ISODate.format(date))
             case .deleteMarker(let isOn): xml.element("ExpiredObjectDeleteMarker", isOn)
             }
+            if namesDeleteMarker { xml.element("ExpiredObjectDeleteMarker", false) }
             xml.close("Expiration")
         }
         if let noncurrent {
@@ -43,7 +44,9 @@ extension LifecycleRule {
 
 extension LifecycleFilter {
     fileprivate func write(to xml: inout XMLWriter) {
+        if form == .absent { return }
         if form != .legacy { xml.open("Filter") }
+        if hasOuterPrefix { xml.element("Prefix", "") }
         if form == .and { xml.open("And") }
         if let writtenPrefix { xml.element("Prefix", utf8: writtenPrefix) }
         for tag in tags {

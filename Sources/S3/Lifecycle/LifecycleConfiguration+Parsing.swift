@@ -57,7 +57,10 @@ extension LifecycleRule {
         default: throw S3Error(.malformedXML, "A rule's Status must be Enabled or Disabled.")
         }
         filter = try LifecycleFilter(rule: element)
-        if let child = element.child("Expiration") { expiration = try Expiration(child) }
+        if let child = element.child("Expiration") {
+            expiration = try Expiration(child)
+            namesDeleteMarker = child.children.count > 1
+        }
         if let child = element.child("NoncurrentVersionExpiration") {
             noncurrent = try NoncurrentExpiration(child)
         }
@@ -145,6 +148,12 @@ extension LifecycleFilter {
 
     fileprivate init(rule: XMLElement) throws(S3Error) {
         switch (rule.child("Filter"), rule.child("Prefix")) {
+        case (nil, nil):
+            // A prefix that lost its element must not select all objects.
+            guard rule.trimmedText.isEmpty else {
+                throw S3Error(.malformedXML, "A Rule must hold elements, and no text.")
+            }
+            form = .absent
         case (nil, .some):
             form = .legacy
             try readPrefix(in: rule)
@@ -166,11 +175,10 @@ extension LifecycleFilter {
                 throw S3Error(.malformedXML, "And must hold conditions, and nothing else.")
             }
             form = .and
+            hasOuterPrefix = filter.child("Prefix") != nil
             try readConditions(in: and)
-        default:
-            throw S3Error(
-                .malformedXML,
-                "A rule needs either a Filter or a Prefix. An empty Filter selects all objects.")
+        case (.some, .some):
+            throw S3Error(.malformedXML, "A rule has either a Filter or a Prefix, not both.")
         }
     }
 

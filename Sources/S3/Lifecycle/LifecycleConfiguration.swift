@@ -9,6 +9,28 @@ package struct LifecycleConfiguration: Equatable, Sendable {
     package static let newerVersionsMax = 100
 
     package let rules: [LifecycleRule]
+
+    /// Feature version 3 cannot parse a rule that has neither `Filter` nor `Prefix`.
+    package var hasRuleWithoutFilter: Bool { rules.contains { $0.filter.form == .absent } }
+}
+
+/// The size below which objects would not change their storage class. It has no effect here, but
+/// Terraform waits until it reads back the value that it put.
+package enum TransitionMinimum: String, Sendable {
+    case standard = "all_storage_classes_128K"
+    case variesByStorageClass = "varies_by_storage_class"
+
+    /// - Throws: `InvalidRequest`.
+    package init(_ headers: S3Headers) throws(S3Error) {
+        let text =
+            try headers.single("x-amz-transition-default-minimum-object-size")
+            ?? Self.standard.rawValue
+        guard let value = Self(rawValue: text) else {
+            throw S3Error(
+                .invalidRequest, "Invalid TransitionDefaultMinimumObjectSize found: \(text)")
+        }
+        self = value
+    }
 }
 
 package struct LifecycleRule: Equatable, Sendable {
@@ -30,6 +52,8 @@ package struct LifecycleRule: Equatable, Sendable {
     package var isEnabled: Bool
     package var filter: LifecycleFilter
     package var expiration: Expiration?
+    /// `ExpiredObjectDeleteMarker` was written as `false` beside days or a date.
+    var namesDeleteMarker = false
     package var noncurrent: NoncurrentExpiration?
     /// `AbortIncompleteMultipartUpload`.
     package var abortDays: Int?
@@ -39,6 +63,8 @@ package struct LifecycleRule: Equatable, Sendable {
 package struct LifecycleFilter: Equatable, Sendable {
     /// How it was written. Tools compare what they get with what they put.
     enum Form: Equatable, Sendable {
+        /// Neither `Filter` nor `Prefix`: the rule applies to all objects.
+        case absent
         /// `Prefix` directly in the rule.
         case legacy
         case single
@@ -46,6 +72,8 @@ package struct LifecycleFilter: Equatable, Sendable {
     }
 
     var form = Form.single
+    /// An empty `Prefix` was written beside `And`.
+    var hasOuterPrefix = false
     var writtenPrefix: [UInt8]?
     package var tags: [TagSet.Tag] = []
     /// Both exclusive.

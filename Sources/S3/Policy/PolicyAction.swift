@@ -19,8 +19,10 @@ package enum PolicyAction: UInt8, CaseIterable, Sendable {
     case getBucketObjectLockConfiguration, putBucketObjectLockConfiguration
     case getReplicationConfiguration, putReplicationConfiguration
     case getEncryptionConfiguration, putEncryptionConfiguration
-    case getBucketLogging, getBucketNotification
-    case getBucketRequestPayment, getAccelerateConfiguration
+    case getBucketLogging, putBucketLogging, getBucketNotification, putBucketNotification
+    case getBucketRequestPayment, putBucketRequestPayment
+    case getAccelerateConfiguration, putAccelerateConfiguration
+    case getBucketAbac, putBucketAbac, tagResource
 
     // On an object: `getObject` and all that follow.
     case getObject, putObject, deleteObject, getObjectAcl, putObjectAcl, getObjectAttributes

@@ -10,9 +10,14 @@ extension TagSet {
         guard let set = root.child("TagSet") else {
             throw S3Error(.malformedXML, "Tagging has no TagSet.")
         }
-        try set.expect(repeated: ["Tag"])
+        try self.init(list: set, of: scope)
+    }
+
+    /// - Parameter list: The parent of the `Tag` elements.
+    init(list: XMLElement, of scope: Scope) throws(S3Error) {
+        try list.expect(repeated: ["Tag"])
         var tags: [Tag] = []
-        for element in set.children {
+        for element in list.children {
             try element.expect(leaves: ["Key", "Value"])
             guard let key = element.text(of: "Key"), let value = element.text(of: "Value") else {
                 throw S3Error(.malformedXML, "A Tag needs a Key and a Value.")

@@ -198,8 +198,8 @@ private func feedChunked(_ input: [UInt8]) {
 private func feedXML(_ input: [UInt8]) {
     let requests: [([UInt8]) throws -> Void] = [
         { _ = try DeleteDocument($0) }, { _ = try CompleteDocument($0) },
-        { _ = try CreateBucketDocument.locationConstraint($0) },
-        { _ = try VersioningStatus(document: $0) },
+        { _ = try CreateBucketDocument($0) },
+        { _ = try VersioningConfiguration(document: $0) },
     ]
     for request in requests { try? request(input) }
     guard let root = try? XMLReader.read(input) else { return }
