@@ -158,7 +158,9 @@ let package = Package(
         .target(name: "CTasks", dependencies: ["CCore"]),
         // Of the program alone: it changes with each commit, and what needs it is built anew.
         .target(name: "CBuild", cSettings: commit),
-        .target(name: "CConsole", exclude: ["Assets", "biome.json", "tsconfig.json"]),
+        .target(
+            name: "CConsole", exclude: ["Assets", "biome.json", "tsconfig.json"],
+            linkerSettings: [.linkedLibrary("z")]),
         .target(name: "CSQLite", linkerSettings: [.linkedLibrary("sqlite3")]),
         .systemLibrary(
             name: "CLibCrypto", pkgConfig: "libcrypto", providers: [.apt(["libssl-dev"])]),

@@ -11,3 +11,7 @@ typedef struct {
 
 /// All files, which last as long as the process.
 const dst_console_asset *_Nonnull dst_console_assets(size_t *_Nonnull count);
+
+/// Compresses a file into `output`, which holds `asset->length` bytes. Returns the length, or 0 if
+/// the result does not fit or zlib has no memory.
+size_t dst_console_gzip(const dst_console_asset *_Nonnull asset, unsigned char *_Nonnull output);

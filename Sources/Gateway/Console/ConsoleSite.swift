@@ -17,9 +17,21 @@ enum ConsoleSite {
         + "script-src http://*:*/-/console/ https://*:*/-/console/; "
         + "style-src http://*:*/-/console/ https://*:*/-/console/"
 
-    private struct File {
-        let fields: HTTPFields
+    /// A file in one content coding, with an ETag of its own.
+    private struct Representation {
+        var fields: HTTPFields
         let bytes: ByteBuffer
+
+        init(name: String, bytes: [UInt8]) {
+            fields = ConsoleSite.fields(name: name, bytes: bytes)
+            self.bytes = ByteBuffer(bytes: bytes)
+        }
+    }
+
+    private struct File {
+        let identity: Representation
+        /// `nil` if it would be larger.
+        let gzip: Representation?
     }
 
     private static let types: [Substring: String] = [
@@ -27,7 +39,7 @@ enum ConsoleSite {
         "css": "text/css; charset=utf-8", "svg": "image/svg+xml",
     ]
 
-    /// By request path.
+    /// By request path. Compressed once, at the first request.
     private static let files: [String: File] = {
         var count = 0
         let assets = dst_console_assets(&count)
@@ -36,10 +48,20 @@ enum ConsoleSite {
             let name = String(cString: asset.path)
             let bytes = Array(UnsafeBufferPointer(start: asset.bytes, count: asset.length))
             files["\(path)/\(name == "index.html" ? "" : name)"] = File(
-                fields: fields(name: name, bytes: bytes), bytes: ByteBuffer(bytes: bytes))
+                identity: Representation(name: name, bytes: bytes), gzip: gzip(asset, name: name))
         }
         return files
     }()
+
+    private static func gzip(_ asset: dst_console_asset, name: String) -> Representation? {
+        var asset = asset
+        var bytes = [UInt8](repeating: 0, count: asset.length)
+        let length = dst_console_gzip(&asset, &bytes)
+        guard length > 0 else { return nil }
+        var compressed = Representation(name: name, bytes: Array(bytes.prefix(length)))
+        compressed.fields[.contentEncoding] = "gzip"
+        return compressed
+    }
 
     private static func fields(name: String, bytes: [UInt8]) -> HTTPFields {
         guard let type = name.split(separator: ".").last.flatMap({ types[$0] }),
@@ -48,7 +70,7 @@ enum ConsoleSite {
         else { preconditionFailure("scripts/embed-console admits only known types: \(name)") }
         let tag = Hex.encode(Digest.of(bytes, .sha256).prefix(16))
         return [
-            .contentType: type, .eTag: "\"\(tag)\"",
+            .contentType: type, .eTag: "\"\(tag)\"", .vary: "Accept-Encoding",
             // Revalidated on every load, so that an upgrade never mixes with cached files.
             .cacheControl: "no-cache", .contentSecurityPolicy: policy,
             .xContentTypeOptions: "nosniff", .crossOriginResourcePolicy: "same-origin",
@@ -75,14 +97,35 @@ enum ConsoleSite {
         } else if head.path == path {
             reply = Reply(302, fields: [.location: path + "/"])
         } else if let file = files[head.path] {
-            if head.headers["if-none-match"] == file.fields[.eTag] {
-                return Reply(304, fields: file.fields)
-            }
-            reply = Reply(200, fields: file.fields, body: .bytes(file.bytes))
+            reply = negotiate(file, head.headers)
+            if reply.status == 304 { return reply }
         } else {
             reply = .text(404, "The console has no such file. It is at \(path)/.\n")
         }
         if head.method == "HEAD" { reply.body = .omitted(length: reply.contentLength ?? 0) }
         return reply
+    }
+
+    private static func negotiate(_ file: File, _ headers: S3Headers) -> Reply {
+        let accepted = AcceptedEncodings(list("accept-encoding", in: headers))
+        let compressed = accepted.prefersGzip ? file.gzip : nil
+        guard compressed != nil || accepted.allowsIdentity else {
+            return .text(406, "Accept-Encoding excludes every encoding of this file.\n")
+        }
+        var chosen = compressed ?? file.identity
+        // The comparison is weak: proxies add `W/` to the ETag of a response that they recompress.
+        let isCached = list("if-none-match", in: headers).contains { tag in
+            let strong = tag.hasPrefix("W/") ? String(tag.dropFirst(2)) : tag
+            return tag == "*" || strong == chosen.fields[.eTag]
+        }
+        guard isCached else { return Reply(200, fields: chosen.fields, body: .bytes(chosen.bytes)) }
+        chosen.fields[.contentEncoding] = nil
+        return Reply(304, fields: chosen.fields)
+    }
+
+    /// The comma-separated elements of all fields with that name, without white space.
+    private static func list(_ name: String, in headers: S3Headers) -> [String] {
+        let text = headers.filter { $0.name == name }.map(\.value).joined(separator: ",")
+        return text.split(separator: ",").map { String($0).filter { !$0.isWhitespace } }
     }
 }
