@@ -85,7 +85,8 @@ struct AdminUsers: AdminRoute {
                 throw S3Error(
                     .invalidRequest,
                     "An e-mail address must be local@domain, in at most \(EmailAddress.bytesMax) "
-                        + "ASCII characters without spaces, commas, quotes or angle brackets.")
+                        + "ASCII characters without spaces, commas, quotes or angle brackets.",
+                    reason: .invalidEmail)
             }
             command.email = normalized
         }
@@ -104,9 +105,23 @@ struct AdminUsers: AdminRoute {
             throw S3Error(.invalidRequest, "The built-in user cannot be changed.")
         }
         try await context.require(FeatureVersion.recovery, for: "A user")
-        let revision = try await context.system.propose(command)
+        let result = try await context.system.result(of: command)
+        if result.failure == .preconditionFailed, case .createUser(let user) = command {
+            throw S3Error(
+                .invalidRequest, "Nothing was changed: \(result.detail).",
+                reason: conflict(of: user))
+        }
+        try AdminCatalogue.check(result.failure, result.detail)
         context.logger.notice(message, metadata: ["user": "\(name)"])
-        try await context.waitUntilInEffect(revision)
+        try await context.waitUntilInEffect(result.revision)
+    }
+
+    /// The catalogue has one failure code for the three, and checks them in this order.
+    private func conflict(of new: ProtoCreateUser) -> ErrorReason {
+        let (users, name) = (context.follower.state.users.values, new.name.lowercased())
+        if users.contains(where: { $0.name.lowercased() == name }) { return .userExists }
+        let isTaken = !new.email.isEmpty && users.contains { $0.email == new.email }
+        return isTaken ? .emailInUse : .nameOfDeletedUser
     }
 
     private static func check(_ name: String) throws(S3Error) {

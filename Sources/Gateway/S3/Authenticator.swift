@@ -167,15 +167,18 @@ struct Authenticator: Sendable {
     private func check(_ entry: AccessKeys.Entry, _ session: Identity.Session?) throws(S3Error) {
         guard entry.isEnabled else {
             let subject = entry.isUserDisabled ? "The user of this access key" : "This access key"
-            throw S3Error(.accessDenied, "\(subject) is disabled.")
+            throw S3Error(
+                .accessDenied, "\(subject) is disabled.",
+                reason: entry.isUserDisabled ? .userDisabled : .accessKeyDisabled)
         }
         if entry.expiresMilliseconds != 0, clocks.wall.milliseconds >= entry.expiresMilliseconds {
-            throw S3Error(.accessDenied, "This access key has expired.")
+            throw S3Error(.accessDenied, "This access key has expired.", reason: .accessKeyExpired)
         }
         if let session, session.generation != entry.sessionGeneration {
             throw S3Error(
                 .accessDenied,
-                "These temporary credentials ended when their access key was disabled or expired.")
+                "These temporary credentials ended when their access key was disabled or expired.",
+                reason: .sessionRevoked)
         }
     }
 }
