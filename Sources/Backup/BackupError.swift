@@ -25,6 +25,8 @@ package enum BackupError: Error, Equatable, Sendable {
     case sameCluster(location: String)
     /// The cluster did not deliver the backup.
     case source(String)
+    /// The cluster no longer records the backup as running.
+    case leaseEnded
     /// The files are complete, but the cluster did not confirm that it recorded them.
     case unrecorded(location: String, reason: String)
 }
@@ -60,6 +62,7 @@ extension BackupError: CustomStringConvertible {
         case .sameCluster(let location):
             "\(location) is a bucket of this same cluster, so the backup would be lost together "
                 + "with the catalogue; use a directory or another S3 service"
+        case .leaseEnded: "the backup was cancelled, or its lease expired"
         case .unrecorded(let location, let reason):
             "the backup at \(location) is complete, but the cluster may not have recorded it "
                 + "(\(reason)), so its chunks may not be pinned; create another backup"

@@ -7,6 +7,7 @@ package protocol BackupSource: Sendable {
     func hasObject(bucket: String, key: String) async throws -> Bool
     /// Pins the chunks and produces the backup. Stops at the first error of `emit`.
     func stream(_ emit: @escaping @Sendable (BackupEvent) async throws -> Void) async throws
+    /// - Throws: ``BackupError/leaseEnded`` if the writer must stop.
     func renewLease() async throws
     func complete(bytes: Int) async throws
     /// Releases the lease and the pin.
@@ -59,21 +60,30 @@ package struct BackupJob: Sendable {
     }
 
     private func writeWhileRenewing() async throws -> BackupManifest {
-        try await withThrowingTaskGroup(of: Void.self) { group in
-            group.addTask { try await renewLease() }
+        try await withThrowingTaskGroup(of: BackupManifest.self) { group in
+            group.addTask {
+                try await renewLeaseUntilItEnds()
+                throw BackupError.leaseEnded
+            }
+            group.addTask {
+                await removeLeftovers()
+                try await probe()
+                try await source.stream { try await writer.accept($0) }
+                return try await writer.finish()
+            }
             defer { group.cancelAll() }
-            await removeLeftovers()
-            try await probe()
-            try await source.stream { try await writer.accept($0) }
-            return try await writer.finish()
+            guard let manifest = try await group.next() else { throw CancellationError() }
+            return manifest
         }
     }
 
-    private func renewLease() async throws {
+    private func renewLeaseUntilItEnds() async throws {
         while true {
             try await Task.sleep(for: BackupLimits.leaseRenewal)
             do {
                 try await source.renewLease()
+            } catch BackupError.leaseEnded {
+                return
             } catch {
                 try Task.checkCancellation()
                 warn("cannot renew the backup's lease", error)

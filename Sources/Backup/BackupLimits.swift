@@ -27,6 +27,11 @@ package enum BackupLimits {
     /// Doubles after each attempt.
     static let retryPause = Duration.milliseconds(400)
 
+    /// For one operation on a directory target.
+    static let fileCallTimeout = Duration.seconds(30)
+    /// The same after a cancellation: a healthy target finishes, so its files can be removed.
+    static let cancelledFileCallTimeout = Duration.seconds(2)
+
     /// For each step that ends a backup.
     static let cleanUpTimeout = Duration.seconds(15)
     /// How often the writer of a backup renews its lease.

@@ -5,22 +5,28 @@ import NIOCore
 /// Backups in a directory of this machine. Only the owner can read what it creates.
 struct DirectoryTarget: BackupTarget {
     let path: String
+    private let thread: DirectoryThread
+
+    init(path: String, timeout: Duration = BackupLimits.fileCallTimeout) {
+        self.path = path
+        thread = DirectoryThread(path: path, timeout: timeout)
+    }
 
     var location: BackupLocation { .directory(path) }
 
     func list(_ directory: String) async throws -> TargetListing {
         let path = location.path(of: directory)
-        return try await LocalFile.thread.run { try Self.list(at: path) }
+        return try await thread.run { try Self.list(at: path) }
     }
 
     func read(_ name: String, _ range: Range<Int>) async throws -> [UInt8] {
         let path = location.path(of: name)
-        return try await LocalFile.thread.run { try LocalFile.reading(path).read(range) }
+        return try await thread.run { try LocalFile.reading(path).read(range) }
     }
 
     func create(_ name: String, bytes: Int) async throws -> any TargetUpload {
         let path = location.path(of: name)
-        return try await LocalFile.thread.run {
+        return try await thread.run {
             let directory = Self.parent(of: path)
             try Self.createDirectory(directory)
             // Other programs on the same disk must not run out of space for a backup that fails.
@@ -30,13 +36,14 @@ struct DirectoryTarget: BackupTarget {
             {
                 throw BackupError.full(location: self.path)
             }
-            return Upload(path: path, file: try LocalFile.creating(path))
+            return Upload(
+                path: path, file: try LocalFile.creating(path, closingOn: thread), thread: thread)
         }
     }
 
     func write(_ name: String, _ bytes: [UInt8]) async throws {
         let path = location.path(of: name)
-        try await LocalFile.thread.run {
+        try await thread.run {
             try Self.createDirectory(Self.parent(of: path))
             do throws(DurableFileError) {
                 try DurableFile.replace(path, with: bytes)
@@ -48,12 +55,12 @@ struct DirectoryTarget: BackupTarget {
 
     func remove(_ name: String) async throws {
         let path = location.path(of: name)
-        try await LocalFile.thread.run { try LocalFile.remove(path) }
+        try await thread.run { try LocalFile.remove(path) }
     }
 
     func removeDirectory(_ name: String) async throws {
         let path = location.path(of: name)
-        try await LocalFile.thread.run {
+        try await thread.run {
             guard rmdir(path) == 0 || errno == ENOENT || errno == ENOTEMPTY else {
                 throw LocalFile.failure(path)
             }
@@ -106,20 +113,21 @@ struct DirectoryTarget: BackupTarget {
     private struct Upload: TargetUpload {
         let path: String
         let file: LocalFile
+        let thread: DirectoryThread
 
         func append(_ bytes: ByteBuffer) async throws {
-            try await LocalFile.thread.run {
+            try await thread.run {
                 try bytes.withUnsafeReadableBytes { try file.append($0) }
             }
         }
 
         func finish() async throws {
-            try await LocalFile.thread.run {
+            try await thread.run {
                 try file.sync()
                 try LocalFile.syncDirectory(DirectoryTarget.parent(of: path))
             }
         }
 
-        func abort() async throws { try await LocalFile.thread.run { try LocalFile.remove(path) } }
+        func abort() async throws { try await thread.run { try LocalFile.remove(path) } }
     }
 }

@@ -3,28 +3,37 @@ import Foundation
 
 /// An open file on this machine, closed with its last reference. All calls block.
 final class LocalFile: Sendable {
-    /// Runs the blocking calls of all backups in the process.
+    /// Runs the blocking calls on the files that a restore extracts.
     static let thread = DiskThread(name: "backup-files", jobCountMax: 64)
 
     private let path: String
     private let descriptor: Int32
+    private let closer: DirectoryThread?
 
-    private init(_ path: String, flags: Int32) throws(BackupError) {
+    private init(_ path: String, flags: Int32, closer: DirectoryThread? = nil) throws(BackupError) {
         let descriptor = open(path, flags | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw Self.failure(path) }
         self.path = path
         self.descriptor = descriptor
+        self.closer = closer
     }
 
-    deinit { close(descriptor) }
+    deinit {
+        let descriptor = descriptor
+        if closer?.offer({ close(descriptor) }) != true { close(descriptor) }
+    }
 
     static func reading(_ path: String) throws(BackupError) -> LocalFile {
         try LocalFile(path, flags: O_RDONLY)
     }
 
     /// Fails if the file exists.
-    static func creating(_ path: String) throws(BackupError) -> LocalFile {
-        try LocalFile(path, flags: O_WRONLY | O_CREAT | O_EXCL)
+    ///
+    /// - Parameter thread: Closing flushes a file on a network file system, so it can hang too.
+    static func creating(_ path: String, closingOn thread: DirectoryThread? = nil)
+        throws(BackupError) -> LocalFile
+    {
+        try LocalFile(path, flags: O_WRONLY | O_CREAT | O_EXCL, closer: thread)
     }
 
     static func failure(_ path: String, code: Int32 = errno) -> BackupError {

@@ -37,7 +37,7 @@ struct BackupProducer: BackupSource {
     }
 
     func renewLease() async throws {
-        try await plainly { _ = try await records.change(record.id, .renewLease(true)) }
+        guard try await changeRunning(.renewLease(true)) else { throw BackupError.leaseEnded }
     }
 
     func complete(bytes: Int) async throws {
@@ -45,7 +45,18 @@ struct BackupProducer: BackupSource {
     }
 
     func fail(reason: String) async throws {
-        try await plainly { _ = try await records.change(record.id, .fail(Self.shortened(reason))) }
+        _ = try await changeRunning(.fail(Self.shortened(reason)))
+    }
+
+    /// - Returns: `false` if the backup has already ended, as after a cancellation.
+    private func changeRunning(_ change: ProtoChangeBackup.OneOf_Change) async throws -> Bool {
+        do {
+            try await records.change(record.id, change)
+            return true
+        } catch let error as S3Error {
+            if error.code == .conditionalRequestConflict { return false }
+            throw BackupError.source(error.message)
+        }
     }
 
     static func shortened(_ reason: String) -> String {

@@ -32,7 +32,10 @@ struct AdminBackupSource: BackupSource {
                 else { throw BackupError.source("\(client.endpoint) is not a dstorage gateway") }
                 return Self(client: client, id: try BackupID(parsing: record.id), record: record)
             }
-            if !hasWaited { Terminal.complain("waiting for another backup to finish") }
+            if !hasWaited {
+                Terminal.complain(
+                    "waiting for another backup to finish; `dstnode backup cancel` ends it")
+            }
             hasWaited = true
             try await Task.sleep(for: .milliseconds(500))
         }
@@ -57,7 +60,9 @@ struct AdminBackupSource: BackupSource {
     }
 
     func renewLease() async throws {
-        try Self.check(try await client.send("POST", path + "/renew"), of: client)
+        let response = try await client.send("POST", path + "/renew")
+        if response.status == 409 { throw BackupError.leaseEnded }
+        try Self.check(response, of: client)
     }
 
     func complete(bytes: Int) async throws {
@@ -68,6 +73,11 @@ struct AdminBackupSource: BackupSource {
         let response = try await finish(BackupOutcome(failure: String(reason.prefix(1000))))
         // The gateway ends the backup itself when its stream breaks.
         if response.status != 409 { try Self.check(response, of: client) }
+    }
+
+    /// Ends the lease of a backup that another process writes.
+    func cancel() async throws {
+        try Self.check(try await finish(BackupOutcome(failure: "it was cancelled")), of: client)
     }
 
     private func finish(_ outcome: BackupOutcome) async throws -> SignedClient.Response {

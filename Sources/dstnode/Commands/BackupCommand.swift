@@ -21,7 +21,9 @@ struct BackupCommand: AsyncParsableCommand {
             cloud instance, s3:// without these settings, gs://BUCKET/PREFIX and \
             https://ACCOUNT.blob.core.windows.net/CONTAINER/PREFIX use the instance's identity.
             """,
-        subcommands: [Create.self, List.self, Verify.self, Delete.self, EndSchedule.self])
+        subcommands: [
+            Create.self, List.self, Verify.self, Cancel.self, Delete.self, EndSchedule.self,
+        ])
 
     /// The S3 settings and `ENCRYPTION_KEY`, from the environment or the file in `DST_CONFIG`.
     static func access() throws -> NodeConfiguration.BackupAccess {
@@ -120,6 +122,38 @@ struct BackupCommand: AsyncParsableCommand {
         }
     }
 
+    struct Cancel: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "End the backup that is in progress, and release its pin.",
+            discussion: """
+                Another backup can begin at once. The writer stops when it next renews its lease, \
+                and removes its files. A scheduled backup counts as failed and is retried.
+                """)
+
+        @Argument(help: "The backup's ID. Default: the one in progress.") var id: String?
+        @Flag(help: "Print JSON.")
+        var json = false
+        @OptionGroup var options: ClientOptions
+
+        func run() async throws { try await reporting { try await cancel() } }
+
+        private func cancel() async throws {
+            let wanted = try id.map { "\(try BackupID(parsing: $0))" }
+            let client = try options.client()
+            let running = try await client.jsonOfNewRoute(
+                "GET", AdminPaths.backups, as: BackupList.self
+            ).backups.first { $0.state == "running" && (wanted == nil || $0.id == wanted) }
+            guard let running else {
+                throw CommandFailure(
+                    wanted.map { "backup \($0) is not in progress" } ?? "no backup is in progress")
+            }
+            let id = try BackupID(parsing: running.id)
+            try await AdminBackupSource(client: client, id: id, record: running).cancel()
+            if json { return try Terminal.sayJSON(["id": id]) }
+            Terminal.say("backup \(id) cancelled")
+        }
+    }
+
     struct Delete: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Delete a backup's files and its record, and release its pin.")
@@ -152,7 +186,9 @@ struct BackupCommand: AsyncParsableCommand {
                 "GET", AdminPaths.backups, as: BackupList.self
             ).backups.first { $0.id == "\(id)" }
             guard record?.state != "running" else {
-                throw CommandFailure("backup \(id) is in progress; nothing was deleted")
+                throw CommandFailure(
+                    "backup \(id) is in progress; nothing was deleted. "
+                        + "End it with `dstnode backup cancel`")
             }
             guard let place = from ?? record?.target else {
                 throw CommandFailure(
