@@ -110,8 +110,15 @@ extension RangeChange {
         for chunk in body.chunked.chunks {
             if let id = ChunkID(bytes: chunk.id), Int64(id.born) < fence {
                 let seconds = fence - Int64(id.born)
-                return RangeResult(
-                    .chunkTooOld, "chunk \(id) was born \(seconds) s before the fence")
+                var result = ProtoRangeResult()
+                result.failure = .chunkTooOld
+                result.detail = "chunk \(id) was born \(seconds) s before the fence"
+                if writer.rules >= FeatureVersion.interoperability, clocks.leader > 0,
+                    fence * 1000 > clocks.leader
+                {
+                    result.futureFenceS = UInt32(clamping: fence)
+                }
+                return RangeResult(result)
             }
         }
         return nil

@@ -7,6 +7,9 @@ import Messages
 struct RangeChange {
     let writer: StoreWriter
     let clocks: CommandClocks
+    /// ``time``, or later if the command was postdated. Garbage is queued at this time, so that a
+    /// clock that is behind does not shorten the grace period.
+    let ledgerTime: Int64
     /// Bits of the command's id, for the ids of new versions.
     let random: UInt64
 
@@ -51,7 +54,7 @@ struct RangeChange {
             let end = min(chunks.count, start + rowBytes)
             try connection.statement(
                 "INSERT INTO garbage (row, queued, chunks) VALUES (?1, ?2, ?3)"
-            ).bind(1, writer.registers.next(.lastRow)).bind(2, time)
+            ).bind(1, writer.registers.next(.lastRow)).bind(2, ledgerTime)
                 .bind(3, Array(chunks[start..<end])).run()
             writer.registers[.garbageCount] += 1
             start = end
@@ -62,7 +65,7 @@ struct RangeChange {
     func queueGarbage(upload: Data) throws(SQLiteError) {
         try countPinned(partsOf: upload, 0...Int64(Limits.partCountMax))
         try connection.statement("INSERT INTO garbage (row, queued, upload) VALUES (?1, ?2, ?3)")
-            .bind(1, writer.registers.next(.lastRow)).bind(2, time).bind(3, upload).run()
+            .bind(1, writer.registers.next(.lastRow)).bind(2, ledgerTime).bind(3, upload).run()
         writer.registers[.garbageCount] += 1
     }
 

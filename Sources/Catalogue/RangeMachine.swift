@@ -50,7 +50,10 @@ struct RangeMachine: StoreMachine {
     ) throws(SQLiteError) -> RangeResult {
         let leaderTime = min(max(0, envelope.leaderTimeMs), CatalogueLimits.timeMillisecondsMax)
         let change = RangeChange(
-            writer: writer, clocks: CommandClocks(proposer: envelope.timeMs, leader: leaderTime),
+            writer: writer,
+            clocks: CommandClocks(
+                proposer: envelope.proposerTime(rules: writer.rules), leader: leaderTime),
+            ledgerTime: envelope.timeMs,
             random: envelope.id.withUnsafeBytes {
                 UInt64(bigEndian: $0.loadUnaligned(fromByteOffset: 8, as: UInt64.self))
             })
@@ -92,6 +95,14 @@ struct RangeMachine: StoreMachine {
             return RangeReader.failure(.invalidCommand, "the question cannot be decoded")
         }
         return try RangeReader(connection: connection).answer(kind)
+    }
+}
+
+extension ProtoRangeCommand {
+    /// The proposer's clock, even if the command was postdated for the ledger.
+    fileprivate func proposerTime(rules: Int) -> Int64 {
+        guard rules >= FeatureVersion.interoperability else { return timeMs }
+        return timeMs - min(max(0, postdatedMs), timeMs)
     }
 }
 
@@ -163,7 +174,7 @@ struct RangeResult {
         default: return RangeResult(message)
         }
         if rules >= FeatureVersion.recovery { head.complete(with: message, tags: tags) }
-        if head.modifiedMs == 0 { head.modifiedMs = command.timeMs }
+        if head.modifiedMs == 0 { head.modifiedMs = command.proposerTime(rules: rules) }
         return RangeResult(message, head: encode(head))
     }
 }

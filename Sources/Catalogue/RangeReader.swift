@@ -172,6 +172,7 @@ struct RangeReader {
         usage.uploadCount = try read(.uploadCount)
         usage.garbageCount = try read(.garbageCount)
         usage.repairCount = try read(.repairCount)
+        usage.sweepFenceS = UInt32(clamping: try read(.sweepFence))
         usage.isCounting = try read(.isCountingUsage) != 0
         return Self.bytes { $0.usage = usage }
     }

@@ -5,6 +5,8 @@ import SwiftProtobuf
 package protocol CatalogueCommand: SwiftProtobuf.Message {
     /// Milliseconds since 1970, by the clock of who proposes.
     var timeMs: Int64 { get set }
+    /// Moves ``timeMs`` ahead.
+    mutating func postdate(to time: Int64)
 }
 
 package protocol CatalogueResult: SwiftProtobuf.Message {
@@ -12,8 +14,18 @@ package protocol CatalogueResult: SwiftProtobuf.Message {
     var forgottenBeforeMs: Int64 { get }
 }
 
-extension ProtoRangeCommand: CatalogueCommand {}
-extension ProtoSystemCommand: CatalogueCommand {}
+extension ProtoRangeCommand: CatalogueCommand {
+    /// Keeps the proposer's real time, which object lock depends on.
+    package mutating func postdate(to time: Int64) {
+        postdatedMs += time - timeMs
+        timeMs = time
+    }
+}
+
+extension ProtoSystemCommand: CatalogueCommand {
+    package mutating func postdate(to time: Int64) { timeMs = time }
+}
+
 extension ProtoRangeResult: CatalogueResult {}
 extension ProtoSystemResult: CatalogueResult {}
 
@@ -32,7 +44,7 @@ extension CatalogueCommand {
         }
         var command = self
         // Not all the same: what is to be forgotten next are those of the least time.
-        command.timeMs = result.forgottenBeforeMs + timeMs % Self.renewalMilliseconds
+        command.postdate(to: result.forgottenBeforeMs + timeMs % Self.renewalMilliseconds)
         return command
     }
 }

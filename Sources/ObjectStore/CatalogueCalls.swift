@@ -39,6 +39,10 @@ extension ObjectService {
         } catch {
             throw ObjectStoreError(error)
         }
+        if result.futureFenceS > 0 {
+            writer.writing.chunkClock.advance(toFence: result.futureFenceS)
+            throw .slowDown(ObjectStoreError.fenceAdopted)
+        }
         if result.failure == .preconditionFailed { throw conditions.failure }
         if let error = ObjectStoreError(result.failure, detail: result.detail) { throw error }
         return result
@@ -169,7 +173,7 @@ extension ObjectStoreError {
         case .objectLocked: self = .objectLocked(detail)
         case .lockNotEnabled: self = .objectLockNotEnabled
         case .invalidBucketState: self = .invalidBucketState(detail)
-        case .clockAhead: self = .slowDown("this gateway's clock is ahead of the range leader's")
+        case .clockAhead: self = .slowDown(Self.clockAhead)
         case .noSuchUpload: self = .noSuchUpload
         case .preconditionFailed: self = .preconditionFailed(condition: detail)
         case .invalidPart: self = .invalidPart(number: Self.partNumber(in: detail))
@@ -182,9 +186,7 @@ extension ObjectStoreError {
         case .quotaExceeded: self = .quotaExceeded(detail)
         case .tooMany: self = .slowDown("catalogue limit reached: \(detail)")
         case .chunkTooOld:
-            self = .slowDown(
-                "storing the bytes took longer than SWEEP_AGE, or this gateway's clock is behind: "
-                    + detail)
+            self = .slowDown("\(Self.chunkTooOld): \(detail)")
         case .noSuchAccessKey, .staleEpoch, .noSuchNode, .duplicateNodeLabel, .noSuchJoinToken:
             self = .damaged("unexpected catalogue error \(failure.rawValue) for an object request")
         case .commandTooOld:

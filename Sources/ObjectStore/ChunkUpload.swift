@@ -9,6 +9,7 @@ struct ChunkWriting: Sendable {
     let random: Randomness
     let avoided: AvoidedNodes
     let watch: WriteWatch
+    let chunkClock = ChunkClock()
 
     /// Nothing will name these chunks: one message a node.
     func discard(_ unnamed: [(id: ChunkID, nodes: [NodeID])]) {
@@ -70,7 +71,8 @@ struct ChunkUpload {
                     : "no partition has a write quorum of storage nodes that accept writes")
         }
         let chunk = ChunkID(
-            partition: choice.partition, born: writing.clocks.wall, using: &random)
+            partition: choice.partition,
+            born: writing.chunkClock.creationTime(at: writing.clocks.wall), using: &random)
         let fanOut = ChunkFanOut(
             of: chunk, choice: choice, clocks: writing.clocks, avoided: writing.avoided)
         writing.watch.add(fanOut)

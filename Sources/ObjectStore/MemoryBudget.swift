@@ -119,7 +119,7 @@ package final class MemoryBudget: Sendable {
         guard await waitForRoom(bytes, isLarge: isLarge) else {
             if Mutation.isOn(.refusedKeepsMemory) { state.withLock { $0.usedBytes += bytes } }
             if !Task.isCancelled { state.withLock { $0.refusals += 1 } }
-            throw .slowDown("all memory for requests is in use: see GATEWAY_MEMORY")
+            throw .slowDown(ObjectStoreError.memoryInUse)
         }
         return Reservation(budget: self, bytes: bytes, isLarge: isLarge)
     }

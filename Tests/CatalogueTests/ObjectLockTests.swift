@@ -142,4 +142,31 @@ struct ObjectLockTests {
         #expect(failures.allSatisfy { $0 == ProtoCatalogueFailure.none })
         #expect(try bucket.page().versions.isEmpty)
     }
+
+    @Test func `a postdated command is judged by its proposer's real clock`() throws {
+        try bucket.lock(default: .with { ($0.mode, $0.days) = (.compliance, 1) })
+        func postdated(_ command: ProtoRangeCommand, leaderAhead: Int64 = 0) throws
+            -> ProtoRangeResult
+        {
+            var command = command
+            command.leaderTimeMs = command.timeMs + leaderAhead
+            command.postdatedMs = 9 * day
+            command.timeMs += 9 * day
+            return try bucket.store.apply(command)
+        }
+        #expect(try postdated(bucket.make.put("k")).failure == .clockAhead)
+        try bucket.apply(bucket.make.raiseRules(to: FeatureVersion.interoperability))
+        let put = bucket.make.put("k")
+        let written = try postdated(put)
+        #expect(written.head.retention.untilMs == put.timeMs + day)
+        #expect(try postdated(put) == written)
+        let delete = bucket.make.range {
+            $0.deleteVersions.bucket = 1
+            $0.deleteVersions.targets = [
+                .with { ($0.key, $0.version) = (Data("k".utf8), written.version) }
+            ]
+        }
+        #expect(
+            try postdated(delete, leaderAhead: 9 * day).outcomes.map(\.failure) == [.objectLocked])
+    }
 }

@@ -58,9 +58,11 @@ struct GarbageWorker: Sendable {
     /// long, as where coordinators start anew more often than that.
     ///
     /// - Parameter fence: Of the range's sweep, in seconds: SWEEP_AGE before the earlier of two
-    ///   clocks. A gateway whose clock is behind by so much can overwrite nothing.
+    ///   clocks. A gateway whose clock is behind by so much can overwrite nothing. A fence
+    ///   in the future comes from clocks that were corrected since, and proves nothing.
     private func isOld(_ row: ProtoGarbageRow, by fence: UInt32) -> Bool {
-        row.queuedMs < Int64(fence) * 1000 - graceMilliseconds
+        let fence = Int64(fence) * 1000
+        return fence <= clocks.wall.milliseconds && row.queuedMs < fence - graceMilliseconds
     }
 
     /// Looks at the end of the queue now and then, as far as it is applied here.

@@ -36,9 +36,17 @@ struct LostBody: Sendable {
         }
     }
 
-    /// Whether all of its chunks were begun before `time`.
-    func precedes(_ time: WallTime) -> Bool {
-        written < time && chunks.allSatisfy { Int64($0.id.born) * 1000 < time.milliseconds }
+    private static let clockSkewMillisecondsMax: Int64 = 15 * 60_000
+
+    /// Whether all of its chunks were begun before `time`. A creation time in the future is that
+    /// of the sweep fence (``ChunkClock``), and is ignored.
+    func precedes(_ time: WallTime, now: WallTime) -> Bool {
+        let future = now.milliseconds + Self.clockSkewMillisecondsMax
+        return written < time
+            && chunks.allSatisfy {
+                let created = Int64($0.id.born) * 1000
+                return created < time.milliseconds || created > future
+            }
     }
 }
 

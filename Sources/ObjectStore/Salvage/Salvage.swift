@@ -141,7 +141,8 @@ package struct Salvage: Sendable {
             owner.bucketName.isEmpty
             ? settings.bucketNames[owner.bucket] ?? unknown : owner.bucketName
         let plan = try SalvagePlan(
-            write, bucket: bucket, known: try await knownParts(of: owner), hold: settings.hold)
+            write, bucket: bucket, known: try await knownParts(of: owner), hold: settings.hold,
+            now: objects.clocks.wall)
         guard let plan, try await !wasCommitted(write) else { return observer.note(.leftOut) }
         var result = plan.result
         if let key = result.destination {

@@ -24,7 +24,9 @@ struct SalvagePlan: Sendable {
     ///   - known: The parts that the catalogue has of the upload.
     ///   - hold: When the hold was set.
     /// - Returns: `nil` if nothing that was written before the hold is lost.
-    init?(_ write: LostWrite, bucket: String, known: [ProtoPart], hold: WallTime) throws {
+    init?(_ write: LostWrite, bucket: String, known: [ProtoPart], hold: WallTime, now: WallTime)
+        throws
+    {
         let owner = write.owner
         isMultipart = owner.upload != nil
         customerKey = owner.wrappedKey.hasCustomerKey ? owner.wrappedKey.customerKey : nil
@@ -36,7 +38,7 @@ struct SalvagePlan: Sendable {
             result.notes = ["it has too many chunks for the memory limit of salvage"]
             return
         }
-        let bodies = write.bodies.filter { $0.value.precedes(hold) }
+        let bodies = write.bodies.filter { $0.value.precedes(hold, now: now) }
             .sorted { ($0.value.written, $0.key) < ($1.value.written, $1.key) }.map(\.value)
         guard let first = bodies.first else { return nil }
         if !isMultipart {

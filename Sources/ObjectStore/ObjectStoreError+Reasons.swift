@@ -1,0 +1,10 @@
+/// Texts of ``ObjectStoreError/slowDown(_:)`` by which the gateway tells the causes apart.
+extension ObjectStoreError {
+    package static let memoryInUse = "all memory for requests is in use: see GATEWAY_MEMORY"
+    package static let clockAhead = "this gateway's clock is ahead of the range leader's"
+    /// Details follow it.
+    package static let chunkTooOld =
+        "storing the bytes took longer than SWEEP_AGE, or this gateway's clock is behind"
+    package static let fenceAdopted =
+        "the sweep fence is ahead of the clocks; this gateway now dates new chunks at the fence"
+}
