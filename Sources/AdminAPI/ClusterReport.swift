@@ -147,6 +147,8 @@ package struct ClusterReport: Codable, Sendable, Equatable {
     package var partitions: Partitions
     /// Anything wrong that is not one node's; empty where all is well.
     package var problems: [String]
+    /// Conditions that leave the cluster healthy, such as recent refusals; `nil` if there are none.
+    package var notes: [String]?
     /// `nil` unless every data range has reported.
     package var usage: Usage?
     /// `nil` while no leader vouches for the nodes' states.

@@ -138,6 +138,9 @@ package final class ChunkStore: Sendable {
 
     // MARK: State
 
+    /// As last measured, whatever the capacity and the reserve.
+    package var fileSystemFreeBytes: Int { state.withLock { $0.diskFreeBytes } }
+
     package var usage: ChunkStoreUsage {
         state.withLock { state in
             let taken = state.segments.liveBytes + state.segments.promisedBytes

@@ -28,6 +28,10 @@ package final class Heartbeats: Sendable {
         package var missingKeyRing: ProtoWrappedKeyRing?
         /// Of a coordinator: its REPAIR_DELAY setting.
         package var repairDelayMilliseconds: Int64 = 0
+        /// Of a storage node: the free space of its file system, whatever its capacity.
+        package var fileSystemFreeBytes: UInt64?
+        /// Shown by `dstnode status`, but not as problems.
+        package var notes: [String] = []
         package var problems: [String] = []
         package init(problems: [String] = []) { self.problems = problems }
     }
@@ -135,6 +139,8 @@ package final class Heartbeats: Sendable {
             $0.isShortOfRoom = report.isShortOfRoom
             $0.isBack = report.isBack
             $0.wantsCensus = report.wantsCensus
+            $0.notes = report.notes
+            if let bytes = report.fileSystemFreeBytes { $0.fileSystemFreeBytes = bytes }
             $0.diskMark = report.diskMark
             $0.encryptionKeys = report.encryptionKeys
             if let ring = report.missingKeyRing { $0.missingKeyRing = ring }

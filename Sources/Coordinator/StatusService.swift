@@ -48,6 +48,7 @@ struct StatusService: Sendable {
         reply.details = picture.entries.filter { $0.value.state == .up }.map { node, entry in
             .with {
                 $0.node = node.data
+                $0.notes = entry.report.notes
                 $0.repairDelayMs = entry.report.repairDelayMilliseconds
                 if let skew = node == me ? 0 : entry.clockSkew.milliseconds {
                     $0.clockSkewMs = skew
@@ -87,6 +88,8 @@ struct StatusService: Sendable {
             return
         }
         (group.objectCount, group.objectBytes) = (usage.objectCount, usage.objectBytes)
+        group.fenceAheadS = UInt32(
+            clamping: Int64(usage.sweepFenceS) - clocks.wall.milliseconds / 1000)
         guard usage.repairCount > 0, consensus.isLeader(range) else { return }
         let page = try await ask(.with { $0.listRepairs.limit = Self.repairRowsMax })
         group.shortfalls = Self.shortfalls(in: page.repairs.rows)

@@ -127,15 +127,14 @@ package final class Gateway: Service {
             catalogue: catalogue, logger: base.logger)
         keyRing = KeyRingController(
             check: keyCheck, follower: follower, catalogue: catalogue, logger: base.logger)
-        heartbeats = Heartbeats(
-            node: configuration.node, pool: base.pool, follower: follower, logger: base.logger,
-            report: { Self.report(base, ring, keyCheck) },
-            answered: { [keyRing] in keyRing.note($1) })
         let cluster = ClusterByWatch(
             zone: configuration.node.zone, inlineBytesMax: configuration.inlineBytesMax)
-        let keys = AccessKeys(
-            root: configuration.rootKey, sealKeys: configuration.sealKeys)
+        let keys = AccessKeys(root: configuration.rootKey, sealKeys: configuration.sealKeys)
         let access = AccessStore(follower: follower, catalogue: catalogue, logger: base.logger)
+        let refusals = RefusalReporter(
+            follower: follower, keyCheck: keyCheck, keys: keys, access: access,
+            audit: configuration.audit)
+        heartbeats = Self.heartbeats(configuration.node, base, follower, ring, keyRing, refusals)
         follower.observe { state in
             cluster.update(state)
             access.update(state)
@@ -162,7 +161,7 @@ package final class Gateway: Service {
             context, keys: keys, backups: backups, backupStarter: backupStarter, traffic: traffic,
             keyRing: keyRing)
         let application = S3Application(
-            configuration: Self.settings(configuration, traffic), objects: objects,
+            configuration: Self.settings(configuration, traffic, refusals), objects: objects,
             authenticator: Authenticator(
                 keys: keys, region: configuration.region, clocks: base.clocks),
             access: access, admin: admin, metrics: RequestMetrics(factory: base.metrics),
@@ -177,7 +176,7 @@ package final class Gateway: Service {
     }
 
     private static func settings(
-        _ configuration: Configuration, _ traffic: TrafficCounters
+        _ configuration: Configuration, _ traffic: TrafficCounters, _ refusals: RefusalReporter
     ) -> S3Application.Configuration {
         S3Application.Configuration(
             region: configuration.region, domain: configuration.domain,
@@ -185,15 +184,27 @@ package final class Gateway: Service {
             allowsCustomerKeysOverHTTP: configuration.allowsCustomerKeysOverHTTP,
             requestsInFlightMax: configuration.requestsInFlightMax,
             accessLogLevel: configuration.accessLogLevel, audit: configuration.audit,
-            servesConsole: configuration.servesConsole, traffic: traffic)
+            servesConsole: configuration.servesConsole, traffic: traffic, refusals: refusals)
+    }
+
+    private static func heartbeats(
+        _ node: ProtoNode, _ base: Foundation, _ follower: ClusterFollower, _ ring: KeyRing,
+        _ keyRing: KeyRingController, _ refusals: RefusalReporter
+    ) -> Heartbeats {
+        Heartbeats(
+            node: node, pool: base.pool, follower: follower, logger: base.logger,
+            report: { report(base, ring, keyRing.check, refusals) },
+            heard: { _ in refusals.heartbeatWasAccepted() }, answered: { keyRing.note($1) })
     }
 
     private static func report(
-        _ base: Foundation, _ ring: KeyRing, _ keyCheck: EncryptionKeyCheck
+        _ base: Foundation, _ ring: KeyRing, _ keyCheck: EncryptionKeyCheck,
+        _ refusals: RefusalReporter
     ) -> Heartbeats.Report {
         var report = Heartbeats.Report(
             problems: base.problems() + [keyCheck.problem, ring.problem].compactMap { $0 })
         report.encryptionKeys = keyCheck.valueIDs
+        refusals.describe(in: &report)
         return report
     }
 

@@ -312,6 +312,7 @@ package final class StorageNode: Service {
         var report = Heartbeats.Report()
         report.usedBytes = UInt64(usage?.usedBytes ?? 0)
         report.freeBytes = UInt64(usage?.freeBytes ?? 0)
+        report.fileSystemFreeBytes = store.map { UInt64(clamping: $0.fileSystemFreeBytes) }
         report.refusesWrites =
             isStopping.load(ordering: .relaxed) || store == nil || store?.failure != nil
             || report.freeBytes < StorageNodeLimits.freeBytesMin

@@ -65,7 +65,11 @@ import Testing
                 secret: "word", id: "A", nonce: [UInt8](repeating: 3, count: 12)))
         keys.update(["A": key])
         #expect(keys.entry("A") == nil)
+        key.isEnabled = true
+        keys.update(["A": key])
+        #expect(keys.problem?.contains("another CLUSTER_SECRET, such as A") == true)
         known.withLock { $0 = seals }
+        #expect(keys.problem == nil)
         #expect(keys.entry("A")?.secret == "word")
     }
 

@@ -112,4 +112,25 @@ import Testing
         #expect(throws: S3Error.self) { try change("GARBAGE_GRACE", "1h") }
         #expect(throws: S3Error.self) { try AdminSettings.change(in: []) }
     }
+
+    @Test func `missing copies beyond the listed repairs count once for each node`() {
+        var census = CensusReport()
+        census.missingCopies = 5_000
+        func limit(missing: [UInt64], listed: Int = 1_000) -> Int {
+            var group = ProtoGroupStatus()
+            (group.missingCopies, group.census.repairsLeft) = (5_000, 5_000)
+            group.census.last.nodes = missing.map { count in .with { $0.missing = count } }
+            group.shortfalls = Array(
+                repeating: .with { $0.nodes = ids(1).map(\.data) }, count: listed)
+            let unlisted = FailureTolerance.unlistedMissingCopies(in: [
+                .with { $0.groups = [group] }
+            ])
+            return FailureTolerance.limit(by: census, copies: 5, missingPerChunk: unlisted)
+        }
+        #expect(limit(missing: [5_000, 0]) == 3)
+        #expect(limit(missing: [4_998, 1, 1]) == 1)
+        #expect(limit(missing: [10]) == 0)
+        // The shortfalls are then exact.
+        #expect(limit(missing: [4_998, 1, 1], listed: 5_000) == 3)
+    }
 }

@@ -30,6 +30,9 @@ package struct Liveness: Equatable, Sendable {
         package var clockOffsetMilliseconds: Int64?
         package var epoch: UInt64
         package var problems: [String]
+        package var notes: [String] = []
+        /// Of a storage node; `nil` before release 0.3.0.
+        package var fileSystemFreeBytes: UInt64?
 
         package init(
             usedBytes: UInt64 = 0, freeBytes: UInt64 = 0, refusesWrites: Bool = false,

@@ -379,6 +379,8 @@ extension Liveness.Report {
             refusesWrites: request.refusesWrites, isBehind: request.isBehind,
             isShortOfRoom: request.isShortOfRoom, epoch: request.epoch,
             problems: Array(request.problems.prefix(CoordinatorLimits.problemsPerNodeMax)))
+        notes = Array(request.notes.prefix(CoordinatorLimits.problemsPerNodeMax))
+        if request.hasFileSystemFreeBytes { fileSystemFreeBytes = request.fileSystemFreeBytes }
     }
 }
 

@@ -70,6 +70,8 @@ final class AccessStore: Sendable {
         view.withLock { [new] in $0 = new }
     }
 
+    var unreadableDocuments: UnreadableDocuments { loader.unreadableDocuments }
+
     // MARK: The cluster
 
     /// Whether every gateway enforces users and documents.

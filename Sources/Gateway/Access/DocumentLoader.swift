@@ -15,6 +15,7 @@ struct KeyPolicy: Sendable {
 struct DocumentLoader: Sendable {
     let system: AdminCatalogue
     let logger: Logger
+    let unreadableDocuments = UnreadableDocuments()
 
     func bucket(named name: String) async throws(S3Error) -> ProtoBucket? {
         try await ask(.getBucket(.with { $0.name = name }), absence: .noSuchBucket)?.bucket
@@ -27,7 +28,8 @@ struct DocumentLoader: Sendable {
         guard let list = try await ask(.getDocuments(query), absence: .noSuchBucket)?.documents
         else { return nil }
         let documents = BucketDocuments(of: list.bucket.name, list.documents) { kind, error in
-            unreadable(kind, of: list.bucket.name, error)
+            unreadableDocuments.add(kind, of: .bucket(list.bucket.name), at: Self.version(list))
+            return unreadable(kind, of: list.bucket.name, error)
         }
         let bucket = BucketAccess(list.bucket, documents: documents)
         // A policy that does not parse takes no memory, and has been logged.
@@ -50,6 +52,7 @@ struct DocumentLoader: Sendable {
                 value: KeyPolicy(policy: policy, text: text), version: Self.version(list),
                 bytes: Self.bytes(list) + policy.memoryBytes)
         } catch {
+            unreadableDocuments.add(.policy, of: .accessKey(id), at: Self.version(list))
             throw unreadable(.policy, of: id, error)
         }
     }

@@ -65,6 +65,9 @@ extension AdminApplication {
             report: {
                 var report = await StatusReport.ask(context.pool, follower)
                 await backups.describe(in: &report)
+                let remedies = WriteObstacles.spaceRemedies(
+                    in: follower.state, backup: report.backup)
+                if !remedies.isEmpty { report.notes = (report.notes ?? []) + remedies }
                 report.health = HealthReport(of: report)
                 return report
             },

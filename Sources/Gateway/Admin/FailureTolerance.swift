@@ -38,9 +38,32 @@ enum FailureTolerance {
     }
 
     /// The most storage nodes that may fail, given what a census has found and is not repaired.
-    static func limit(by census: CensusReport, copies: Int) -> Int {
+    static func limit(by census: CensusReport, copies: Int, missingPerChunk: Int = 1) -> Int {
         if census.unreadableObjects > 0 { return -1 }
         if census.damagedObjects > 0 { return 0 }
-        return copies - (census.missingCopies > 0 ? 2 : 1)
+        let missing = census.missingCopies > 0 ? max(1, missingPerChunk) : 0
+        // A chunk without any copy would have made its object unreadable.
+        return max(0, copies - 1 - missing)
+    }
+
+    /// An upper bound on the copies of one chunk that were found missing, over the ranges whose
+    /// shortfalls list only a part of their repairs. 0 if there is no such range.
+    static func unlistedMissingCopies(in replies: [ProtoStatusReply]) -> Int {
+        Dictionary(grouping: replies.flatMap(\.groups), by: \.range).values.map { replicas -> Int in
+            // Only the leader lists shortfalls.
+            let newest = replicas.max {
+                ($0.shortfalls.count, $0.appliedIndex) < ($1.shortfalls.count, $1.appliedIndex)
+            }
+            guard let newest else { return 0 }
+            let last = newest.census.last
+            let listed = newest.shortfalls.reduce(0) { $0 + $1.nodes.count }
+            if listed >= newest.missingCopies, last.unqueued == 0 { return 0 }
+            let found = newest.census.repairsLeft + last.unqueued
+            let nodes = last.nodes.map(\.missing).filter { $0 > 0 }
+            // Findings that the last census does not account for may be on any node.
+            let isAccountedFor = !newest.census.hasRunning && found <= nodes.reduce(0, +)
+            return min(
+                Int(clamping: found), isAccountedFor ? nodes.count : Limits.replicationFactorMax)
+        }.max() ?? 0
     }
 }

@@ -42,6 +42,7 @@ enum StatusReport {
         let hold = HoldReport(state.hold)
         var general = (problems[nil] ?? []).map(\.text) + quorum.problems
         general += [RoomReport.problem(of: state), missing(in: groups)].compactMap { $0 }
+        general += WriteObstacles.problems(survey)
         // Its advice does not apply while requests are refused.
         let isServing = !survey.isStale && survey.unresolvedRollback == nil
         general += hold?.explanation.prefix(isServing ? .max : 1) ?? []
@@ -61,6 +62,7 @@ enum StatusReport {
                 missingCopies: groups.reduce(0) { $0 + $1.missingCopies }),
             problems: general)
         report.hold = hold
+        report.notes = notes(survey)
         CensusSummary.describe(survey, in: &report)
         report.usage = usage(survey)
         report.space = survey.isStale ? nil : RoomReport.space(of: state)
@@ -70,6 +72,14 @@ enum StatusReport {
         report.upgrade = UpgradeReport(survey)
         report.isStale = survey.isStale ? true : nil
         return report
+    }
+
+    private static func notes(_ survey: ClusterSurvey) -> [String]? {
+        let ofNodes = survey.details.flatMap { id, detail in
+            detail.notes.map { "\(survey.state.nodes[id]?.label ?? "\(id)"): \($0)" }
+        }
+        let notes = WriteObstacles.notes(survey) + ofNodes.sorted()
+        return notes.isEmpty ? nil : notes
     }
 
     /// Of each data range, by the replica that has applied the most.
@@ -99,7 +109,13 @@ enum StatusReport {
             of: state.partitions, live: Set(live.map(\.id)),
             shortfalls: survey.replies.flatMap(\.groups).flatMap(\.shortfalls))
         guard let tolerated, let census else { return tolerated }
-        return min(tolerated, FailureTolerance.limit(by: census, copies: state.replicationFactor))
+        let unlisted = FailureTolerance.unlistedMissingCopies(in: survey.replies)
+        // A missing copy that no shortfall lists may be on any of the live nodes.
+        let byMap = FailureTolerance.storageNodes(of: state.partitions, live: Set(live.map(\.id)))
+        let copies = unlisted > 0 ? (byMap ?? 0) + 1 : state.replicationFactor
+        return min(
+            tolerated, FailureTolerance.limit(by: census, copies: copies, missingPerChunk: unlisted)
+        )
     }
 
     private static func node(

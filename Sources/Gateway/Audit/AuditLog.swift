@@ -40,6 +40,8 @@ package final class AuditLog: Sendable {
     private struct State {
         var buffer: AuditBuffer
         var statistics = Statistics()
+        /// A request found no space, and the sink has accepted nothing since.
+        var isRefusing = false
         var isClosing = false
         var isSinkClosed = false
     }
@@ -70,6 +72,13 @@ package final class AuditLog: Sendable {
         }
     }
 
+    /// For the status.
+    var problem: String? {
+        guard state.withLock({ $0.isRefusing }) else { return nil }
+        return "its audit log is full, so it refuses audited requests: fix the sink that AUDIT_LOG "
+            + "names, or restart it with AUDIT_OVERFLOW=drop"
+    }
+
     /// Writes records while `body` runs, then flushes for at most `flushTime`. Call it once.
     package func run(during body: () async throws -> Void) async throws {
         // Unstructured: the flush must survive cancellation, and a hung sink must not be awaited.
@@ -91,7 +100,9 @@ package final class AuditLog: Sendable {
 
     /// - Returns: `false` after `blockTime`, or once the task is cancelled.
     func waitToReserve(_ bytes: Int) async -> Bool {
-        await wait(atMost: configuration.blockTime) { reserve(bytes) }
+        if await wait(atMost: configuration.blockTime, until: { reserve(bytes) }) { return true }
+        if !Task.isCancelled { state.withLock { $0.isRefusing = true } }
+        return false
     }
 
     func append(_ lines: [[UInt8]], reserved: Int) {
@@ -162,6 +173,7 @@ package final class AuditLog: Sendable {
         state.withLock { state in
             state.buffer.remove(bytes: lines.count, records: records)
             state.statistics[keyPath: counter] += records
+            if !lines.isEmpty { state.isRefusing = false }
         }
     }
 

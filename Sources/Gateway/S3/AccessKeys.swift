@@ -66,6 +66,21 @@ package final class AccessKeys: Sendable {
         return state.sealed[id].flatMap { unsealed($0, in: state) }
     }
 
+    /// For the status: enabled keys whose secrets this gateway cannot decrypt.
+    var problem: String? {
+        let state = state.withLock { $0 }
+        guard state.entries.count < state.sealed.count else { return nil }
+        let known = sealKeys()
+        let unreadable = state.sealed.values.first {
+            $0.isEnabled && state.entries[$0.id] == nil && Self.secret(of: $0, by: known) == nil
+        }
+        return unreadable.map {
+            "it refuses access keys that were created under another CLUSTER_SECRET, such as "
+                + "\($0.id): add that value after the current one on all nodes and run "
+                + "`dstnode key reseal`, or delete the keys that this command lists"
+        }
+    }
+
     /// By key, for those that this gateway has seen in use.
     var lastUses: [String: Int64] {
         state.withLock { $0.uses }.mapValues { $0.milliseconds.load(ordering: .relaxed) }

@@ -1,3 +1,4 @@
+import AdminAPI
 import Core
 import HTTPTypes
 import Logging
@@ -28,7 +29,10 @@ final class S3Application: HTTPApplication {
         /// `CONSOLE`.
         var servesConsole = true
         var traffic: TrafficCounters?
+        var refusals: RefusalReporter?
     }
+
+    private static let statusRequestsReserved = 4
 
     let configuration: Configuration
     let objects: ObjectService
@@ -77,7 +81,8 @@ final class S3Application: HTTPApplication {
                 keys: authenticator.keys, time: clocks.wall)
         }
         var reply: Reply
-        if count > configuration.requestsInFlightMax {
+        if count > inFlightMax(for: exchange.head) {
+            configuration.refusals?.record(.requestLimit, reason: "too many requests are in flight")
             prepareCachedCORS(exchange)
             reply = refusal(S3Error(.slowDown), exchange)
         } else {
@@ -106,6 +111,12 @@ final class S3Application: HTTPApplication {
         audit?.finish(reply, failure: failure, nanoseconds: nanoseconds)
         log(exchange, operation, reply, code, nanoseconds, failure)
         if let failure { throw failure }
+    }
+
+    /// An overloaded gateway still reports its status.
+    private func inFlightMax(for head: S3RequestHead) -> Int {
+        configuration.requestsInFlightMax
+            + (head.path == AdminPaths.status ? Self.statusRequestsReserved : 0)
     }
 
     private func answer(
@@ -262,6 +273,7 @@ final class S3Application: HTTPApplication {
                     "S3 operation failed",
                     metadata: ["request.id": "\(exchange.id)", "reason": "\(complaint.text)"])
             }
+            recordRefusal(error, of: exchange.head)
             var reply = refusal(S3Error(answering: error), exchange)
             if case .notModified(let info) = error {
                 // The query was parsed before the operation ran.
@@ -280,6 +292,15 @@ final class S3Application: HTTPApplication {
                 metadata: ["request.id": "\(exchange.id)", "error": "\(error)"])
             return refusal(S3Error(.incompleteBody), exchange)
         }
+    }
+
+    private func recordRefusal(_ error: ObjectStoreError, of head: S3RequestHead) {
+        func bucket() -> String? {
+            try? S3Target(path: head.path, host: head.headers["host"], domain: configuration.domain)
+                .bucket
+        }
+        guard let (cause, reason) = RefusalCause.of(error, bucket: bucket()) else { return }
+        configuration.refusals?.record(cause, reason: reason)
     }
 
     private func refusal(_ error: S3Error, _ exchange: Exchange) -> Reply {

@@ -54,9 +54,20 @@ enum StatusText {
             report.nodes.isEmpty ? "" : NodeTable.text(of: report.nodes, withVersions: false),
             report.ranges.isEmpty ? "" : ranges.text,
             (totals(of: report) + notes(on: report)).joined(separator: "\n"),
+            remedies(of: report),
             "partitions: \(partitions(of: report))\n\(summary)",
         ]
         return sections.filter { !$0.isEmpty }.joined(separator: "\n\n")
+    }
+
+    /// For the problems whose own lines have none. Nodes with the same remedy share a line.
+    private static func remedies(of report: ClusterReport) -> String {
+        let problems = Dictionary(grouping: HealthReport(of: report).problems, by: \.remedy)
+        let lines = problems.compactMap { remedy, problems -> String? in
+            let nodes = Set(problems.map { $0.node ?? "the cluster" }).sorted()
+            return remedy.map { "  for \(nodes.joined(separator: ", ").printable): \($0)" }
+        }
+        return lines.isEmpty ? "" : (["what to do:"] + lines.sorted()).joined(separator: "\n")
     }
 
     private static func heading(of report: ClusterReport) -> String {
@@ -121,7 +132,7 @@ enum StatusText {
                     + "to the storage nodes")
         }
         if let backup = report.backup?.summary, !backup.isEmpty { notes.append(backup.printable) }
-        return notes + ZoneText.notes(on: report)
+        return notes + (report.notes ?? []).map(\.printable) + ZoneText.notes(on: report)
     }
 
     private static func partitions(of report: ClusterReport) -> String {

@@ -1,0 +1,56 @@
+import ObjectStore
+
+/// Why a gateway refused a request, for causes that only requests reveal.
+enum RefusalCause: Hashable, Sendable {
+    case memory, requestLimit, clockAhead, chunkTooOld, bucketLimit
+    case quota(bucket: String)
+    /// Storage nodes or coordinators did not serve this gateway.
+    case peers
+
+    /// - Returns: `nil` for a client's own error, and for causes that the status derives from the
+    ///   cluster's state.
+    static func of(
+        _ error: ObjectStoreError, bucket: @autoclosure () -> String?
+    ) -> (cause: RefusalCause, reason: String)? {
+        switch error {
+        case .quotaExceeded:
+            bucket().map { (.quota(bucket: $0), "bucket \($0) would exceed its quota") }
+        case .tooManyBuckets: (.bucketLimit, "the cluster has reached its bucket limit")
+        case .slowDown(ObjectStoreError.clusterFull), .slowDown(ObjectStoreError.coordinatorsFull),
+            .slowDown(ObjectStoreError.fenceAdopted):
+            nil
+        case .slowDown(ObjectStoreError.memoryInUse): (.memory, ObjectStoreError.memoryInUse)
+        case .slowDown(ObjectStoreError.clockAhead): (.clockAhead, ObjectStoreError.clockAhead)
+        case .slowDown(let text) where text.hasPrefix(ObjectStoreError.chunkTooOld):
+            (.chunkTooOld, ObjectStoreError.chunkTooOld)
+        case .slowDown(let text), .uncertain(let text): (.peers, text)
+        default: nil
+        }
+    }
+
+    /// How long refusals must go on to be a problem. `nil` for limits that work as intended.
+    var toleratedMilliseconds: UInt64? {
+        switch self {
+        case .quota, .bucketLimit: nil
+        case .clockAhead: 0
+        case .memory, .requestLimit, .chunkTooOld, .peers: 10_000
+        }
+    }
+
+    var remedy: String {
+        switch self {
+        case .memory: "Raise GATEWAY_MEMORY, or add gateways"
+        case .requestLimit: "Add gateways, or lower the clients' concurrency"
+        case .clockAhead:
+            "Check NTP on this gateway and the coordinators. If their clocks ran ahead earlier, "
+                + "finish the upgrade: see `dstnode upgrade status`"
+        case .chunkTooOld: "Check NTP on this gateway, upload in smaller parts, or raise SWEEP_AGE"
+        case .bucketLimit: "Delete unused buckets"
+        case .quota:
+            "Raise it with `dstnode bucket quota`, or delete objects, versions and uploads"
+        case .peers:
+            "If all nodes are up, check the network from this gateway to them, and their load "
+                + "and logs"
+        }
+    }
+}
