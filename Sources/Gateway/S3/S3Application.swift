@@ -230,6 +230,10 @@ final class S3Application: HTTPApplication {
             throw SigV4Claim.unsupported
         }
         if !servesWhileStale, !AdminEncryption.serves(head.path) { try requireEncryptionKey() }
+        if head.method == "POST", head.path == PermissionQuery.path {
+            try await audit?.admit()
+            return try await offEventLoop { try await permissions(exchange, of: identity) }
+        }
         if identity.isRoot { try await audit?.admit() }
         return try await offEventLoop { try await admin.reply(to: exchange, identity) }
     }

@@ -1,0 +1,89 @@
+import Core
+import ObjectStore
+import S3
+
+/// Tells a key which actions the authorizer would allow it. The response gives no reasons, which
+/// would reveal a bucket's policy.
+extension S3Application {
+    func permissions(
+        _ exchange: Exchange, of identity: Authenticator.Identity
+    ) async throws -> Reply {
+        let body = try await exchange.collect(
+            identity.proof, bytesMax: PermissionQuery.bytesMax, tooLarge: .entityTooLarge
+        ) { bytes in
+            exchange.reservation = try await objects.reserveMemory(
+                ObjectStoreLimits.smallStreamBytesMin + bytes * GatewayLimits.documentMemoryFactor)
+        }
+        let query = try PermissionQuery.parse(body)
+        let grant = try await emptyGrant(exchange, identity)
+        let isNew = query.isNew == true
+        let bucket = isNew ? nil : try await access.bucket(named: query.bucket)
+        var allowed: [Bool] = []
+        for check in query.checks {
+            let action = try check.validAction()
+            let head = try check.head(basedOn: exchange.head)
+            let parameters = try S3Query(head.query)
+            grant.changeContext { context in
+                (context.headers, context.query) = (head.headers, parameters)
+                context.isObjectCreation = action == .putObject ? true : nil
+                (context.requestTags, context.retention, context.legalHold) = (nil, nil, nil)
+                if action.scope == .object { context.readSettings(of: .putObject) }
+            }
+            if isNew && check.key == nil || action == .createBucket || action.scope == .service {
+                let resource: PolicyResource =
+                    action.scope == .service ? .service : .init(bucket: query.bucket)
+                allowed.append(try grant.allows(.init(action: action, resource: resource)))
+            } else {
+                guard let bucket else { throw S3Error(.noSuchBucket) }
+                allowed.append(try await isPermitted(action, check, in: bucket, grant))
+            }
+        }
+        return try AdminApplication.json(["allowed": allowed])
+    }
+
+    private func emptyGrant(
+        _ exchange: Exchange, _ identity: Authenticator.Identity
+    ) async throws -> AccessGrant {
+        var requester = Requester(user: identity.user)
+        requester.isRoot = identity.isRoot
+        requester.sessionPolicy = identity.session?.policy
+        requester.keyPolicy = try await access.policy(
+            ofKey: identity.keyID, revision: identity.policyRevision)?.policy
+        var context = PolicyContext(
+            principal: .user(name: identity.user, accessKeyID: identity.keyID), now: clocks.wall)
+        context.signature = identity.signature
+        context.tokenIssueTime = identity.session?.issued
+        context.sourceIP = exchange.clientIP
+        context.isSecureTransport = exchange.isSecure
+        if exchange.isSecure { context.tlsVersion = await exchange.tlsVersion() }
+        let authorizer = Authorizer(
+            requester: requester, context: context, blocksPublicAccess: access.blocksPublicAccess)
+        return AccessGrant(authorizer, identity: identity, gate: gate)
+    }
+
+    private func isPermitted(
+        _ action: PolicyAction, _ check: PermissionQuery.Check, in bucket: BucketAccess,
+        _ grant: AccessGrant
+    ) async throws -> Bool {
+        guard let key = check.key.map({ Array($0.utf8) }) else {
+            return try grant.allows(.init(action, on: bucket))
+        }
+        let writes: [PolicyAction] = [.putObject, .deleteObject, .deleteObjectVersion]
+        var question = AccessGrant.Question(
+            action, on: key, version: check.versionId, in: bucket,
+            writes.contains(action) ? .new : .unknown)
+        if let decision = try grant.decide(question) { return decision.isAllowed }
+        let address = ObjectAddress(
+            bucket: bucket.info, key: try ObjectKey(key),
+            version: try VersionID(requested: check.versionId))
+        do {
+            question.object = ObjectFacts(try await objects.info(of: address, authorize: nil))
+        } catch {
+            guard error.isAbsence else { throw error }
+            // As in a real request, only a key that may list tells a missing object from a denial.
+            guard try grant.mayList(key, in: bucket).isAllowed else { return false }
+            question.object = .stored(nil)
+        }
+        return try grant.allows(question)
+    }
+}
