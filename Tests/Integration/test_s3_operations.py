@@ -42,6 +42,56 @@ class Operations(S3Case):
         head = self.s3.head_object(Bucket=self.name, Key="k", ChecksumMode="ENABLED")
         self.assertEqual((head["ChecksumCRC64NVME"], head["ChecksumType"]), (crc, "FULL_OBJECT"))
 
+    def test_checksums_of_feature_version_4(self):
+        body = b"123456789"
+        sums = {
+            "sha512": encoded(hashlib.sha512(body).digest()), "md5": encoded(hashlib.md5(body).digest()),
+            "xxhash64": "jLhB20DmroM=", "xxhash3": "ctyxi2ehff8=", "xxhash128": "MxGUd+3l3NXpcWQnaB1YYA==",
+        }
+        for name, value in sums.items():
+            header, path = f"x-amz-checksum-{name}", f"/{self.name}/{name}"
+            self.assertIn(b"BadDigest", self.raw.request("PUT", path, {header: value}, b"other").body)
+            self.assertEqual(self.raw.request("PUT", path, {header: value}, body).getheader(header), value)
+            self.s3.copy_object(Bucket=self.name, Key="copy", CopySource=path)
+            head = self.raw.request("HEAD", f"/{self.name}/copy", {"x-amz-checksum-mode": "ENABLED"})
+            self.assertEqual(head.getheader(header), value)
+            listed = self.s3.list_objects_v2(Bucket=self.name, Prefix=name)["Contents"][0]
+            self.assertEqual(listed["ChecksumAlgorithm"], [name.upper()])
+            with self.refused("InvalidRequest"):
+                self.begin("k", ChecksumAlgorithm=name.upper(), ChecksumType="FULL_OBJECT")
+        done = self.complete(self.begin("k", ChecksumAlgorithm="SHA512"), [body], "SHA512")
+        composite = hashlib.sha512(hashlib.sha512(body).digest()).digest()
+        self.assertEqual(done["ChecksumSHA512"], encoded(composite) + "-1")
+
+    def test_empty_fields_of_a_delete_entry_delete_nothing(self):
+        self.put("k")
+        entries = [{"Key": "k", "VersionId": ""}, {"Key": "k", "ETag": ""}]
+        errors = self.s3.delete_objects(Bucket=self.name, Delete={"Objects": entries})["Errors"]
+        self.assertEqual([error["Code"] for error in errors], ["NoSuchVersion", "PreconditionFailed"])
+        self.assertEqual(self.keys(), ["k"])
+
+    def test_over_long_input_is_not_repeated(self):
+        self.put("k")
+        upload = self.begin("k")["UploadId"]
+        for long in ['"' * 100_000, "e" + "\u0301" * 50_000]:
+            entries = [(f"<Key>{long}</Key>", "KeyTooLongError")] + [
+                (f"<Key>k</Key><{name}>{long}</{name}>", code)
+                for name, code in [("VersionId", "NoSuchVersion"), ("ETag", "PreconditionFailed"),
+                                   ("Size", "InvalidArgument"), ("LastModifiedTime", "InvalidArgument")]
+            ]
+            requests = [("?delete", f"<Delete><Object>{entry}</Object></Delete>", code) for entry, code in entries]
+            part = f"<Part><PartNumber>{'0' * 100_000}</PartNumber><ETag>{long}</ETag></Part>"
+            requests += [
+                (f"/k?uploadId={upload}", f"<CompleteMultipartUpload>{part}</CompleteMultipartUpload>", "InvalidArgument"),
+                (f"/{'k' * 10_000}?uploads", "", "KeyTooLongError"),
+            ]
+            for target, body, code in requests:
+                digest = {"Content-MD5": encoded(hashlib.md5(body.encode()).digest())}
+                reply = self.raw.request("POST", f"/{self.name}{target}", digest, body.encode()).body
+                self.assertLess(len(reply), 2000, body[:60])
+                self.assertIn(f"<Code>{code}</Code>", reply.decode())
+        self.assertEqual(self.keys(), ["k"])
+
     def test_part_with_another_algorithm(self):
         upload = self.begin("k", ChecksumAlgorithm="SHA256")
         with self.refused("InvalidRequest"):

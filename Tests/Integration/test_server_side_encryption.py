@@ -148,6 +148,11 @@ class ServerSideEncryption(S3Case):
         part = self.get("k", PartNumber=2, ChecksumMode="ENABLED", **A.options)
         self.assertEqual((part["Body"].read(), part["ChecksumCRC32"]), (last, checksums[1]))
 
+    def test_the_longest_checksum_is_kept(self):
+        self.put("k", b"data", ChecksumAlgorithm="SHA512", **A.options)
+        got = self.get("k", ChecksumMode="ENABLED", **A.options)
+        self.assertEqual(got["ChecksumSHA512"], encoded(hashlib.sha512(got["Body"].read()).digest()))
+
     def test_an_upload_without_a_checksum_completes_without_its_key(self):
         upload = self.begin("k", **A.options)
         etag = self.s3.upload_part(**upload, PartNumber=1, Body=b"data", **A.options)["ETag"]
