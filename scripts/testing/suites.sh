@@ -40,6 +40,14 @@ integration_setup() {
 }
 integration_suite() { suite integration Integration "$JOBS" "$@"; }
 
+# For the integration tests. Without micromamba they skip.
+terraform_setup() {
+    local prefix=$ROOT/.build/terraform-aws
+    if install_conda_packages "$prefix" terraform=1.15.5 terraform-provider-aws=6.46.0; then
+        export TERRAFORM_PREFIX=$prefix
+    fi
+}
+
 proof_setup() { install_packages gcc libc6-dev iproute2 iptables; }
 proof_suite() { root_suite proof Proof 1 "$@"; }
 

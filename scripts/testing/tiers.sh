@@ -32,7 +32,7 @@ set_up() {
 
 build_and_set_up() { beside_release_build "set_up $*"; }
 
-MORE_SUITES=(integration cloud monitoring compose release)
+MORE_SUITES=(integration terraform cloud monitoring compose release)
 
 # The Swift tests that wait for no real time.
 build_and_simulate() {
