@@ -23,6 +23,7 @@ extension S3ErrorCode {
         case .preconditionFailed:
             (412, "At least one of the pre-conditions you specified did not hold")
         case .invalidRange: (416, "The requested range is not satisfiable")
+        case .invalidPartNumber: (416, "The requested partnumber is not satisfiable")
         case .internalError: (500, "We encountered an internal error. Please try again.")
         case .notImplemented:
             (501, "A header you provided implies functionality that is not implemented")
@@ -156,7 +157,7 @@ extension S3ErrorCode {
         case .invalidBucketName: "The specified bucket is not valid."
         case .invalidChunkSize: "Chunk size is not valid"
         case .invalidDigest: "The Content-MD5 or checksum value that you specified is not valid."
-        case .invalidPart, .invalidPartNumber, .invalidPartOrder: partMessage
+        case .invalidPart, .invalidPartOrder: partMessage
         case .invalidToken: "The provided token is malformed or otherwise not valid."
         case .invalidURI: "Couldn't parse the specified URI."
         case .keyTooLong: "Your key is too long."
@@ -182,7 +183,6 @@ extension S3ErrorCode {
 
     private var partMessage: String {
         switch self {
-        case .invalidPartNumber: "The requested partnumber is not satisfiable"
         case .invalidPartOrder:
             "The list of parts was not in ascending order. The parts list must be specified in "
                 + "order by part number."

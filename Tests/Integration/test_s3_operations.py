@@ -120,6 +120,9 @@ class Operations(S3Case):
         )
         part = self.s3.get_object(PartNumber=2, ChecksumMode="ENABLED", **where)
         self.assertEqual((part["Body"].read(), part["ChecksumSHA256"]), (b"second", encoded(sums[1])))
+        beyond = self.raw.request("GET", f"/{self.name}/{where['Key']}?partNumber=3")
+        self.assertEqual(beyond.status, 416)
+        self.assertIn(b"<Code>InvalidPartNumber<", beyond.body)
 
     def test_copy_onto_itself(self):
         self.put("k", Metadata={"a": "b"}, ChecksumAlgorithm="SHA1")
