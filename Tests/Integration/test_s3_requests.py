@@ -15,7 +15,7 @@ class Requests(S3Case):
     def test_misplaced_subresource_changes_nothing(self):
         self.put("k")
         empty = self.bucket("stays-although-empty")
-        for query in ["uploads", "policyStatus", "logging", "partNumber=1", "brandNew", "versions", "new=1"]:
+        for query in ["uploads", "policyStatus", "location", "partNumber=1", "brandNew", "versions", "new=1"]:
             for method, path in [("PUT", f"/{self.name}/k"), ("DELETE", f"/{self.name}/k"), ("PUT", "/never")]:
                 with self.subTest(method=method, path=path, query=query):
                     self.assertEqual(self.raw.request(method, f"{path}?{query}").status, 501)

@@ -74,6 +74,8 @@ final class AccessStore: Sendable {
 
     // MARK: The cluster
 
+    var featureVersion: Int { view.withLock { $0.featureVersion } }
+
     /// Whether every gateway enforces users and documents.
     var isActive: Bool { view.withLock { $0.featureVersion >= FeatureVersion.recovery } }
 

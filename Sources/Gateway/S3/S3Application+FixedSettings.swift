@@ -21,10 +21,3 @@ extension S3Application {
         return Reply(200)
     }
 }
-
-extension AccessStore {
-    /// Whether ``require(_:version:)`` succeeds.
-    func supports(_ version: Int) async -> Bool {
-        (try? await require("A setting", version: version)) != nil
-    }
-}

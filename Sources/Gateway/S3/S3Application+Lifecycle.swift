@@ -39,7 +39,7 @@ extension S3Application {
         }
         // Release 0.2.0 accepts the header, and reports the default.
         let wanted = try TransitionMinimum(request.headers)
-        let minimum = await access.supports(version) ? wanted : .standard
+        let minimum = access.featureVersion >= version ? wanted : .standard
         try await changeDocuments(request) { bucket in
             var change = DocumentChange.put(.lifecycle, document)
             if minimum != .standard {

@@ -29,7 +29,7 @@ extension S3Application {
         try await objects.setVersioning(enabled: wanted.status == .enabled, of: bucket.info)
         // As in S3, it is reported once it has been named. Release 0.2.0 accepts it, and drops it.
         if wanted.namesMFADelete, bucket.content(of: .mfaDelete) == nil,
-            await access.supports(FeatureVersion.interoperability)
+            access.featureVersion >= FeatureVersion.interoperability
         {
             try await changeDocuments(request) { _ in .put(.mfaDelete, Array("Disabled".utf8)) }
         }

@@ -312,7 +312,7 @@ final class S3Application: HTTPApplication {
         if error.status == 304 {
             reply = Reply(304)
         } else {
-            let document = error.document(resource: exchange.head.path, requestID: exchange.id)
+            let document = error.document(for: exchange.head, requestID: exchange.id)
             reply = .xml(error.status, document)
             if exchange.head.method == "HEAD" { reply.body = .omitted(length: 0) }
         }
