@@ -1,4 +1,5 @@
 import Foundation
+import Synchronization
 import Testing
 
 @testable import dstnode
@@ -59,15 +60,26 @@ struct LineStreamTests {
         let logLine = [UInt8](repeating: 66, count: 4_999) + [10]
         var records = 0
         while try stream.write(record[...], within: .milliseconds(1)) > 0 { records += 1 }
-        for _ in 0..<300 { stream.enqueue(logLine) }
-        let logLines = 300 - stream.takeDroppedLineCount()
+        let reported = Mutex<[Int]>([])
+        let queue = LogQueue(stream) { count in reported.withLock { $0.append(count) } }
+        for _ in 0..<300 { queue.append(String(repeating: "B", count: 4_999)) }
+        let logLines = 300 - queue.droppedLineCount
+        #expect(!queue.flush(within: .milliseconds(1)))
         #expect(records > 0 && logLines > 0)
-        #expect(logLines * logLine.count <= LineStream.backlogBytesMax)
+        #expect(logLines * logLine.count <= LogQueue.bytesMax)
         let expected = Array(
             (Array(repeating: record, count: records) + Array(repeating: logLine, count: logLines))
                 .joined())
         let received = try pipe.fileHandleForReading.read(upToCount: expected.count)
         #expect(received == Data(expected))
-        #expect(stream.flush(within: .seconds(60)))
+        #expect(queue.flush(within: .seconds(60)))
+        #expect(reported.withLock { $0 } == [300 - logLines])
+    }
+
+    @Test func `log lines whose write fails are counted`() {
+        let queue = LogQueue(LineStream(descriptor: -1)) { _ in Issue.record("nothing resumed") }
+        for _ in 0..<3 { queue.append("line") }
+        #expect(queue.flush(within: .seconds(60)))
+        #expect(queue.droppedLineCount == 3)
     }
 }

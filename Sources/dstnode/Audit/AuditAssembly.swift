@@ -1,6 +1,5 @@
 import Foundation
 import Gateway
-import Logging
 import NIOSSL
 import NodeConfiguration
 
@@ -9,10 +8,7 @@ enum AuditAssembly {
     /// - Returns: `nil` for `AUDIT_LOG=off`.
     static func log(_ base: NodeBase) throws(AuditSetupError) -> AuditLog? {
         let settings = base.configuration.audit
-        guard let sink = try sink(base.configuration, base.logger) else { return nil }
-        // A closed pipe or a file size limit is a sink error, not the end of the process.
-        signal(SIGPIPE, SIG_IGN)
-        signal(SIGXFSZ, SIG_IGN)
+        guard let sink = try sink(base.configuration) else { return nil }
         var configuration = AuditLog.Configuration(
             node: base.configuration.label, bufferBytes: settings.bufferBytes)
         configuration.overflow = settings.overflow == .block ? .block : .drop
@@ -35,15 +31,15 @@ enum AuditAssembly {
     }
 
     private static func sink(
-        _ configuration: NodeConfiguration, _ logger: Logger
+        _ configuration: NodeConfiguration
     ) throws(AuditSetupError) -> (any AuditSink)? {
         let settings = configuration.audit
         switch settings.destination {
         case .off: return nil
-        case .standardOutput: return sink(.standardOutput, name: "standard output", logger)
+        case .standardOutput: return sink(.standardOutput, name: "standard output")
         case .file(let path):
             do {
-                if let stream = try specialFile(path) { return sink(stream, name: path, logger) }
+                if let stream = try specialFile(path) { return sink(stream, name: path) }
                 return try FileAuditSink(
                     path: path, rotateBytes: settings.rotateBytes, keep: settings.rotateKeep)
             } catch {
@@ -58,10 +54,10 @@ enum AuditAssembly {
         }
     }
 
-    private static func sink(_ stream: LineStream, name: String, _ logger: Logger) -> any AuditSink
-    {
-        LoggingSetup.shareIfStandardError(stream)
-        return StreamAuditSink(stream, name: name, logger: logger)
+    /// Shares the log's stream if both have the same destination.
+    private static func sink(_ stream: LineStream, name: String) -> any AuditSink {
+        StreamAuditSink(
+            stream.hasSameDestination(as: STDERR_FILENO) ? .standardError : stream, name: name)
     }
 
     /// A named pipe or a device, which must not be rotated; `nil` for any other path.

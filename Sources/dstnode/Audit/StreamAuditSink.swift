@@ -1,6 +1,5 @@
 import Core
 import Gateway
-import Logging
 
 /// Audit records to standard output, a named pipe or a device.
 struct StreamAuditSink: AuditSink {
@@ -10,14 +9,12 @@ struct StreamAuditSink: AuditSink {
     let batchDelay = Duration.milliseconds(20)
     private let stream: LineStream
     private let name: String
-    private let logger: Logger
     private let thread = DiskThread(name: "audit", jobCountMax: 1)
 
     /// - Parameter name: For error messages.
-    init(_ stream: LineStream, name: String, logger: Logger) {
+    init(_ stream: LineStream, name: String) {
         self.stream = stream
         self.name = name
-        self.logger = logger
     }
 
     func write(_ lines: ArraySlice<UInt8>) async throws(AuditSinkError) -> Int {
@@ -28,12 +25,6 @@ struct StreamAuditSink: AuditSink {
             throw AuditSinkError("cannot write to \(name): \(error)")
         }
         guard count > 0 else { throw AuditSinkError("\(name) is not being read") }
-        let dropped = stream.takeDroppedLineCount()
-        if dropped > 0 {
-            logger.warning(
-                "log lines dropped: the output was not being read",
-                metadata: ["lines": "\(dropped)"])
-        }
         return count
     }
 

@@ -5,8 +5,8 @@ import Synchronization
 /// Writes whole lines to a descriptor whose reader may be slow, stalled or gone.
 ///
 /// The audit log and the node's log often share one pipe or socket, as under systemd or `2>&1`.
-/// Both then write through one of these, so that their lines never interleave, and a pipe that
-/// audit records have filled does not block the threads that log.
+/// Both then write through one of these, so that their lines never interleave. A write to a file
+/// or a terminal can still block, so each calls it from a thread of its own.
 ///
 /// `O_NONBLOCK` is not set, because it would apply to every process that shares the descriptor.
 /// Instead, a write follows a successful `poll` and is at most `PIPE_BUF` long.
@@ -17,18 +17,19 @@ final class LineStream: Sendable {
     }
 
     private struct State {
-        /// Goes out before anything else: the rest of a line that was begun, then log lines.
+        /// Goes out before anything else: the rest of a line that was begun.
         var backlog: [UInt8] = []
         var isDraining = false
-        var droppedLines = 0
     }
 
-    /// Inherited descriptors lack `FD_CLOEXEC`. With it, standard output was closed at start and
-    /// its number now belongs to something that this process opened.
-    static let standardOutput = LineStream(
-        descriptor: fcntl(STDOUT_FILENO, F_GETFD) == 0 ? STDOUT_FILENO : -1)
+    static let standardOutput = inherited(STDOUT_FILENO)
+    static let standardError = inherited(STDERR_FILENO)
 
-    static let backlogBytesMax = 1 << 20
+    /// Inherited descriptors lack `FD_CLOEXEC`. With it, the descriptor was closed at start and its
+    /// number now belongs to something that this process opened.
+    private static func inherited(_ descriptor: Int32) -> LineStream {
+        LineStream(descriptor: fcntl(descriptor, F_GETFD) == 0 ? descriptor : -1)
+    }
 
     private let descriptor: Int32
     private let writeBytesMax: Int
@@ -61,27 +62,6 @@ final class LineStream: Sendable {
             if count > 0 { return count }
         } while waitUntilWritable(deadline)
         return 0
-    }
-
-    /// Writes or queues a log line without waiting. It is dropped if the backlog is full.
-    func enqueue(_ line: [UInt8]) {
-        state.withLock { state in
-            if state.backlog.count + line.count <= Self.backlogBytesMax {
-                state.backlog += line
-            } else {
-                state.droppedLines += 1
-            }
-            // A failure has nowhere to be logged; the next line tries again.
-            if (try? writeBacklog(&state)) == false { startDraining(&state) }
-        }
-    }
-
-    /// The number of log lines dropped since the last call.
-    func takeDroppedLineCount() -> Int {
-        state.withLock { state in
-            defer { state.droppedLines = 0 }
-            return state.droppedLines
-        }
     }
 
     /// - Returns: `false` if the time ran out with a backlog that could still be written.

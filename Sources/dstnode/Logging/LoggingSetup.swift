@@ -2,35 +2,38 @@ import Core
 import Foundation
 import Logging
 import NodeConfiguration
-import Synchronization
 
 /// Sends all logs of the process to standard error.
 enum LoggingSetup {
-    /// Set where audit records go to the same destination as standard error.
-    private static let sharedStream = Mutex<LineStream?>(nil)
+    private static let queue = LogQueue(.standardError) { count in
+        var logger = Logger(label: "log")
+        // The lost lines may have been errors, so LOG_LEVEL does not hide this one.
+        logger.logLevel = .warning
+        logger.warning(
+            "log lines dropped: the output was stalled or failing", metadata: ["lines": "\(count)"])
+    }
+
+    static var droppedLineCount: Int { queue.droppedLineCount }
 
     /// Once per process, before the first logger is made.
     static func bootstrap(level: Logger.Level, format: NodeConfiguration.LogFormat) {
         // Inspected now, before the node opens a file that could take a closed descriptor's number.
-        _ = LineStream.standardOutput
+        _ = (LineStream.standardOutput, LineStream.standardError)
+        // A closed pipe or a file size limit is a write error, not the end of the process.
+        signal(SIGPIPE, SIG_IGN)
+        signal(SIGXFSZ, SIG_IGN)
+        atexit { LoggingSetup.flush() }
         let format = lineFormat(format)
         let clocks = SystemClocks()
         LoggingSystem.bootstrap { label in
             LineLogHandler(
-                label: label, format: format, level: level, clocks: clocks, output: writeLine)
+                label: label, format: format, level: level, clocks: clocks,
+                output: { queue.append($0) })
         }
     }
 
-    /// Sends the log through `stream` from now on if both have the same destination.
-    static func shareIfStandardError(_ stream: LineStream) {
-        guard stream.hasSameDestination(as: STDERR_FILENO) else { return }
-        sharedStream.withLock { shared in
-            guard shared == nil else { return }
-            shared = stream
-            // The last line says why the node exits.
-            atexit { LoggingSetup.sharedStream.withLock { $0 }?.flush(within: .seconds(1)) }
-        }
-    }
+    /// Waits briefly for buffered lines: the last one says why the node exits.
+    static func flush() { queue.flush(within: .seconds(2)) }
 
     private static func lineFormat(
         _ format: NodeConfiguration.LogFormat
@@ -52,21 +55,5 @@ enum LoggingSetup {
         var status = stat()
         guard fstat(descriptor, &status) == 0 else { return false }
         return named == "\(status.st_dev):\(status.st_ino)"
-    }
-
-    /// One `write` per line, so that lines of several threads don't mix.
-    private static let writeLine: LineLogHandler.Output = { line in
-        var bytes = Array(line.utf8)
-        bytes.append(UInt8(ascii: "\n"))
-        if let stream = sharedStream.withLock({ $0 }) { return stream.enqueue(bytes) }
-        var offset = 0
-        while offset < bytes.count {
-            let count = bytes[offset...].withUnsafeBytes {
-                write(STDERR_FILENO, $0.baseAddress, $0.count)
-            }
-            // Nowhere to complain to; the next line tries again.
-            if count <= 0 { return }
-            offset += count
-        }
     }
 }

@@ -9,6 +9,9 @@ extension MetricDescriptions {
                     Always 1. The labels give the binary's version and commit, and the node's \
                     role.
                     """),
+            .counter(
+                "dst_log_dropped_lines_total",
+                help: "Log lines dropped because standard error was stalled or failing."),
             .gauge(
                 "dst_node_connections",
                 help: "Open connections that this node has accepted from other nodes."),

@@ -11,6 +11,9 @@ enum NodeMetrics {
             ("role", base.configuration.role.rawValue),
         ]
         base.metrics.add { [Sample("build.info", build, 1)] + ProcessMetrics.samples() }
+        base.metrics.add {
+            [Sample("log.dropped.lines", [], LoggingSetup.droppedLineCount, isCounter: true)]
+        }
         base.metrics.add { [server = base.server, counters = base.pool.counters] in
             let opened = counters.connectionsMade.load(ordering: .relaxed)
             let failed = counters.connectionsFailed.load(ordering: .relaxed)

@@ -41,6 +41,7 @@ struct OwnWatchdog: Sendable {
                 "exiting for a restart: the node has been unhealthy for 30 s",
                 metadata: ["problem": "\(problem)"]
             )
+            LoggingSetup.flush()
             _exit(EX_TEMPFAIL)
         }
     }
