@@ -1,3 +1,5 @@
+import Core
+
 #if canImport(Glibc)
     import Glibc
 #elseif canImport(Musl)
@@ -28,7 +30,7 @@ package enum FileSync {
     /// Makes the file's content durable; `false` where there is no such file.
     static func syncFile(_ path: String) throws(CatalogueError) -> Bool {
         announce(.sync(path), isDone: false)
-        let file = open(path, O_RDONLY)
+        let file = openWaiting(path, O_RDONLY)
         if file < 0 {
             if errno == ENOENT { return false }
             throw failure(path, "open")

@@ -24,14 +24,13 @@ package struct FileDisk: ChunkDisk {
     }
 
     package func open(_ name: String) throws(DiskError) -> any ChunkFile {
-        let descriptor = Foundation.open(path(name), O_RDWR | O_CLOEXEC)
+        let descriptor = openWaiting(path(name), O_RDWR | O_CLOEXEC)
         guard descriptor >= 0 else { throw DiskError(errno, "open", path(name)) }
         return SystemChunkFile(descriptor, path: path(name))
     }
 
     package func create(_ name: String, bytes: Int) throws(DiskError) -> any ChunkFile {
-        let descriptor = Foundation.open(
-            path(name), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
+        let descriptor = openWaiting(path(name), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw DiskError(errno, "open", path(name)) }
         let file = SystemChunkFile(descriptor, path: path(name))
         do throws(DiskError) {

@@ -1,3 +1,5 @@
+import Core
+
 #if canImport(Glibc)
     import Glibc
 #elseif canImport(Musl)
@@ -73,7 +75,7 @@ package struct FileDisk: LogDisk {
 
     private func open_(_ path: String, _ flags: Int32) -> Int32 {
         while true {
-            let descriptor = openFile(path, flags)
+            let descriptor = openWaiting(path, flags, 0o600)
             if descriptor >= 0 || errno != EINTR { return descriptor }
         }
     }
@@ -93,9 +95,6 @@ package struct FileDisk: LogDisk {
         #endif
     }
 }
-
-/// Outside of `FileDisk`, whose own `open` hides the system's.
-private func openFile(_ path: String, _ flags: Int32) -> Int32 { open(path, flags, 0o600) }
 
 private final class OpenFile: LogFile {
     let name: String

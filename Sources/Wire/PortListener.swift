@@ -67,6 +67,12 @@ package final class PortListener: Sendable {
         let bootstrap = ServerBootstrap(group: configuration.group)
             .serverChannelOption(.backlog, value: 1024)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+            .serverChannelInitializer { channel in
+                channel.eventLoop.makeCompletedFuture {
+                    try channel.pipeline.syncOperations.addHandler(
+                        acceptBackoff(configuration.logger))
+                }
+            }
             .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
             .childChannelOption(.writeBufferWaterMark, value: .wire)
             .childChannelOption(.recvAllocator, value: .wire)
@@ -86,6 +92,22 @@ package final class PortListener: Sendable {
             return PortListener(channel: channel, counters: counters, open: open)
         } catch {
             throw PortListenerError(error, address: address)
+        }
+    }
+
+    /// A connection that cannot be accepted keeps the socket readable, so an immediate retry would
+    /// spin.
+    private static func acceptBackoff(_ logger: Logger) -> AcceptBackoffHandler {
+        var nextWarning = NIODeadline.distantPast
+        return AcceptBackoffHandler { error in
+            guard [EMFILE, ENFILE, ENOBUFS, ENOMEM].contains(error.errnoCode) else { return nil }
+            if nextWarning <= .now() {
+                nextWarning = .now() + .seconds(10)
+                logger.warning(
+                    "cannot accept connections: out of file descriptors or memory",
+                    metadata: ["error": "\(error)"])
+            }
+            return .milliseconds(100)
         }
     }
 

@@ -24,7 +24,13 @@ enum OpenFiles {
         return best
     }
 
-    /// The same, with a warning where that is little.
+    /// Client connections that leave a quarter of the limit to files and other nodes.
+    static var clientConnectionsMax: Int {
+        let limit = sysconf(Int32(_SC_OPEN_MAX))
+        return limit > 0 ? limit - limit / 4 : .max
+    }
+
+    /// Raises the limit, with a warning if it stays low.
     static func raiseLimit(_ logger: Logger) {
         guard let best = raiseLimit(), best < wanted else { return }
         logger.warning(

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Catalogue
 import Foundation
 import Logging
 import NIOPosix
@@ -37,6 +38,7 @@ struct StartCommand: AsyncParsableCommand {
             throw end(error, Logger(label: configuration.role.rawValue))
         }
         OpenFiles.raiseLimit(base.logger)
+        SQLiteFiles.waitForDescriptors()
         for warning in loaded.warnings { base.logger.warning("\(warning)") }
         base.logger.info(
             "starting",

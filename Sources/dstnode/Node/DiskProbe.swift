@@ -77,6 +77,8 @@ final class DiskProbe: Sendable {
             try write()
             return nil
         } catch {
+            // Without a free file descriptor the disk was not tried.
+            if error.code == EMFILE || error.code == ENFILE { return nil }
             return Self.isFull(error.code) ? nil : "\(error)"
         }
     }

@@ -192,6 +192,7 @@ struct NodeBase: Sendable {
     private func listen(_ http: @escaping PortListener.Initializer) async throws -> PortListener {
         var listening = PortListener.Configuration(
             address: "\(configuration.listenAddress)", group: group, logger: logger)
+        listening.connectionsMax = min(listening.connectionsMax, OpenFiles.clientConnectionsMax)
         listening.wire = server
         listening.http = http
         if let https { listening.https = { https.context } }
