@@ -33,6 +33,9 @@ package final class Coordinator: Service {
         package var upgradeFinalizeMilliseconds: Int64?
         /// FSCK_INTERVAL. `nil`: only on request.
         package var fsckIntervalMilliseconds: Int64?
+        /// The event loops that serve this node. `nil` turns stall detection off: a simulation runs
+        /// all nodes on one thread.
+        package var eventLoops: (any EventLoopGroup)?
 
         package init(
             me: FormationProposal.Member, version: String, directory: String,
@@ -277,6 +280,10 @@ package final class Coordinator: Service {
             keeper: keeper, probes: probes, proposal: proposal, changed: changed,
             leadership: leadership, obstacles: obstacles, backlog: backlog, services: services,
             context: context, lifecycle: lifecycle)
+        let stallChecks = configuration.eventLoops.flatMap {
+            services.stalls?.start(duties.stallProbes(eventLoops: $0))
+        }
+        defer { stallChecks?.cancel() }
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { try await consensus.run() }
             group.addTask { await self.follower.run() }
@@ -302,6 +309,7 @@ package final class Coordinator: Service {
     private func report(of services: CoordinatorServices) -> Heartbeats.Report {
         var report = Heartbeats.Report(problems: base.problems() + services.comparison.problems)
         report.repairDelayMilliseconds = configuration.policy.settings.repairDelayMilliseconds
+        if let problem = services.stalls?.problem { report.problems.append(problem) }
         report.refusesWrites = isDeparting.load(ordering: .relaxed)
         let consensus = running.withLock { $0 }
         report.isBehind = consensus?.isBehind ?? true
@@ -353,6 +361,12 @@ package protocol RunningConsensus: Consensus, LogHistory, ReplicaControl {
     var room: HostRoom.Left? { get }
     /// Says which coordinators have too little room for more objects, and the bytes left there.
     func setCramped(_ freeBytes: [NodeID: UInt64])
+    /// Where the groups run.
+    var eventLoop: any EventLoop { get }
+    /// The threads that read and apply, each with its group if it serves only one.
+    var threads: [(thread: DiskThread, range: RangeID?)] { get }
+    /// Leaves these groups to other voters, and no others. To be repeated every second.
+    func avoidLeading(_ ranges: Set<RangeID>)
 }
 
 extension ProtoNode {

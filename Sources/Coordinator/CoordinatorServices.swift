@@ -11,9 +11,11 @@ struct CoordinatorServices: Sendable {
     let census: CensusService
     let comparison: CatalogueComparison
     let repairStatus: RepairStatusService
+    /// `nil` in simulations.
+    let stalls: StallMonitor?
     private let context: CoordinatorContext
-    private let heartbeats: HeartbeatService
-    private let watch: WatchService
+    let heartbeats: HeartbeatService
+    let watch: WatchService
     private let status: StatusService
     private let sweep: SweepService
 
@@ -25,6 +27,9 @@ struct CoordinatorServices: Sendable {
         let (consensus, mirror) = (context.consensus, context.mirror)
         let (clocks, logger) = (context.clocks, context.logger)
         self.context = context
+        stalls =
+            configuration.eventLoops == nil
+            ? nil : StallMonitor(consensus: consensus, logger: logger)
         heartbeats = HeartbeatService(context, nodes: keeper)
         upgrade = UpgradeController(
             consensus: consensus, mirror: mirror, nodes: keeper, client: context.client,
@@ -55,8 +60,12 @@ struct CoordinatorServices: Sendable {
         let compare = CompareService(consensus: consensus, history: consensus, mirror: mirror)
         let control = ControlService(
             consensus: consensus, mirror: mirror, upgrade: upgrade, rollback: rollback)
-        routes.on(.watch) { call in call.respond { try await watch.answer($0) } }
+        routes.on(.watch) { call in
+            stalls?.track(call)
+            call.respond { try await watch.answer($0) }
+        }
         routes.on(.heartbeat) { call in
+            stalls?.track(call)
             call.respond { try await heartbeats.answer(try $0.decode(), from: $0.peer) }
         }
         routes.on(.sweep) { call in call.respond { try await answerSweep($0) } }

@@ -127,6 +127,7 @@ final class LeadershipRelay: ConsensusObserver {
     private struct Pending {
         var isApplied = true
         var ledTerm: UInt64?
+        var takeCount: UInt64 = 0
     }
 
     /// One element stands for any number of events.
@@ -139,12 +140,17 @@ final class LeadershipRelay: ConsensusObserver {
         continuation.yield()
     }
 
+    /// Changes whenever events are taken; `nil` while none wait.
+    var progress: UInt64? {
+        pending.withLock { $0.isApplied || $0.ledTerm != nil ? $0.takeCount : nil }
+    }
+
     /// What happened since it was last asked.
     func take() -> (isApplied: Bool, ledTerm: UInt64?) {
         pending.withLock { pending in
             defer {
                 let led = Mutation.isOn(.ledTermStays) ? pending.ledTerm : nil
-                pending = Pending(isApplied: false, ledTerm: led)
+                pending = Pending(isApplied: false, ledTerm: led, takeCount: pending.takeCount + 1)
             }
             return (pending.isApplied, pending.ledTerm)
         }

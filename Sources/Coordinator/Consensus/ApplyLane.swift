@@ -42,7 +42,7 @@ final class ApplyLane: Sendable {
 
     let range: RangeID
     let store: any CatalogueStore
-    private let thread: DiskThread
+    let thread: DiskThread
     private let inbox: HostInbox
     private let observer: any ConsensusObserver
     private let state: Mutex<State>
@@ -178,6 +178,7 @@ final class ApplyLane: Sendable {
     private func perform(_ jobs: [Job]) {
         var jobs = jobs
         for number in jobs.indices {
+            thread.noteProgress()
             do throws(CatalogueError) {
                 switch jobs[number] {
                 case .apply(let items):

@@ -108,6 +108,20 @@ extension GroupRunner {
         _ = beginHandOver(.departure(staying: successors ?? Set(node.membership.voters)), now: now)
     }
 
+    /// Called in every round of the ``StallMonitor`` during a stall, and once after it.
+    func followStall(_ isStalled: Bool, now: MonotonicTime) {
+        let time = now.milliseconds
+        stalled = isStalled ? stalled ?? StalledMember(now: time) : nil
+        let (isLeader, heardAt) = look { ($0.isLeader, $0.leaderHeardAt) }
+        let mayLead = stalled?.mayLead(isLeader: isLeader, leaderHeardAt: heardAt, now: time)
+        node.mayLead = suspendedAt == nil && mayLead != false
+        guard isStalled, isLeader, suspendedAt == nil else { return }
+        let candidates = successors(now: now).sorted { $0.match > $1.match }.map(\.node)
+        if let next = stalled?.successor(among: candidates, now: time) {
+            _ = transfer(to: next, now: now)
+        }
+    }
+
     /// The damage that has suspended the state machine, if no rebuild has been ordered in time.
     func unrepairedDamage(now: MonotonicTime) -> String? {
         guard let suspendedAt,

@@ -44,6 +44,8 @@ final class GroupRunner {
     /// Since when the state machine applies nothing and serves nothing.
     var suspendedAt: MonotonicTime?
     var isDamageLogged = false
+    /// Set while a component that the group needs has stalled.
+    var stalled: StalledMember?
 
     struct Pending {
         var term: Term

@@ -89,7 +89,7 @@ package final class RaftHost: Sendable {
     let isSendingReplacement = Atomic(false)
     let me: NodeID
     let directory: String
-    let eventLoop: any EventLoop
+    package let eventLoop: any EventLoop
     /// What this node has applied; see ``recordCommitted()``.
     let mark: HighWaterMark
     /// Coordinators whose disks have too little room for more objects, and the bytes left there.

@@ -13,7 +13,7 @@ final class ReaderPool: Sendable {
         }
     }
 
-    private let threads: [DiskThread]
+    let threads: [DiskThread]
     private let eventLoop: any EventLoop
     private let inbox: HostInbox
     private let offerInTurn: LookupBatcher.Offer

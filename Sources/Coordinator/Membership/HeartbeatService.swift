@@ -62,6 +62,11 @@ final class HeartbeatService: Sendable {
         return reply
     }
 
+    /// Calls `done` once the actors that heartbeats wait for are free.
+    func ping(_ done: @escaping StallProbe.Done) async {
+        await diskMarks.ping { [encryptionKeys] in Task { await encryptionKeys.ping(done) } }
+    }
+
     /// Goes on until cancelled.
     func run() async throws {
         while !Task.isCancelled {

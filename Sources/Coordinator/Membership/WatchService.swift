@@ -18,6 +18,7 @@ final class WatchService: Sendable {
     typealias Review =
         @Sendable (ProtoCatalogueMark, ProtoChanges) async throws -> ProtoCatalogueMark
     private let review: Review
+    private let reviewed = Atomic<UInt64>(0)
     private let gateways = Mutex(GatewayRevisions())
     /// Raised by each gateway's watch.
     private let progressed = ChangeSignal()
@@ -33,6 +34,9 @@ final class WatchService: Sendable {
         self.changed = changed
         self.clocks = clocks
     }
+
+    /// Watches of storage nodes and gateways that have passed every step.
+    var reviewedCount: UInt64 { reviewed.load(ordering: .relaxed) }
 
     func answer(_ call: ServerCall) async throws -> ProtoWatchReply {
         let request: ProtoWatchRequest = try call.decode()
@@ -63,6 +67,7 @@ final class WatchService: Sendable {
             return await notLeader()
         }
         let mark = try await admit(request, from: call.peer.role, to: changes)
+        if mark != nil { reviewed.wrappingAdd(1, ordering: .relaxed) }
         return .with { reply in
             reply.status = .done
             if let mark { reply.mark = mark }

@@ -10,6 +10,8 @@ enum CoordinatorAssembly {
     static func run(_ base: NodeBase) async throws {
         let configuration = base.configuration
         let directory = base.directory
+        let ballast = Ballast(directory: directory.path, logger: base.logger)
+        try ballast.releaseIfFull()
         var settings = Coordinator.Configuration(
             me: member(base), version: NodeBase.version, directory: directory.path,
             policy: policy(configuration),
@@ -27,6 +29,7 @@ enum CoordinatorAssembly {
             $0.nanoseconds / 1_000_000
         }
         settings.sealKeys = base.sealKeys()
+        settings.eventLoops = base.group
         let consensusMetrics = ConsensusMetrics(base)
         var foundation = Coordinator.Foundation(
             pool: base.pool, server: base.server, enrolment: base.enrolment,
@@ -53,6 +56,7 @@ enum CoordinatorAssembly {
                     sayGoodbye: { await coordinator.sayGoodbye() }))
         ) {
             async let _: Void = consensusMetrics.run()
+            async let _: Void = ballast.create(clocks: base.clocks)
             async let _: Void = TokenPublisher.run(publishers, coordinator)
             async let _: Void = LaunchWatch.run(base) { await coordinator.launchObstacle() }
             try await coordinator.run()

@@ -1,0 +1,64 @@
+import Core
+import Foundation
+import Logging
+import RaftLog
+
+/// A preallocated file without content, deleted when the coordinator starts on a full disk.
+///
+/// It is not deleted while the node runs: whatever is filling the disk would take that space too.
+package struct Ballast: Sendable {
+    /// One segment of the Raft log, and space for SQLite's files.
+    static let bytes = RaftLogLimits.segmentBytes + (16 << 20)
+    private static let name = "ballast"
+    private static let retryPause = Duration.seconds(2)
+
+    private let disk: FileDisk
+    private let logger: Logger
+
+    package init(directory: String, logger: Logger) {
+        disk = FileDisk(directory: directory)
+        self.logger = logger
+    }
+
+    private var freeBytes: Int { DataDirectory.freeBytes(at: disk.directory) ?? .max }
+
+    /// `nil` if there is no file.
+    private var size: Int? {
+        var status = stat()
+        return stat(disk.directory + "/" + Self.name, &status) == 0 ? Int(status.st_size) : nil
+    }
+
+    /// To be called before the log and the catalogue are opened. Blocks.
+    package func releaseIfFull() throws(DiskError) {
+        guard size != nil, freeBytes < Self.bytes else { return }
+        try disk.remove(Self.name)
+        // A journalling file system reuses the blocks only once the removal is committed.
+        try disk.syncDirectory()
+        logger.warning("ballast file deleted to start on a full disk: free up space")
+    }
+
+    /// Returns once the file exists, or the task is cancelled.
+    package func create(clocks: any Clocks) async {
+        let thread = DiskThread(name: "ballast", jobCountMax: 1)
+        defer { thread.stop() }
+        var isLogged = false
+        repeat {
+            do {
+                if try await thread.run({ try createIfSpaceAllows() }) { return }
+            } catch {
+                if isLogged { continue }
+                isLogged = true
+                logger.warning("cannot create the ballast file", metadata: ["error": "\(error)"])
+            }
+        } while (try? await clocks.tick(every: Self.retryPause)) != nil
+    }
+
+    private func createIfSpaceAllows() throws(DiskError) -> Bool {
+        if size == Self.bytes { return true }
+        guard freeBytes >= 2 * Self.bytes else { return false }
+        // A shorter file is left from an interrupted allocation.
+        if size != nil { try disk.remove(Self.name) }
+        _ = try disk.create(Self.name, bytes: Self.bytes)
+        return true
+    }
+}

@@ -1,0 +1,40 @@
+import Core
+import Foundation
+import NIOCore
+
+extension Duties {
+    /// Everything that a leader needs to serve, except the log thread: the Raft core watches that.
+    func stallProbes(eventLoops: any EventLoopGroup) -> [StallProbe] {
+        let loops = eventLoops.makeIterator().enumerated().map { number, loop in
+            StallProbe.ping("event loop \(number)", send: { loop.execute($0) })
+        }
+        let threads = context.consensus.threads.map { thread, range in
+            StallProbe(
+                "thread \(thread.name)", range: range,
+                roundsMax: range == nil ? StallLimits.rounds : StallLimits.applyRounds
+            ) { thread.progress }
+        }
+        let descriptors = StallProbe("no free file descriptor") {
+            let descriptor = open("/dev/null", O_RDONLY | O_CLOEXEC)
+            guard descriptor >= 0 else { return errno == EMFILE || errno == ENFILE ? 0 : nil }
+            close(descriptor)
+            return nil
+        }
+        return [descriptors] + loops + threads + taskProbes
+    }
+
+    private var taskProbes: [StallProbe] {
+        let watches = StallProbe.ping(
+            "watch service", completed: { services.watch.reviewedCount },
+            send: { done in
+                Task { await keeper.ping { Task { await services.rollback.ping(done) } } }
+            })
+        let heartbeats = StallProbe.ping(
+            "heartbeat service", range: .system, roundsMax: StallLimits.backgroundRounds,
+            send: { done in Task { await services.heartbeats.ping(done) } })
+        let mirror = StallProbe(
+            "system mirror", range: .system, roundsMax: StallLimits.backgroundRounds
+        ) { leadership.progress }
+        return [watches, heartbeats, mirror]
+    }
+}

@@ -1,0 +1,22 @@
+import Core
+
+extension RaftHost {
+    package var threads: [(thread: DiskThread, range: RangeID?)] {
+        var all: [(thread: DiskThread, range: RangeID?)] = readers.threads.map { ($0, nil) }
+        for range in ranges {
+            if let lane = handles[range]?.lane { all.append((lane.thread, range)) }
+        }
+        return all
+    }
+
+    package func avoidLeading(_ ranges: Set<RangeID>) {
+        let request = HostRequest(
+            range: .system, bytes: [], deadline: .distantFuture, begun: now, done: { _ in })
+        let follow: @Sendable (HostLoop) -> Void = { [clocks] loop in
+            for group in loop.groups {
+                group.followStall(ranges.contains(group.range), now: clocks.monotonic)
+            }
+        }
+        inbox.post(.control(request, follow))
+    }
+}

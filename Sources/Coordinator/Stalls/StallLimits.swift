@@ -1,0 +1,21 @@
+import NIOCore
+
+/// The limits of stall detection.
+enum StallLimits {
+    /// Between two rounds of probes.
+    static let interval = TimeAmount.seconds(1)
+    /// Rounds without progress after which a component has stalled.
+    static let rounds = 3
+    /// The same for an apply thread, whose checkpoints wait for the disk.
+    static let applyRounds = 4
+    /// The same for components that watches and commits do not wait for.
+    static let backgroundRounds = 6
+    /// From a round to the refusal of waiting calls: time for a transfer to complete.
+    static let refusalDelay = TimeAmount.milliseconds(250)
+    /// Calls tracked at once. Further ones end by their deadlines.
+    static let callsMax = 16_384
+    /// Between transfers once every voter has declined one: each pauses writes for a second.
+    static let transferPauseMilliseconds: UInt64 = 15_000
+    /// A stalled node campaigns after this long without a leader.
+    static let leaderlessMilliseconds: UInt64 = 5_000
+}

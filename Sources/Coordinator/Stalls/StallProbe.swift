@@ -1,0 +1,67 @@
+import Core
+import Synchronization
+
+/// Observes one component that a leader needs, and decides whether it has stalled.
+///
+/// It counts rounds without progress, not time. A backlog that moves is no stall, and a pause of
+/// the whole process counts as one round.
+struct StallProbe: Sendable {
+    typealias Done = @Sendable () -> Void
+
+    let name: String
+    /// The only group that needs the component; `nil` if all do.
+    let range: RangeID?
+    private let roundsMax: Int
+    private let progress: @Sendable () -> UInt64?
+    private var last: UInt64?
+    private var rounds = 0
+
+    /// - Parameter progress: Changes as work completes, and is `nil` without work. Must not block.
+    init(
+        _ name: String, range: RangeID? = nil, roundsMax: Int = StallLimits.rounds,
+        progress: @escaping @Sendable () -> UInt64?
+    ) {
+        self.name = name
+        self.range = range
+        self.roundsMax = roundsMax
+        self.progress = progress
+    }
+
+    /// Keeps one ping in flight through a component that does not report its progress.
+    ///
+    /// - Parameter completed: Counts other work that has passed through the component, so that a
+    ///   ping at the end of a long queue is not taken for a stall.
+    static func ping(
+        _ name: String, range: RangeID? = nil, roundsMax: Int = StallLimits.rounds,
+        completed: @escaping @Sendable () -> UInt64 = { 0 },
+        send: @escaping @Sendable (@escaping Done) -> Void
+    ) -> Self {
+        let pings = Pings()
+        return Self(name, range: range, roundsMax: roundsMax) {
+            if !pings.isInFlight.exchange(true, ordering: .relaxed) {
+                pings.sent.wrappingAdd(1, ordering: .relaxed)
+                send { pings.isInFlight.store(false, ordering: .relaxed) }
+            }
+            return pings.sent.load(ordering: .relaxed) &+ completed()
+        }
+    }
+
+    var isStalled: Bool { rounds >= roundsMax }
+
+    /// One round.
+    mutating func sample() {
+        let now = progress()
+        rounds = now != nil && now == last ? rounds + 1 : 0
+        last = now
+    }
+
+    private final class Pings: Sendable {
+        let isInFlight = Atomic(false)
+        let sent = Atomic<UInt64>(0)
+    }
+}
+
+extension Actor {
+    /// Calls `done` once the actor is free.
+    func ping(_ done: StallProbe.Done) { done() }
+}
