@@ -53,6 +53,7 @@ extension S3Application {
             principal: .user(name: identity.user, accessKeyID: identity.keyID), now: clocks.wall)
         context.signature = identity.signature
         context.tokenIssueTime = identity.session?.issued
+        context.region = configuration.location
         context.sourceIP = exchange.clientIP
         context.isSecureTransport = exchange.isSecure
         if exchange.isSecure { context.tlsVersion = await exchange.tlsVersion() }
