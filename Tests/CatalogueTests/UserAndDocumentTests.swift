@@ -226,6 +226,17 @@ final class UserAndDocumentTests {
         #expect(try list("").count == 6)
     }
 
+    @Test func `the default ownership needs version 4 and a known value`() throws {
+        func set(_ name: String) throws -> ProtoCatalogueFailure {
+            try run { $0.setDefaultOwnership.ownership = name }.failure
+        }
+        try upgrade()
+        #expect(try set("ObjectWriter") == .invalidCommand)
+        try run { $0.raiseRules.version = UInt32(FeatureVersion.interoperability) }
+        #expect(try set("ObjectWriter") == .none)
+        #expect(try set("Nobody") == .invalidCommand)
+    }
+
     @Test func `a snapshot carries users, documents and the cluster setting`() throws {
         try upgrade()
         try createUser("alice")

@@ -42,7 +42,7 @@ import Wire
             .releaseHold(.init()), .beginBackup(.init()), .endBackupSchedule(.init()),
             .createUser(.init()), .setUserEnabled(.init()), .deleteUser(.init()),
             .createAccessKey(.init()), .changeBucketDocuments(.init()),
-            .setPublicAccessBlocked(.init()),
+            .setPublicAccessBlocked(.init()), .setDefaultOwnership(.init()),
         ]
         for kind in administration { #expect(try senders(system: kind) == [.gateway], "\(kind)") }
         #expect(try senders(system: .deleteBucket(.init())) == [.gateway, .coordinator])

@@ -179,7 +179,25 @@ class Acls(S3Case):
         self.s3.delete_bucket_ownership_controls(Bucket=self.name)
         with self.refused("OwnershipControlsNotFoundError"):
             self.s3.get_bucket_ownership_controls(Bucket=self.name)
-        self.assertEqual((self.anonymous("a"), self.bob.get_object_acl(**where)["Owner"]["ID"]), (200, "bob"))
+        self.assertEqual((self.anonymous("a"), self.s3.get_object_acl(**where)["Owner"]["ID"]), (200, "bob"))
+        self.s3cmd("setacl", "--acl-private", f"s3://{self.name}/a")
+        self.assertEqual(self.anonymous("a"), 403)
+        with self.refused("AccessDenied"):
+            self.bob.get_object(**where)
+
+    def test_default_ownership(self):
+        """DEFAULT_OBJECT_OWNERSHIP applies to new buckets that ask for no other"""
+        setting = ("settings", "set", "DEFAULT_OBJECT_OWNERSHIP")
+        self.assertIn("ObjectWriter or none", self.cluster.dstnode(*setting, "mine").stderr)
+        self.addCleanup(self.dstnode, *setting, "none")
+        self.assertRegex(self.dstnode(*setting, "BucketOwnerEnforced"), "OWNERSHIP +BucketOwnerEnforced")
+        for expected, options in [("BucketOwnerEnforced", {}), ("ObjectWriter", {"ObjectOwnership": "ObjectWriter"})]:
+            name = f"{self.name}-{len(options)}"
+            self.s3.create_bucket(Bucket=name, **options)
+            rules = self.s3.get_bucket_ownership_controls(Bucket=name)["OwnershipControls"]["Rules"]
+            self.assertEqual(rules, [{"ObjectOwnership": expected}])
+        self.s3.create_bucket(Bucket=self.name)
+        self.put("a", ACL="public-read")
 
     def check_public_acls_are_refused(self):
         where = {"Bucket": self.name, "Key": "a"}

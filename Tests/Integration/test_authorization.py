@@ -7,6 +7,7 @@ import urllib.request
 
 from access_case import AccessCase, policy, statement
 from cluster import wait_until
+from raw_s3 import RawS3
 
 
 def fetch(url, headers=None):
@@ -201,9 +202,119 @@ class Authorization(AccessCase):
         parts = {"Parts": [{"PartNumber": 1, "ETag": part["ETag"]}]}
         self.alice.complete_multipart_upload(**upload, MultipartUpload=parts)
 
+    def test_a_repeated_completion_is_answered_as_the_first(self):
+        self.set_policy(
+            self.allow("s3:PutObject", Condition={"StringEquals": {"s3:x-amz-acl": "bucket-owner-read"}}),
+            self.deny("s3:PutObject", Condition={"Null": {"s3:x-amz-server-side-encryption": "true"}}))
+        for client in (self.alice, self.bob):
+            created = client.create_multipart_upload(**self.where, ServerSideEncryption="AES256", ACL="bucket-owner-read")
+            upload = {**self.where, "UploadId": created["UploadId"]}
+            part = client.upload_part(**upload, PartNumber=1, Body=b"data")
+            request = {**upload, "MultipartUpload": {"Parts": [{"PartNumber": 1, "ETag": part["ETag"]}]}}
+            first, second = ({**client.complete_multipart_upload(**request), "ResponseMetadata": 0} for _ in "12")
+            self.assertEqual(first, second)
+            with self.refused("NoSuchUpload"):
+                client.upload_part(**upload, PartNumber=2)
+            with self.refused():
+                self.carol.complete_multipart_upload(**request)
+
+    def test_the_rights_of_an_uploader_end_with_its_write_permission(self):
+        self.alice.put_bucket_versioning(Bucket=self.name, VersioningConfiguration={"Status": "Enabled"})
+        writes = self.allow("s3:PutObject", Condition={"StringEquals": {"s3:x-amz-acl": "private"}})
+        self.set_policy(writes)
+        version = {**self.where, "VersionId": self.bob.put_object(**self.where, ACL="private")["VersionId"]}
+        upload = {**self.where, "UploadId": self.bob.create_multipart_upload(**self.where, ACL="private")["UploadId"]}
+        calls = [
+            (self.bob.get_object, self.where),
+            (self.bob.get_object, version),
+            (self.bob.get_object_acl, self.where),
+            (self.bob.put_object_acl, {**version, "ACL": "private"}),
+            (self.bob.copy_object, {"Bucket": self.new_bucket(self.bob), "Key": "copy", "CopySource": self.where}),
+            (self.bob.list_parts, upload),
+            (self.bob.abort_multipart_upload, upload),
+        ]
+        for statements in (
+            [],
+            [self.allow("s3:PutObject", "carol")],
+            [self.allow(["s3:PutObject", "s3:ListBucket"], keys="other/*")],
+            [self.allow("s3:PutObject", Condition={"DateLessThan": {"aws:CurrentTime": "2020-01-01"}})],
+            [self.allow("s3:PutObject", Condition={"IpAddress": {"aws:SourceIp": "192.0.2.0/24"}})],
+            [writes, self.deny("s3:PutObject", "bob")],
+        ):
+            if statements:
+                self.set_policy(*statements)
+            else:
+                self.alice.delete_bucket_policy(Bucket=self.name)
+            for call, arguments in calls:
+                with self.subTest(call.__name__, policy=statements), self.refused():
+                    call(**arguments)
+        self.set_policy(writes)
+        for call, arguments in calls:
+            call(**arguments)
+
+    def test_the_owner_of_a_bucket_can_make_any_object_private(self):
+        self.set_policy(self.allow(["s3:PutObject", "s3:PutObjectAcl"]))
+        for ownership in (None, "ObjectWriter", "BucketOwnerPreferred"):
+            if ownership:
+                controls = {"Rules": [{"ObjectOwnership": ownership}]}
+                self.alice.put_bucket_ownership_controls(Bucket=self.name, OwnershipControls=controls)
+            self.bob.put_object(**self.where)
+            self.bob.put_object_acl(**self.where, ACL="public-read")
+            self.assertEqual(fetch(self.url), 200)
+            self.alice.put_object_acl(**self.where, ACL="private")
+            self.assertEqual(fetch(self.url), 403)
+            self.assertEqual(self.alice.get_object_acl(**self.where)["Owner"]["ID"], "alice")
+            with self.refused():
+                self.bob.get_object(**self.where)
+
+    def test_a_deny_names_keys_that_exist_and_outlives_them(self):
+        def deny(arn):
+            self.set_policy({**self.deny("s3:GetObject"), "Principal": {"AWS": f"arn:aws:iam::{arn}"}})
+
+        key = self.new_key("alice")
+        for arn in ("dstorage:user/alice", f"bob:user/{key[0]}"):
+            with self.refused("MalformedPolicy"):
+                deny(arn)
+        deny(f"dstorage:user/{self.cluster.access_key}")
+        deny(f"alice:user/{key[0]}")
+        with self.refused():
+            self.client(key).get_object(**self.where)
+        self.admin("DELETE", f"/keys/{key[0]}")
+        self.client(self.keys["alice"], gateway=1).get_object(**self.where)
+        explanation = self.admin("POST", "/policy/explain", {"action": "s3:ListBucket", "resource": self.name})
+        self.assertIn("has no access key", explanation["notes"][0])
+
+    def test_conditions_see_the_region_and_the_tags_of_a_new_bucket(self):
+        condition = {"StringEquals": {"aws:RequestedRegion": "us-east-1", "aws:RequestTag/team": "a"}}
+        key = self.new_key("alice", policy(statement("Allow", "s3:*", ["*"], Condition=condition)))
+        for team, status in (("b", 403), ("a", 200)):
+            tags = f"<Tags><Tag><Key>team</Key><Value>{team}</Value></Tag></Tags>"
+            body = f"<CreateBucketConfiguration>{tags}</CreateBucketConfiguration>".encode()
+            answer = RawS3(self.cluster.endpoint, *key).request("PUT", f"/{self.name}-2", body=body)
+            self.assertEqual(answer.status, status)
+
+    def test_a_backup_key_sets_retention_and_cannot_shorten_it(self):
+        bucket = self.new_bucket(ObjectLockEnabledForBucket=True)
+
+        def client(*flags):
+            done = self.cluster.dstnode("key", "create", "--user", "alice", "--bucket", bucket, "--json", *flags)
+            key = json.loads(done.stdout)
+            return self.client((key["id"], key["secret"]))
+
+        where, backup = {"Bucket": bucket, "Key": "key"}, client("--allow-retention")
+        lock = {"ObjectLockMode": "GOVERNANCE", "ObjectLockRetainUntilDate": "2090-01-01"}
+        with self.refused():
+            client().put_object(**where, **lock)
+        backup.put_object(**where, **lock)
+        backup.put_object_retention(**where, Retention={"Mode": "GOVERNANCE", "RetainUntilDate": "2091-01-01"})
+        with self.refused():
+            backup.put_object_retention(**where, Retention={}, BypassGovernanceRetention=True)
+
     def test_sharing_a_new_object_needs_put_object_acl(self):
         self.set_policy(self.allow("s3:PutObject"))
         self.bob.put_object(**self.where, ACL="bucket-owner-full-control")
+        with self.refused():
+            self.bob.put_object_acl(**self.where, ACL="public-read")
         with self.refused():
             self.bob.put_object(**self.where, ACL="public-read")
         self.set_policy(self.allow(["s3:PutObject", "s3:PutObjectAcl"]))

@@ -197,6 +197,23 @@ class TemporaryCredentials(S3Case):
         self.assertIn("<Code>ExpiredToken</Code>", fetch(urls[0])[1])
         self.assertEqual(fetch(urls[1]), (200, "data"))
 
+    def test_session_tags_and_other_services_grant_nothing(self):
+        self.put("a")
+        document = json.loads(allow("s3:GetObject", "*"))
+        tagged = {"StringEquals": {"aws:PrincipalTag/team": "a"}}
+        document["Statement"] += [
+            {"Effect": "Allow", "Action": "kms:*", "Resource": "arn:aws:kms:us-east-1:1:key/1"},
+            {"Effect": "Allow", "Action": "s3:*", "Resource": "*", "Condition": tagged},
+        ]
+        sts = self.client(self.root, "sts")
+        for options in (
+            {"Tags": [{"Key": "team", "Value": "a"}], "TransitiveTagKeys": ["team"], "SourceIdentity": "me"},
+            {"Tags": [], "TransitiveTagKeys": [], "PolicyArns": []},
+        ):
+            s3 = self.client(triple(sts.assume_role(**ROLE, **options, Policy=json.dumps(document))))
+            self.assertEqual(outcome(s3.get_object, Bucket=self.name, Key="a"), "ok")
+            self.assertEqual(outcome(s3.put_object, Bucket=self.name, Key="a"), "AccessDenied")
+
     def test_bad_requests_are_refused(self):
         sts = self.client(self.root, "sts")
         for options, code in (

@@ -61,8 +61,9 @@ import Testing
         #expect(decide(alice, .getObject, BucketRules(owner: "bob")) == .noGrant)
     }
 
-    @Test func `ownership controls decide who reaches another writer's object`() {
+    @Test func `ownership controls decide who reaches another writer's object`() throws {
         var bucket = BucketRules(owner: "alice")
+        bucket.policy = try policy("Allow", "s3:PutObject", for: "bob")
         let object = ObjectFacts.stored(ACL(privateTo: "bob"))
         let (alice, bob) = (authorizer("alice"), authorizer("bob"))
         #expect(decide(alice, .getObject, bucket, .unknown) == .bucketOwner)
@@ -75,6 +76,18 @@ import Testing
         bucket.ownership = .bucketOwnerEnforced
         #expect(decide(alice, .getObjectAcl, bucket, object) == .bucketOwner)
         #expect(decide(bob, .getObject, bucket, object) == .noGrant)
+    }
+
+    @Test func `a former writer keeps no control through grants to others`() {
+        let bucket = BucketRules(owner: "alice")
+        let grantees: [ACL.Grantee] = [.user("bob"), .user("carol"), .allUsers]
+        let grants = grantees.map { ACL.Grant(grantee: $0, permission: .fullControl) }
+        let object = ObjectFacts.stored(ACL(owner: "bob", grants: grants))
+        for user in ["bob", "carol", nil] {
+            #expect(decide(authorizer(user), .putObjectAcl, bucket, object) == .notAWriter)
+            #expect(decide(authorizer(user), .getObject, bucket, object)?.isAllowed == true)
+        }
+        #expect(decide(authorizer("alice"), .putObjectAcl, bucket, object) == .bucketOwner)
     }
 
     @Test func `blocks turn off what was public`() throws {

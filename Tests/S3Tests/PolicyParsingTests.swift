@@ -58,14 +58,21 @@ struct PolicyParsingTests {
         ([:], "accepted"), (["Effect": #""allow""#], "Allow or Deny"),
         (["Effect": ""], "Allow or Deny"), (["Conditions": "{}"], "unknown element"),
         (["Principal": ""], "Principal is missing"), (["Principal": "{}"], "expected"),
-        (["Principal": #"{"Service": "logging.s3.amazonaws.com"}"#], "not supported"),
+        (["Principal": #"{"Servce": "logging.s3.amazonaws.com"}"#], "not supported"),
         (["Principal": #"{"AWS": "arn:aws:iam::*:root"}"#], "invalid principal"),
-        (["Principal": #"{"AWS": "arn:aws:iam::a:role/b"}"#], "invalid principal"),
+        (["Principal": #"{"AWS": "arn:aws:iam::a:group/b"}"#], "invalid principal"),
         (["Principal": "", "NotPrincipal": #"{"AWS": "a"}"#], "requires the Effect Deny"),
         (["NotAction": #""*""#], "exclude each other"), (["Action": "[]"], "empty"),
-        (["Action": "[1]"], "expected a string"), (["Action": #""iam:*""#], "not supported"),
+        (["Action": "[1]"], "expected a string"), (["Action": #""iam:""#], "not supported"),
         (["Action": #""s3:Nothing*""#], "not supported"),
-        (["Action": #""s3:RestoreObject""#], "not supported"),
+        (["Action": #""s3:RestorObject""#], "did you mean s3:RestoreObject?"),
+        (["Action": #""s4:GetObject""#], "did you mean s3:GetObject?"),
+        (["Action": #""GetObject""#], "did you mean s3:GetObject?"),
+        (["Action": #""s3:HeadObject""#], "did you mean s3:GetObject?"),
+        (["Action": #""s3:GetObjects""#], "did you mean s3:GetObject?"),
+        (["Resource": #""arn:aws:s4:::media/*""#], "invalid resource"),
+        (["Resource": #""arn:aws:s3:eu-west-1:1:media/*""#], "invalid resource"),
+        (["Resource": #""arn:aws:kms:*:*:key/1""#], "does not apply to any resource"),
         (["Action": #""s3:ListAllMyBuckets""#], "no effect"),
         (["Action": #""s3:ListBucket""#], "does not apply to any resource"),
         (["Resource": #""arn:aws:s3:::media""#], "such as arn:aws:s3:::media/*"),
@@ -85,7 +92,10 @@ struct PolicyParsingTests {
     @Test(arguments: [
         (#""StringMatches": {"s3:prefix": "a"}"#, "operator 'StringMatches'"),
         (#""NullIfExists": {"s3:prefix": true}"#, "operator"), (#""Bool": {}"#, "condition key"),
-        (#""StringEquals": {"aws:SourceVpc": "a"}"#, "key 'aws:SourceVpc'"),
+        (#""StringEquals": {"aws:SorceVpc": "a"}"#, "did you mean aws:SourceVpc?"),
+        (#""IpAddress": {"asw:SourceIp": "::1"}"#, "did you mean aws:SourceIp?"),
+        (#""StringEquals": {"aws:PrincipalTags/a": "a"}"#, "did you mean aws:PrincipalTag/KEY?"),
+        (#""StringEqual": {"s3:prefix": "a"}"#, "did you mean StringEquals?"),
         (#""StringEquals": {"s3:ExistingObjectTag/": "a"}"#, "not supported"),
         (#""StringEquals": {"s3:RequestObjectTagKeys/a": "a"}"#, "not supported"),
         (#""StringEquals": {"s3:prefix": null}"#, "expected a string"),
@@ -107,15 +117,94 @@ struct PolicyParsingTests {
         #expect(refusal(padded, kind: .session).contains("too large"))
     }
 
-    @Test func `only a Deny needs its users to exist`() throws {
-        let principal = ["Principal": #"{"AWS": "arn:aws:iam::alcie:root"}"#]
-        try Policy(Array(document(principal).utf8), kind: .bucket("media")).checkUsers { _ in false
+    /// What putting a `Deny` gets where alice has the key DSTK1. The policy must load in any case.
+    private func admission(_ changes: [String: String]) throws -> String {
+        let text = document(["Effect": #""Deny""#].merging(changes) { $1 })
+        let policy = try Policy(Array(text.utf8), kind: .bucket("media"))
+        let callers = CallerDirectory(users: ["dstorage", "alice"]) {
+            $0 == "DSTK1" ? "alice" : nil
         }
-        let deny = try Policy(
-            Array(document(principal.merging(["Effect": #""Deny""#]) { $1 }).utf8),
-            kind: .bucket("media"))
-        try deny.checkUsers { $0 == "alcie" }
-        #expect(throws: S3Error.self) { try deny.checkUsers { $0 == "alice" } }
+        do { try policy.checkDenies(against: callers) } catch { return error.message }
+        return "accepted"
+    }
+
+    @Test(arguments: [
+        ("alice", "accepted"), ("arn:aws:iam::alice:user/DSTK1", "accepted"),
+        ("arn:aws:iam::alcie:root", "no user 'alcie'"), ("Alice", "no user"),
+        ("arn:aws:iam::dstorage:user/alice", "did you mean arn:aws:iam:::user/alice?"),
+        ("arn:aws:iam::111122223333:user/alice", "did you mean arn:aws:iam:::user/alice?"),
+        ("arn:aws:iam::alice:user/alice", "no access key"),
+        ("arn:aws:iam::dstorage:user/DSTK1", "no access key"),
+    ])
+    func `only a Deny needs its principals to exist`(name: String, reason: String) throws {
+        let principal = #"{"AWS": ["alice", "\#(name)"]}"#
+        #expect(try admission(["Principal": principal]).contains(reason))
+        #expect(try admission(["Principal": "", "NotPrincipal": principal]).contains(reason))
+        #expect(try admission(["Principal": principal, "Effect": #""Allow""#]) == "accepted")
+    }
+
+    @Test func `a Deny of services, of roles or of all but everyone is refused`() throws {
+        for principal in [#""*""#, #"{"AWS": ["alice", "*"]}"#] {
+            #expect(
+                try admission(["Principal": "", "NotPrincipal": principal]).contains("no caller"))
+        }
+        for principal in [
+            #"{"Service": "s3.amazonaws.com"}"#, #"{"AWS": "arn:aws:iam::1:role/r"}"#,
+        ] {
+            let text = document(["Effect": #""Deny""#, "Principal": principal])
+            #expect(refusal(text).contains("no caller"))
+        }
+    }
+
+    @Test(arguments: [
+        ("ArnEquals PrincipalArn arn:aws:iam:::user/alice", true),
+        ("ArnEquals PrincipalArn arn:aws:iam::alice:user/DSTK1", true),
+        ("ArnLike PrincipalArn arn:aws:iam::*:user/alice", true),
+        ("ArnLike PrincipalArn arn:aws:iam::alice:user/DSTK*", true),
+        ("ArnLike PrincipalArn arn:aws:iam::temp-*:root", true),
+        ("ArnNotEquals PrincipalArn arn:aws:iam::1:role/admin", true),
+        ("ArnEquals PrincipalArn arn:aws:iam::dstorage:user/alice", false),
+        ("ArnLike PrincipalArn arn:aws:iam::dstorage:user/ali*", false),
+        ("ArnLike PrincipalArn arn:aws:iam::*:role/*", false),
+        ("StringEquals PrincipalArn alice", false), ("StringEquals username ali*", false),
+        ("StringLike username temp-*", true), ("StringEqualsIgnoreCase username ALICE", true),
+        ("StringEquals username ALICE", false), ("StringEqualsIfExists username alcie", false),
+        ("StringEquals userid anonymous", true), ("StringLike userid AROA1:*", false),
+        ("StringNotLike userid *", false), ("StringEquals PrincipalAccount 111122223333", false),
+        ("StringEquals PrincipalType User", true),
+        ("StringEquals PrincipalType AssumedRole", false),
+    ])
+    func `a Deny's condition on the caller must be able to hold`(test: String, holds: Bool) throws {
+        let words = test.split(separator: " ")
+        let condition = #"{"\#(words[0])": {"aws:\#(words[1])": "\#(words[2])"}}"#
+        #expect(try admission(["Condition": condition]).contains(holds ? "accepted" : "no caller"))
+    }
+
+    private static let version4Statements: [[String: String]] = [
+        ["Action": #"["s3:GetObject", "s3:RestoreObject"]"#], ["Action": #""s3:*Torrent""#],
+        ["Action": #""s3:PutBucketLogging""#, "Resource": #""*""#],
+        ["Action": "", "NotAction": #""iam:*""#], ["Action": #""admin:*""#, "Resource": "[]"],
+        ["Resource": #"["*", "arn:aws:kms:*"]"#], ["Resource": #""arn:aws-cn:s3:::media/*""#],
+        ["Resource": #""arn:aws:s3:::media/${jwt:sub}/*""#],
+        ["Principal": #"{"Service": "s3.amazonaws.com"}"#],
+        ["Condition": #"{"StringEquals": {"aws:SourceVpc": "a"}}"#],
+        ["Condition": #"{"StringEquals": {"aws:RequestedRegion": "a"}}"#],
+        ["Condition": #"{"StringEquals": {"s3:prefix": "${aws:PrincipalTag/a}"}}"#],
+        ["Condition": #"{"DateLessThan": {"aws:CurrentTime": "2030-01-31T12:00:00+0000"}}"#],
+    ]
+
+    @Test(arguments: version4Statements)
+    func `what feature version 3 cannot parse is marked`(changes: [String: String]) throws {
+        let policy = try Policy(Array(document(changes).utf8), kind: .bucket("media"))
+        #expect(policy.firstVersion4Element != nil)
+    }
+
+    @Test func `what feature version 3 can parse is not marked`() throws {
+        let dates = #"{"DateLessThan": {"aws:CurrentTime": ["2030-01-31T12:00:00.5+01:00", 1]}}"#
+        for text in [Self.mc, document(["Action": #""s3:Get*""#, "Condition": dates])] {
+            #expect(
+                try Policy(Array(text.utf8), kind: .bucket("media")).firstVersion4Element == nil)
+        }
     }
 
     @Test func `actions are named as in AWS, and fit their set`() {

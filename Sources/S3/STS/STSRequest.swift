@@ -55,7 +55,7 @@ package struct STSRequest: Equatable, Sendable {
     }
 
     /// There are no roles. `RoleArn` and `ExternalId` are accepted because SDKs send them. So are
-    /// session tags and `SourceIdentity`, which policies do not see: the caller chooses them freely.
+    /// session tags and `SourceIdentity`, which policies do not see: the caller chooses them.
     private static func takes(_ parameter: String, _ value: String, _ action: Action) -> Bool {
         switch parameter {
         case "Action", "Version": true
