@@ -49,19 +49,24 @@ class LoneNode(unittest.TestCase):
         self.node.start()
         wait_until("ready", lambda: http_get(self.node.address, "/ready")[0] == 200)
 
-    def fill_log(self, pipe):
-        with contextlib.suppress(BlockingIOError):
-            while os.write(pipe, b"\n" * 4096):
-                pass
-
-    def test_a_log_that_is_not_read(self):
+    def start_with_full_log(self):
         node = self.node
         node.environment["LOG_LEVEL"] = "debug"
         os.mkfifo(node.log)
         pipe = os.open(node.log, os.O_RDWR | os.O_NONBLOCK)
         self.addCleanup(os.close, pipe)
-        self.fill_log(pipe)
+        with contextlib.suppress(BlockingIOError):
+            while os.write(pipe, b"\n" * 4096):
+                pass
         self.start()
+        return pipe
+
+    def test_start_and_stop_with_a_log_that_is_not_read(self):
+        self.start_with_full_log()
+        self.assertEqual(self.node.terminate(), 0)
+
+    def test_dropped_lines_are_reported(self):
+        node, pipe = self.node, self.start_with_full_log()
 
         def drops_lines():
             for _ in range(500):  # Each is refused with a log line.
@@ -79,8 +84,6 @@ class LoneNode(unittest.TestCase):
 
         wait_until("the report", reports_them, pause=0.01)
         self.assertIn(b"starting", log)
-        self.fill_log(pipe)
-        self.assertEqual(node.terminate(), 0)
 
     def test_no_free_file_descriptor(self):
         self.start()
