@@ -14,6 +14,7 @@ import unittest
 from botocore.exceptions import BotoCoreError, ClientError
 
 import features_v3
+import features_v4
 from cluster import DSTNODE, Cluster, http_get, wait_until
 from first_release import FirstReleaseChecks
 from key_rotation import rotate_encryption_key
@@ -110,6 +111,7 @@ class RollingUpgrade(UpgradeCase):
             self.assert_new_features_refused(OLD_OBJECT, OLD_BODY)
             return
         self.check_features()
+        features_v4.assert_refused(self, self.cluster)
         for command in (("hold", "set"), ("hold", "release"), ("fsck",)):
             self.succeed(*command, gateway=-1)
         # After a rollback, the previous release may have to read this backup.
@@ -153,6 +155,7 @@ class RollingUpgrade(UpgradeCase):
                 self.check_access_control("forward")
                 self.write_features(NEW)
             self.check_features()
+            features_v4.assert_accepted(self, cluster)
             self.check_null_version(OLD_OBJECT, OLD_BODY)
             writers.wait_for(10)
             self.check_old_gateway_refused(cluster.node("g2"))

@@ -1,0 +1,58 @@
+"""Requests that need feature version 4, because a node of release 0.2.0 could not read what they store."""
+
+import json
+
+import boto3
+from botocore.exceptions import ClientError
+
+from cluster import wait_until
+
+BUCKET = {"Bucket": "version-4"}
+SETTING = ("settings", "set", "DEFAULT_OBJECT_OWNERSHIP", "none")
+
+
+def policy(**fields):
+    statement = {"Effect": "Deny", "Action": "s3:RestoreObject", "Resource": "arn:aws:s3:::version-4/*", **fields}
+    return json.dumps({"Version": "2012-10-17", "Statement": [statement]})
+
+
+def requests(cluster):
+    """Through the last gateway, which the tests upgrade first."""
+    s3 = cluster.s3(gateway=-1)
+    sts = boto3.client(
+        "sts", endpoint_url=cluster.endpoints[-1], region_name="us-east-1",
+        aws_access_key_id=cluster.access_key, aws_secret_access_key=cluster.secret_key,
+    )
+    plain = {**BUCKET, "Key": "plain"}
+    summed = {**BUCKET, "Key": "summed", "ChecksumAlgorithm": "SHA512"}
+    s3.create_bucket(**BUCKET)
+    s3.put_object(**plain)
+    upload = s3.create_multipart_upload(**plain)["UploadId"]
+    rules = {"Rules": [{"Status": "Enabled", "Expiration": {"Days": 3650}}]}
+    return [
+        (s3.put_object, summed),
+        (s3.copy_object, {**summed, "CopySource": plain}),
+        (s3.create_multipart_upload, summed),
+        (s3.upload_part, {**summed, **plain, "UploadId": upload, "PartNumber": 1}),
+        (s3.put_bucket_policy, {**BUCKET, "Policy": policy(Principal="*")}),
+        (s3.put_bucket_lifecycle_configuration, {**BUCKET, "LifecycleConfiguration": rules}),
+        (s3.put_bucket_accelerate_configuration, {**BUCKET, "AccelerateConfiguration": {"Status": "Suspended"}}),
+        (sts.assume_role, {"RoleArn": "arn:aws:iam::any:role/any", "RoleSessionName": "test", "Policy": policy()}),
+    ]
+
+
+def assert_refused(case, cluster):
+    for call, arguments in requests(cluster):
+        with case.assertRaisesRegex(ClientError, "feature version 4", msg=call.__name__):
+            call(**arguments)
+    case.assertIn("feature version 4", cluster.dstnode(*SETTING, gateway=-1).stderr)
+
+
+def assert_accepted(case, cluster):
+    wait_until("the gateway uses version 4", lambda: cluster.dstnode(*SETTING, gateway=-1).returncode == 0)
+    for call, arguments in requests(cluster):
+        call(**arguments)
+    s3 = cluster.s3()
+    case.assertIn("ChecksumSHA512", s3.head_object(**BUCKET, Key="summed", ChecksumMode="ENABLED"))
+    case.assertIn("RestoreObject", s3.get_bucket_policy(**BUCKET)["Policy"])
+    case.assertEqual(s3.get_bucket_accelerate_configuration(**BUCKET)["Status"], "Suspended")
