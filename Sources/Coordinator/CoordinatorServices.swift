@@ -39,7 +39,7 @@ struct CoordinatorServices: Sendable {
         rollback = RollbackDetector(
             me: context.me, consensus: consensus, history: consensus, mirror: mirror,
             upgrade: upgrade, pool: context.pool, clocks: clocks, logger: logger)
-        backups = BackupService(context)
+        backups = BackupService(context, nodes: keeper)
         let interval = configuration.fsckIntervalMilliseconds
         census = CensusService(context, intervalMilliseconds: interval)
         comparison = CatalogueComparison(context, intervalMilliseconds: interval)

@@ -54,4 +54,17 @@ struct PinPlanTests {
         }
         #expect(released == [[], ["a", "b"], [], ["c"], []])
     }
+
+    @Test func `pins are released for coordinators only if that ends their refusals`() {
+        func isFull(of voters: Int, short: [UInt64], storage: [UInt64]) -> Bool {
+            PinPlan.isSharedDiskFull(
+                voterCount: voters, shortVoters: short.map { $0 << 20 },
+                storageNodes: storage.map { $0 << 20 })
+        }
+        #expect(isFull(of: 1, short: [500], storage: [9_000, 498]))
+        #expect(!isFull(of: 1, short: [500], storage: [9_000, 300]))
+        #expect(!isFull(of: 3, short: [500], storage: [500]))
+        #expect(isFull(of: 3, short: [500, 100], storage: [500]))
+        #expect(!isFull(of: 3, short: [500, 100, 200], storage: [500]))
+    }
 }

@@ -8,6 +8,7 @@ import subprocess
 from pathlib import Path
 
 from botocore.exceptions import ClientError
+
 from chunk_counts import wait_for_chunks
 from cluster import Cluster, clock_library, wait_until
 from cluster_case import ClusterCase

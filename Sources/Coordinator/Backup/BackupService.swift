@@ -4,8 +4,10 @@ import Wire
 struct BackupService: Sendable {
     private let context: CoordinatorContext
     private let snapshots: BackupSnapshots
+    private let nodes: NodeKeeper
 
-    init(_ context: CoordinatorContext) {
+    init(_ context: CoordinatorContext, nodes: NodeKeeper) {
+        self.nodes = nodes
         self.context = context
         snapshots = BackupSnapshots(context)
     }
@@ -17,7 +19,7 @@ struct BackupService: Sendable {
     /// Goes on until cancelled.
     func run() async throws {
         defer { snapshots.stop() }
-        var controller = PinController(context)
+        var controller = PinController(context, nodes: nodes)
         while true {
             try await context.clocks.tick(every: PinController.pause)
             await controller.round()

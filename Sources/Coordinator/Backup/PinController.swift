@@ -13,11 +13,13 @@ struct PinController {
 
     private let context: CoordinatorContext
     private let client: CatalogueClient
+    private let nodes: NodeKeeper
     private var plan = PinPlan()
 
     private var consensus: any RunningConsensus { context.consensus }
 
-    init(_ context: CoordinatorContext) {
+    init(_ context: CoordinatorContext, nodes: NodeKeeper) {
+        self.nodes = nodes
         self.context = context
         client = context.client
     }
@@ -49,7 +51,8 @@ struct PinController {
             guard await change(id, .releasePin(.expired)) else { return }
             context.logger.notice("backup pin expired", metadata: ["backup": "\(id)"])
         }
-        guard isNearlyFull else { return }
+        let isSharedDiskFull = await isSharedDiskFull
+        guard isNearlyFull || isSharedDiskFull else { return }
         var heldBytes: [String: UInt64] = [:]
         for range in consensus.ranges where range != .system {
             for pin in try await consensus.localPins(of: range) {
@@ -71,6 +74,20 @@ struct PinController {
             .compactMap { state.liveness[$0.id] }.filter { $0.state == .up }
             .map { PinPlan.Disk(usedBytes: $0.usedBytes, freeBytes: $0.freeBytes) }
         return PinPlan.isNearlyFull(disks, replicationFactor: state.replicationFactor)
+    }
+
+    private var isSharedDiskFull: Bool {
+        get async {
+            guard let entries = await nodes.currentEntries,
+                let voters = await consensus.state(of: .system)?.voters
+            else { return false }
+            let reports = entries.filter { $0.value.state == .up }.mapValues(\.report)
+            return PinPlan.isSharedDiskFull(
+                voterCount: voters.count,
+                shortVoters: voters.compactMap { reports[$0] }.filter(\.isShortOfRoom).map(
+                    \.freeBytes),
+                storageNodes: reports.values.compactMap(\.fileSystemFreeBytes))
+        }
     }
 
     private func change(_ id: String, _ change: ProtoChangeBackup.OneOf_Change) async -> Bool {

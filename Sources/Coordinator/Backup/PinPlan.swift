@@ -9,6 +9,8 @@ struct PinPlan {
     /// After a release for space: time for garbage collection before the next one.
     static let releasePauseMilliseconds: UInt64 = 60_000
     private static let freePercentMin: UInt64 = 5
+    /// Two nodes measure one file system at different moments.
+    private static let sameDiskToleranceBytes: UInt64 = 16 << 20
 
     struct Disk {
         var usedBytes: UInt64
@@ -51,6 +53,25 @@ struct PinPlan {
         let roomy = disks.count { !isShort($0.usedBytes, $0.freeBytes) }
         return roomy < min(replicationFactor, disks.count)
             || isShort(disks.reduce(0) { $0 + $1.usedBytes }, disks.reduce(0) { $0 + $1.freeBytes })
+    }
+
+    /// Whether the coordinators refuse writes for lack of space, and deleting chunks would end
+    /// that. Releasing a pin gains nothing for a coordinator with a disk of its own.
+    ///
+    /// Nodes that report the same free space are taken to share a disk. Unlike a device number,
+    /// that also holds for containers and for the datasets of one pool.
+    ///
+    /// - Parameters:
+    ///   - shortVoters: The free bytes of each voter that is below its reserve.
+    ///   - storageNodes: The free bytes of each storage node's file system.
+    static func isSharedDiskFull(
+        voterCount: Int, shortVoters: [UInt64], storageNodes: [UInt64]
+    ) -> Bool {
+        let sharing = shortVoters.count { free in
+            storageNodes.contains { max($0, free) - min($0, free) <= sameDiskToleranceBytes }
+        }
+        let withSpace = voterCount - shortVoters.count
+        return withSpace * 2 <= voterCount && (withSpace + sharing) * 2 > voterCount
     }
 
     /// - Parameter heldBytes: By backup. An older pin holds all that a newer one does.
