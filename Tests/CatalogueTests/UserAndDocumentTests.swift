@@ -198,6 +198,18 @@ final class UserAndDocumentTests {
         #expect(outcomes == [.none, .tooMany, .none, .none])
     }
 
+    @Test(arguments: [ProtoDocumentKind.acceleration, .mfaDelete, .transitionMinimum])
+    func `a kind of version 4 is unknown until then`(kind: ProtoDocumentKind) throws {
+        try upgrade()
+        let (new, unknown) = ([document(kind)], try change(1, put: [document(.unknown)]))
+        #expect(try change(1, put: new) == unknown)
+        #expect(try change(1, delete: [kind]) == unknown)
+        #expect(try createBucket("b", id: 2, owner: "", new).failure == .invalidCommand)
+        try run { $0.raiseRules.version = UInt32(FeatureVersion.interoperability) }
+        try change(1, put: new)
+        #expect(try documents(.bucket(1)).documents.documents == new)
+    }
+
     private func pretend(documentBytes: Int) throws {
         let connection = try SQLiteConnection(
             path: scratch.file("system"), mode: .readWrite, cacheKiB: 100)
