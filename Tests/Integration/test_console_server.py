@@ -1,9 +1,13 @@
 """The gateway's side of the web console: its files, the sandbox, and the admin routes that it needs."""
 
+import gzip
 import http.client
 import json
 import urllib.parse
 from pathlib import Path
+from xml.etree import ElementTree
+
+import boto3
 
 from cluster import Cluster, wait_until
 from raw_s3 import RawS3
@@ -13,6 +17,15 @@ ASSETS = Path(__file__).resolve().parents[2] / "Sources/CConsole/Assets"
 CONSOLE = "/-/console/"
 POLICY = "Content-Security-Policy"
 SANDBOX = "sandbox allow-downloads"
+GZIP = {"Accept-Encoding": "gzip, deflate, br, zstd"}
+
+
+def policy_of(*statements):
+    return json.dumps({"Version": "2012-10-17", "Statement": statements})
+
+
+def error_fields(response, *names):
+    return tuple(map(ElementTree.fromstring(response.body).findtext, names))
 
 
 class ConsoleServer(S3Case):
@@ -38,9 +51,9 @@ class ConsoleServer(S3Case):
         finally:
             connection.close()
 
-    def admin(self, method, path, gateway=0):
+    def admin(self, method, path, gateway=0, body=None):
         root = RawS3(self.cluster.endpoints[gateway], self.cluster.access_key, self.cluster.secret_key)
-        return root.request(method, "/-/admin/v1" + path)
+        return root.request(method, "/-/admin/v1" + path, body=json.dumps(body).encode() if body else b"")
 
     def report(self, path, gateway=0):
         response = self.admin("GET", path, gateway)
@@ -51,12 +64,152 @@ class ConsoleServer(S3Case):
         files = [path for path in ASSETS.rglob("[!.]*") if path.is_file()]
         self.assertIn(ASSETS / "app.js", files)
         self.assertLess(sum(path.stat().st_size for path in files), 360_000)
+        sent = 0
         for path in files:
             name = str(path.relative_to(ASSETS))
             response = self.fetch(CONSOLE + name.removesuffix("index.html"))
             self.assertEqual((response.status, response.body), (200, path.read_bytes()), name)
             self.assertEqual(response.headers["X-Content-Type-Options"], "nosniff")
             self.assertIn("frame-ancestors 'none'", response.headers[POLICY])
+            compressed = self.fetch(CONSOLE + name.removesuffix("index.html"), GZIP)
+            self.assertEqual(gzip.decompress(compressed.body), response.body, name)
+            self.assertEqual(compressed.headers[POLICY], response.headers[POLICY])
+            sent += len(compressed.body)
+        self.assertLess(sent, 160_000)
+
+    def test_the_encoding_follows_the_weights(self):
+        for encoding, headers in {
+            "gzip": ["gzip", "GZIP ; Q=0.001", "x-gzip", "*", "identity;q=0.4, gzip;q=0.5", "*;q=0,gzip"],
+            None: ["", "br", "gzip;q=0", "*, gzip;q=0.000", "gzip;q=0.5, identity", "gzip;q=nan", ";,", "nogzip"],
+        }.items():
+            for header in headers:
+                response = self.fetch(CONSOLE, {"Accept-Encoding": header})
+                found = (response.status, response.headers["Content-Encoding"], response.headers["Vary"])
+                self.assertEqual(found, (200, encoding, "Accept-Encoding"), header)
+        self.assertEqual(self.fetch(CONSOLE, {"Accept-Encoding": "br, *;q=0"}).status, 406)
+
+    def test_each_encoding_has_its_own_etag(self):
+        page = self.fetch(CONSOLE, GZIP)
+        tag = page.headers["ETag"]
+        self.assertEqual(self.fetch(CONSOLE, GZIP, "HEAD").headers["Content-Length"], str(len(page.body)))
+        self.assertEqual(self.fetch(CONSOLE, {"If-None-Match": tag}).status, 200)
+        for cached in (tag, f'"older", W/{tag}', "*"):
+            response = self.fetch(CONSOLE, {**GZIP, "If-None-Match": cached})
+            found = (response.status, response.headers["ETag"], response.headers["Vary"])
+            self.assertEqual(found, (304, tag, "Accept-Encoding"))
+
+    def new_key(self, user="dstorage", **fields):
+        response = self.admin("POST", f"/users/{user}/keys", body={"label": "", **fields})
+        self.assertEqual(response.status, 200, response.body)
+        key = json.loads(response.body)
+        return RawS3(self.cluster.endpoint, key["id"], key["secret"])
+
+    def temporary_key(self, parent, **options):
+        key = parent.signer.credentials
+        session = boto3.Session(key.access_key, key.secret_key, region_name="us-east-1")
+        issued = session.client("sts", endpoint_url=self.cluster.endpoint).assume_role(
+            RoleArn="arn:aws:iam::dstorage:role/any", RoleSessionName="console", **options)["Credentials"]
+        client = RawS3(self.cluster.endpoint, issued["AccessKeyId"], issued["SecretAccessKey"])
+        client.signer.credentials.token = issued["SessionToken"]
+        return client
+
+    def ask(self, client, checks, **fields):
+        body = json.dumps({"bucket": self.name, "checks": checks, **fields}).encode()
+        return client.request("POST", "/-/admin/v1/permissions", body=body)
+
+    def test_permissions_agree_with_real_requests(self):
+        arn = f"arn:aws:s3:::{self.name}"
+        self.put("team/a")
+        self.put("tagged", Tagging="secret=yes")
+        self.admin("POST", "/users", body={"name": "guest"})
+        guest = {"Effect": "Allow", "Principal": {"AWS": "guest"}, "Resource": f"{arn}/*"}
+        self.s3.put_bucket_policy(Bucket=self.name, Policy=policy_of(
+            {**guest, "Action": "s3:GetObject", "Condition": {"Null": {"s3:ExistingObjectTag/secret": "true"}}},
+            {**guest, "Action": "s3:PutObject", "Condition": {"Null": {"s3:if-none-match": "false"}}},
+            {**guest, "Action": "s3:DeleteObject", "Condition": {"IpAddress": {"aws:SourceIp": "127.0.0.0/8"}}}))
+        team = policy_of(
+            {"Effect": "Allow", "Action": ["s3:GetObject", "s3:PutObject"], "Resource": f"{arn}/team/*"},
+            {"Effect": "Allow", "Action": "s3:ListBucket", "Resource": arn,
+             "Condition": {"StringLike": {"s3:prefix": "team/*"}}})
+        reader = policy_of({
+            "Effect": "Allow", "Action": "s3:GetObject", "Resource": "*",
+            "Condition": {"StringEquals": {"aws:RequestedRegion": "us-east-1"}}})
+        requests = {
+            "read": ("GET", {"action": "s3:GetObject", "key": "team/a"}),
+            "tagged": ("GET", {"action": "s3:GetObject", "key": "tagged"}),
+            "missing": ("GET", {"action": "s3:GetObject", "key": "missing"}),
+            "version": ("GET", {
+                "action": "s3:GetObject", "key": "team/a", "versionId": "null", "query": "versionId=null"}),
+            "create": ("PUT", {"action": "s3:PutObject", "key": "team/b", "headers": {"If-None-Match": "*"}}),
+            "replace": ("PUT", {"action": "s3:PutObject", "key": "team/b"}),
+            "delete": ("DELETE", {"action": "s3:DeleteObject", "key": "team/b"}),
+            "folder": ("GET", {"action": "s3:ListBucket", "query": "prefix=team%2F"}),
+            "list": ("GET", {"action": "s3:ListBucket"}),
+            "policy": ("GET", {"action": "s3:GetBucketPolicy", "query": "policy"}),
+        }
+        for client, expected in [
+            (self.raw, list(requests)),
+            (self.new_key(policy=team), ["read", "create", "replace", "folder"]),
+            (self.temporary_key(self.raw, Policy=team), ["read", "create", "replace", "folder"]),
+            (self.new_key(policy=reader), ["read", "tagged"]),
+            (self.new_key("guest"), ["read", "create", "delete"]),
+        ]:
+            response = self.ask(client, [check for _, check in requests.values()])
+            self.assertEqual(response.status, 200, response.body)
+            self.assertEqual(json.loads(response.body), {"allowed": [name in expected for name in requests]})
+            for name, (method, check) in requests.items():
+                target = f"/{self.name}/{check.get('key', '')}?{check.get('query', '')}"
+                status = client.request(method, target, check.get("headers")).status
+                self.assertIn(status, (200, 204, 404, 412) if name in expected else (403,), name)
+
+    def test_permissions_for_a_new_bucket_and_bad_checks(self):
+        client = self.new_key(policy=policy_of(
+            {"Effect": "Allow", "Action": ["s3:CreateBucket", "s3:PutBucketVersioning"], "Resource": "*"}))
+        checks = [{"action": name} for name in ("CreateBucket", "PutBucketVersioning", "ListAllMyBuckets")]
+        response = self.ask(client, checks, bucket="not-yet", isNew=True)
+        self.assertEqual(json.loads(response.body), {"allowed": [True, True, False]})
+        self.assertEqual(self.ask(client, checks, bucket="not-yet").status, 404)
+        self.assertEqual(self.ask(client, checks, user="dstorage").status, 400)
+        self.assertEqual([self.ask(client, checks[:1] * count).status for count in (250, 251)], [200, 400])
+        for check in [
+            {"action": "Fly"}, {"action": "GetObject"}, {"action": "ListBucket", "key": "k"},
+            {"action": "GetObject", "key": "k" * 1025}, {"action": "GetObject", "key": "k", "versionId": "?"},
+            {"action": "ListBucket", "query": "prefix=%"}, {"action": "AbortMultipartUpload", "key": "k"},
+        ]:
+            self.assertEqual(self.ask(client, [check]).status, 400, check)
+        self.assertEqual(self.fetch("/-/admin/v1/permissions", method="POST").status, 403)
+
+    def test_errors_that_share_a_code_have_a_reason(self):
+        self.admin("POST", "/users", body={"name": "first", "email": "first@example.com"})
+        client, brief = self.new_key("first"), self.new_key(expiresSeconds=1)
+        temporary = self.temporary_key(client)
+        key = f"/keys/{client.signer.credentials.access_key}"
+        for change, sender, reason in [
+            (f"{key}/disable", client, "AccessKeyDisabled"),
+            (f"{key}/enable", temporary, "SessionRevoked"),
+            ("/users/first/disable", client, "UserDisabled"),
+        ]:
+            self.admin("POST", change)
+            self.assertEqual(error_fields(self.ask(sender, []), "Code", "Reason"), ("AccessDenied", reason))
+        self.admin("POST", "/users", body={"name": "gone"})
+        self.admin("DELETE", "/users/gone")
+        for user, reason in [
+            ({"name": "FIRST", "email": "first@example.com"}, "UserExists"),
+            ({"name": "gone", "email": "first@example.com"}, "EmailInUse"),
+            ({"name": "second", "email": "none"}, "InvalidEmail"),
+            ({"name": "gone"}, "NameOfDeletedUser"),
+        ]:
+            response = self.admin("POST", "/users", body=user)
+            self.assertEqual(error_fields(response, "Code", "Reason"), ("InvalidRequest", reason))
+        wait_until("the key's expiry", lambda: error_fields(brief.request("GET", "/"), "Reason") == ("AccessKeyExpired",))
+
+    def test_a_malformed_policy_has_its_line(self):
+        deny = json.dumps({
+            "Effect": "Deny", "Principal": {"AWS": "no-such-user"}, "Action": "s3:*",
+            "Resource": f"arn:aws:s3:::{self.name}"})
+        for statement in ("nonsense", deny):
+            response = self.raw.request("PUT", f"/{self.name}?policy", body=f'{{\n"Statement":\n{statement}}}'.encode())
+            self.assertEqual(error_fields(response, "Code", "Line"), ("MalformedPolicy", "3"))
 
     def test_revalidation_and_requests_for_anything_else(self):
         page = self.fetch(CONSOLE)

@@ -54,6 +54,7 @@ extension S3Application {
         context.signature = identity.signature
         context.tokenIssueTime = identity.session?.issued
         context.region = configuration.location
+        context.region = configuration.location
         context.sourceIP = exchange.clientIP
         context.isSecureTransport = exchange.isSecure
         if exchange.isSecure { context.tlsVersion = await exchange.tlsVersion() }
@@ -73,7 +74,11 @@ extension S3Application {
         var question = AccessGrant.Question(
             action, on: key, version: check.versionId, in: bucket,
             writes.contains(action) ? .new : .unknown)
-        if let decision = try grant.decide(question) { return decision.isAllowed }
+        // As in a real request, only a key that may list tells a missing object from a denial.
+        let hidesAbsence = try !writes.contains(action) && !grant.mayList(key, in: bucket).isAllowed
+        if let decision = try grant.decide(question), !(decision.isAllowed && hidesAbsence) {
+            return decision.isAllowed
+        }
         let address = ObjectAddress(
             bucket: bucket.info, key: try ObjectKey(key),
             version: try VersionID(requested: check.versionId))
@@ -81,8 +86,7 @@ extension S3Application {
             question.object = ObjectFacts(try await objects.info(of: address, authorize: nil))
         } catch {
             guard error.isAbsence else { throw error }
-            // As in a real request, only a key that may list tells a missing object from a denial.
-            guard try grant.mayList(key, in: bucket).isAllowed else { return false }
+            if hidesAbsence { return false }
             question.object = .stored(nil)
         }
         return try grant.allows(question)
