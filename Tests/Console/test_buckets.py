@@ -306,6 +306,8 @@ class BucketsTests(FormCase):
         self.control("Bucket").last.fill(others)
         self.save()
         self.page.get_by_role("link", name="Settings").click()
+        expect(self.page.get_by_role("heading", level=2)).to_have_text(["Versioning"])
+        self.press("Show them")
         self.expect_text("This key may not read this setting")
         self.press("Enable versioning")
         self.submit()

@@ -405,6 +405,7 @@ class BrowseTests(ObjectsCase):
         expect(self.names).to_have_text(["notes.txt"])
         self.assertEqual(self.download("Download notes.txt"), ("notes.txt", b"hello"))
 
+        self.press("Show them")
         self.choose(self.file("new.txt", b"new"))
         expect(self.uploads).to_contain_text("Ask an administrator")
         self.press("Close uploads")

@@ -4,6 +4,7 @@ import { ApiError, isAbort } from './lib/api.js';
 import { h, replace, userText } from './lib/dom.js';
 import { dateTime } from './lib/format.js';
 import { icon } from './lib/icons.js';
+import { deniedNote } from './lib/permissions.js';
 import { currentRoute, link } from './lib/router.js';
 import {
   checkExpiry,
@@ -77,8 +78,9 @@ async function renderPage(page, route, session) {
       area.name === 'buckets' && route.parts.length > 1 && route.parts[2] !== 'settings';
     const { render } = await importPage(isObjects ? 'objects' : area.name);
     if (route.signal.aborted) return;
-    replace(page);
+    const loading = page.firstChild;
     await render(page, route);
+    loading?.remove();
   }
 }
 
@@ -135,7 +137,8 @@ function showConsole(session) {
     }
     // Each visit has its own element, so a late response cannot draw into the next page.
     const page = h('div', { class: 'page' });
-    main.replaceChildren(page);
+    replace(deniedNote);
+    main.replaceChildren(page, deniedNote);
     main.focus({ preventScroll: true });
     window.scrollTo(0, 0);
     renderPage(page, route, session).catch((error) => {

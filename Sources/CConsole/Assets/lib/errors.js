@@ -27,6 +27,16 @@ const REMEDIES = {
   Timeout: 'A change may still have been applied. Check the result, then try again.',
 };
 
+const INVALID_KEY = [
+  'AccessKeyDisabled',
+  'AccessKeyExpired',
+  'ExpiredToken',
+  'InvalidAccessKeyId',
+  'InvalidToken',
+  'SessionRevoked',
+  'UserDisabled',
+];
+
 export class ApiError extends Error {
   /**
    * @param {number} status The HTTP status, or 0 if there was no response.
@@ -42,6 +52,11 @@ export class ApiError extends Error {
     this.remedy = remedy ?? REMEDIES[code] ?? (status >= 500 ? RETRY : '');
     /** @type {Element | undefined} The error document, for its further fields. */
     this.document = undefined;
+  }
+
+  /** Tells apart errors that share a code. Release 0.2.0 sends none. */
+  get reason() {
+    return childText(this.document, 'Reason');
   }
 }
 
@@ -67,12 +82,10 @@ export function errorFrom(status, text) {
     // A proxy's page or a truncated document: only the status is known.
     return new ApiError(status, code, message);
   }
-  const given = childText(root, 'Message');
-  const isInformative = given && given !== 'Access Denied';
   const error = new ApiError(
     status,
     childText(root, 'Code') ?? code,
-    isInformative ? given : message,
+    childText(root, 'Message') || message,
   );
   error.document = root;
   return error;
@@ -88,13 +101,10 @@ export function isAbort(error) {
 
 /**
  * @param {unknown} error
- * @returns {boolean} Whether the key is unknown, disabled or expired. Only the message tells the
- *   last two from a denied action.
+ * @returns {boolean} Whether the key is unknown, disabled or expired.
  */
 export function isInvalidKey(error) {
-  if (!(error instanceof ApiError)) return false;
-  const hasEnded = /^(The user of t|T)his access key (is disabled|has expired)/.test(error.message);
-  return error.code === 'InvalidAccessKeyId' || (error.code === 'AccessDenied' && hasEnded);
+  return error instanceof ApiError && INVALID_KEY.includes(error.reason ?? error.code);
 }
 
 /**

@@ -3,6 +3,7 @@
 import { h } from './dom.js';
 import { ApiError } from './errors.js';
 import { InputError } from './ui.js';
+import { childText } from './xml.js';
 
 const LITERAL = { autocomplete: 'off', autocapitalize: 'off', spellcheck: false };
 const SIZE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
@@ -91,7 +92,7 @@ export async function submitPolicy(editor, send) {
   } catch (error) {
     if (!(error instanceof ApiError) || error.code !== 'MalformedPolicy') throw error;
     const lines = editor.value.split('\n');
-    const index = Number(/line (\d+), column/.exec(error.message)?.[1]) - 1;
+    const index = Number(childText(error.document, 'Line')) - 1;
     if (index in lines) {
       const start = lines.slice(0, index).reduce((sum, line) => sum + line.length + 1, 0);
       editor.setSelectionRange(start, start + lines[index].length);

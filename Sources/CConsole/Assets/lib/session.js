@@ -3,6 +3,7 @@
 /**
  * @typedef {object} Session
  * @property {string} accessKey
+ * @property {string} [token] Of temporary credentials.
  * @property {boolean} isAdmin Whether the key may use the admin API.
  * @property {number} expires Milliseconds since 1970, by this browser's clock.
  * @property {string} region

@@ -86,6 +86,7 @@ export function signHeaders(session, { method, path, query, headers, payloadHash
   /** @type {Record<string, string>} */
   const sent = { 'x-amz-content-sha256': payloadHash, 'x-amz-date': time };
   for (const [name, value] of Object.entries(headers)) sent[name.toLowerCase()] = value;
+  if (session.token) sent['x-amz-security-token'] = session.token;
   // Browsers may rewrite standard headers, so only those that must be signed are.
   const names = Object.keys(sent)
     .filter((name) => name.startsWith('x-amz-'))
@@ -120,6 +121,7 @@ export function signUrl(session, { path, query, seconds }) {
     'X-Amz-Credential': credential,
     'X-Amz-Date': time,
     'X-Amz-Expires': seconds,
+    'X-Amz-Security-Token': session.token,
     'X-Amz-SignedHeaders': 'host',
   });
   const proof = signature([

@@ -93,6 +93,7 @@ function validate(element) {
  * @property {HTMLElement} [errorAt] The control at which a refused value is reported. Denials and
  *   outages are shown above the buttons.
  * @property {boolean} [danger]
+ * @property {boolean} [readOnly] Shows the values, without the submit button.
  * @property {Child} [actions] Further buttons.
  */
 
@@ -101,11 +102,14 @@ function validate(element) {
  * @param {...Child} children
  * @returns {HTMLFormElement}
  */
-export function form({ submit, onsubmit, errorAt, danger, actions }, ...children) {
+export function form({ submit, onsubmit, errorAt, danger, readOnly, actions }, ...children) {
   const failure = h('div', { class: 'form-failure' });
   const submitButton = button(submit, { kind: danger ? 'danger' : 'primary', type: 'submit' });
-  const footer = h('div', { class: 'form-actions' }, submitButton, actions);
+  const footer = h('div', { class: 'form-actions' }, !readOnly && submitButton, actions);
   const element = h('form', { class: 'form', novalidate: true }, children, failure, footer);
+  for (const control of readOnly ? element.querySelectorAll(CONTROLS) : []) {
+    control.setAttribute(control.matches('textarea') ? 'readonly' : 'disabled', '');
+  }
 
   /** @param {unknown} error */
   const show = (error) => {

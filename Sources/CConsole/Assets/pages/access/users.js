@@ -41,11 +41,10 @@ async function create(visit) {
     try {
       await admin('POST', '/users', { body });
     } catch (error) {
-      // These refusals share one code.
       if (!(error instanceof ApiError)) throw error;
-      if (/e-mail address|has the address/.test(error.message))
+      if (error.reason === 'InvalidEmail' || error.reason === 'EmailInUse')
         throw new InputError(email, error.message);
-      if (!error.message.includes('--reuse-name')) throw error;
+      if (error.reason !== 'NameOfDeletedUser') throw error;
       reuseField.hidden = false;
       throw new InputError(
         name,

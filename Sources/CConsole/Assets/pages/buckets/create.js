@@ -34,7 +34,8 @@ async function exists(bucket) {
   }
 }
 
-export function createBucket() {
+/** @param {Record<string, boolean>} may */
+export function createBucket(may) {
   const name = textInput();
   const versioning = checkInput(false);
   const lock = checkInput(false);
@@ -72,16 +73,19 @@ export function createBucket() {
   return formDialog(
     { title: 'Create bucket', submit: 'Create', onsubmit, errorAt: name },
     field({ label: 'Name', hint: NAME_RULE, control: name }),
-    checkbox({
-      label: 'Versioning',
-      hint: 'Keeps overwritten and deleted objects.',
-      control: versioning,
-    }),
-    checkbox({
-      label: 'Object lock',
-      hint: 'Lets versions be protected from deletion. It cannot be turned off.',
-      control: lock,
-    }),
+    may.PutBucketVersioning &&
+      checkbox({
+        label: 'Versioning',
+        hint: 'Keeps overwritten and deleted objects.',
+        control: versioning,
+      }),
+    may.PutBucketVersioning &&
+      may.PutBucketObjectLockConfiguration &&
+      checkbox({
+        label: 'Object lock',
+        hint: 'Lets versions be protected from deletion. It cannot be turned off.',
+        control: lock,
+      }),
   );
 }
 

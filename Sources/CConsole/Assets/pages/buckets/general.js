@@ -3,7 +3,7 @@
 import { s3 } from '../../lib/api.js';
 import { navigate } from '../../lib/router.js';
 import { session } from '../../lib/session.js';
-import { button, card, confirmAction, notice, toast } from '../../lib/ui.js';
+import { button, card, confirmAction, toast } from '../../lib/ui.js';
 import { protectionCards } from './protection.js';
 import { usageSection } from './usage.js';
 
@@ -23,21 +23,20 @@ async function deleteBucket(bucket) {
 
 /**
  * @param {import('./settings-api.js').Scope} scope
- * @returns {HTMLElement[]}
+ * @returns {import('../../lib/dom.js').Child}
  */
 export function generalSettings(scope) {
   const onclick = () => deleteBucket(scope.bucket);
   return [
-    session().isAdmin
-      ? usageSection(scope)
-      : notice('neutral', null, 'Only the root key can see usage and set a quota.'),
-    ...protectionCards(scope),
-    card(
-      {
-        title: 'Delete',
-        subtitle: 'Only an empty bucket can be deleted. Old versions and delete markers count.',
-      },
-      button('Delete bucket', { kind: 'danger', icon: 'trash', onclick }),
-    ),
+    session().isAdmin && usageSection(scope),
+    protectionCards(scope),
+    scope.may.DeleteBucket &&
+      card(
+        {
+          title: 'Delete',
+          subtitle: 'Only an empty bucket can be deleted. Old versions and delete markers count.',
+        },
+        button('Delete bucket', { kind: 'danger', icon: 'trash', onclick }),
+      ),
   ];
 }

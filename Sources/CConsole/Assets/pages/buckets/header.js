@@ -4,6 +4,7 @@ import { h, replace } from '../../lib/dom.js';
 import { link } from '../../lib/router.js';
 import { pageHeader, tabs } from '../../lib/ui.js';
 import { publicMark } from './public-mark.js';
+import { hasSettings } from './sections.js';
 
 /**
  * @param {string} name
@@ -29,5 +30,11 @@ export function bucketHeader(name, current, signal, actions) {
       current: current === 'settings',
     },
   ];
-  return h('div', { class: 'bucket-header' }, header, tabs(items, 'Bucket'));
+  const bar = tabs(items, 'Bucket');
+  if (current === 'objects') {
+    const settings = bar.children[1];
+    settings.remove();
+    void hasSettings({ bucket: name, signal }).then((isShown) => isShown && bar.append(settings));
+  }
+  return h('div', { class: 'bucket-header' }, header, bar);
 }

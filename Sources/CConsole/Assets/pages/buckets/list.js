@@ -5,18 +5,21 @@ import { h, replace, userText } from '../../lib/dom.js';
 import { bytes, count, dateTime } from '../../lib/format.js';
 import { icon } from '../../lib/icons.js';
 import { pagedTable } from '../../lib/paged-table.js';
+import { ANY_NAME, permittedActions } from '../../lib/permissions.js';
 import { link } from '../../lib/router.js';
 import { session } from '../../lib/session.js';
 import { badge, button, emptyState, load, notice, pageHeader } from '../../lib/ui.js';
 import { children, childText } from '../../lib/xml.js';
 import { createBucket, openBucket } from './create.js';
 import { publicMark } from './public-mark.js';
+import { hasSettings } from './sections.js';
 import { hasCode } from './settings-api.js';
 import { BUILT_IN_USER, quotaShare } from './usage.js';
 
 /** @typedef {{name: string, created: number, usage?: import('./usage.js').Usage}} Bucket */
 /** @typedef {{buckets: Bucket[], next?: string}} Listing */
 
+const CREATION = ['CreateBucket', 'PutBucketVersioning', 'PutBucketObjectLockConfiguration'];
 const PAGES_MAX = 100;
 const CHECKS_IN_FLIGHT = 4;
 
@@ -70,23 +73,24 @@ async function readBuckets(owner, signal) {
 }
 
 /**
- * A mark costs a request, so only the rows on screen get one, a few at a time.
- * @param {AbortSignal} signal
+ * Such a cell costs a request, so only the rows on screen get one, a few at a time.
+ * @param {string} placeholder
+ * @param {(bucket: string) => Promise<HTMLElement | null>} produce
  * @returns {(bucket: Bucket) => HTMLElement}
  */
-function markCells(signal) {
+function lazyCells(placeholder, produce) {
   const lanes = Array.from({ length: CHECKS_IN_FLIGHT }, () => Promise.resolve());
   /** @type {Map<string, HTMLElement | null>} */
   const known = new Map();
   let turn = 0;
   return ({ name }) => {
-    const cell = h('span', null, known.get(name) ?? h('span', { class: 'muted' }, 'Checking…'));
+    const cell = h('span', null, known.get(name) ?? h('span', { class: 'muted' }, placeholder));
     turn = (turn + 1) % lanes.length;
     // A timer, so that the cell is on the page by then.
     const ready = Promise.all([lanes[turn], new Promise((resolve) => setTimeout(resolve))]);
     lanes[turn] = ready.then(async () => {
       if (!cell.isConnected) return;
-      if (!known.has(name)) known.set(name, await publicMark({ bucket: name, signal }, false));
+      if (!known.has(name)) known.set(name, await produce(name));
       replace(cell, known.get(name));
     });
     return cell;
@@ -107,8 +111,9 @@ function nameCell({ name, usage }) {
   );
 }
 
-/** @param {Bucket} bucket */
-function settingsLink({ name }) {
+/** @type {(name: string, signal: AbortSignal) => Promise<HTMLElement | null>} */
+async function settingsLink(name, signal) {
+  if (!(await hasSettings({ bucket: name, signal }))) return null;
   const href = link(['buckets', name, 'settings']);
   const props = { href, class: 'button ghost icon-only', title: 'Settings' };
   return h('a', { ...props, 'aria-label': `Settings of ${name}` }, icon('operations'));
@@ -139,10 +144,13 @@ function bucketTable(rows, signal) {
     text: (row) => `${row.name} ${row.usage?.owner ?? ''}`,
     columns: [
       { label: 'Name', cell: nameCell },
-      { label: 'Access', cell: markCells(signal) },
+      {
+        label: 'Access',
+        cell: lazyCells('Checking…', (bucket) => publicMark({ bucket, signal }, false)),
+      },
       ...(rows[0].usage ? usageColumns : []),
       { label: 'Created', secondary: true, cell: (row) => dateTime(row.created) },
-      { label: '', cell: settingsLink },
+      { label: '', cell: lazyCells('', (name) => settingsLink(name, signal)) },
     ],
   });
 }
@@ -152,9 +160,14 @@ function bucketTable(rows, signal) {
  * @param {URLSearchParams} query
  * @param {AbortSignal} signal
  */
-export function renderList(main, query, signal) {
+export async function renderList(main, query, signal) {
   const owner = session().isAdmin ? query.get('owner') : null;
-  const create = button('Create bucket', { kind: 'primary', icon: 'plus', onclick: createBucket });
+  const may = await permittedActions({ bucket: ANY_NAME, isNew: true, signal }, CREATION);
+  const create = button('Create bucket', {
+    kind: 'primary',
+    icon: 'plus',
+    onclick: () => createBucket(may),
+  });
   const open = button('Open by name', { onclick: openBucket });
   const subtitle = owner && [
     'Owned by ',
@@ -163,7 +176,7 @@ export function renderList(main, query, signal) {
     h('a', { href: link(['buckets']) }, 'Show all'),
   ];
   const body = h('div', { class: 'stack' });
-  const actions = [!session().isAdmin && open, create];
+  const actions = [!session().isAdmin && open, may.CreateBucket && create];
   replace(main, pageHeader({ title: 'Buckets', subtitle, actions }), body);
   load(body, signal, async () => {
     try {
@@ -176,8 +189,6 @@ export function renderList(main, query, signal) {
       return [next && notice('info', null, cut), bucketTable(buckets, signal)];
     } catch (error) {
       if (!hasCode(error, 'AccessDenied') || session().isAdmin) throw error;
-      // A key that cannot list buckets is one for a single bucket, as a rule.
-      create.classList.remove('primary');
       return emptyState({
         icon: 'lock',
         title: 'This key cannot list buckets',

@@ -107,6 +107,7 @@ async function addGrant(bucket, editor) {
  */
 export async function policyForm(scope, onchange) {
   const stored = await readPolicy(scope);
+  if (!stored && !scope.may.PutBucketPolicy) return h('p', { class: 'muted' }, 'No policy.');
   const request = { bucket: scope.bucket, query: { policy: '' } };
   const editor = codeInput(stored, stored ? 16 : 10, 'No policy. Paste one, or add a grant.');
   /** @param {string} [body] Undefined deletes the policy. */
@@ -132,15 +133,18 @@ export async function policyForm(scope, onchange) {
       submit: 'Delete policy',
       action: () => save(),
     });
+  const readOnly = !scope.may.PutBucketPolicy;
   const actions = [
-    button('Add a grant', { icon: 'plus', onclick: () => addGrant(scope.bucket, editor) }),
-    stored && [
-      h('span', { class: 'spacer' }),
-      button('Delete policy', { kind: 'ghost', icon: 'trash', onclick: remove }),
-    ],
+    !readOnly &&
+      button('Add a grant', { icon: 'plus', onclick: () => addGrant(scope.bucket, editor) }),
+    stored &&
+      scope.may.DeleteBucketPolicy && [
+        h('span', { class: 'spacer' }),
+        button('Delete policy', { kind: 'ghost', icon: 'trash', onclick: remove }),
+      ],
   ];
   return form(
-    { submit: 'Save policy', onsubmit, actions },
+    { submit: 'Save policy', onsubmit, actions, readOnly },
     field({ label: 'Policy JSON', control: editor }),
   );
 }

@@ -64,7 +64,11 @@ async function versioningState(scope, reload) {
   });
   const state = badge(status, isOn ? 'ok' : 'neutral');
   if (lock) return stateRow(state, 'Object lock keeps versioning enabled.');
-  return stateRow(state, VERSIONING[status], button(label, { onclick }));
+  return stateRow(
+    state,
+    VERSIONING[status],
+    scope.may.PutBucketVersioning && button(label, { onclick }),
+  );
 }
 
 /**
@@ -124,7 +128,12 @@ function retentionForm(scope, stored, reload) {
     control: h('div', { class: 'input-group' }, period, unit),
   });
   return form(
-    { submit: 'Save retention', onsubmit, errorAt: period },
+    {
+      submit: 'Save retention',
+      onsubmit,
+      errorAt: period,
+      readOnly: !scope.may.PutBucketObjectLockConfiguration,
+    },
     stateRow(badge('Enabled', 'ok'), 'A default retention applies to new versions only.'),
     h(
       'div',
@@ -158,17 +167,18 @@ async function lockState(scope, reload) {
   return stateRow(
     badge('Off'),
     'It needs versioning to be enabled.',
-    button('Enable object lock', { onclick }),
+    scope.may.PutBucketObjectLockConfiguration && button('Enable object lock', { onclick }),
   );
 }
 
 /**
  * @param {Scope} scope
- * @returns {HTMLElement[]}
+ * @returns {Child}
  */
 export function protectionCards(scope) {
   const versioning = settingCard(
     scope.signal,
+    scope.may.GetBucketVersioning,
     {
       title: 'Versioning',
       subtitle: 'Keeps the previous version when an object is overwritten or deleted.',
@@ -177,6 +187,7 @@ export function protectionCards(scope) {
   );
   const lock = settingCard(
     scope.signal,
+    scope.may.GetBucketObjectLockConfiguration,
     {
       title: 'Object lock',
       subtitle: 'Protects versions from deletion until a date, or while a legal hold is on.',

@@ -52,7 +52,7 @@ const isPublicGrant = (grant) =>
  * @param {() => Promise<unknown>} onchange
  * @returns {Promise<import('../../lib/dom.js').Child>} The ACL's public grants, if it has any.
  */
-async function publicGrants({ bucket, signal }, onchange) {
+async function publicGrants({ bucket, signal, may }, onchange) {
   const request = { bucket, query: { acl: '' } };
   /** @type {(acl: Element) => Element[]} */
   const grantsOf = (acl) =>
@@ -80,7 +80,7 @@ async function publicGrants({ bucket, signal }, onchange) {
   return (
     grants.length > 0 && [
       h('p', null, `The bucket's ACL has public grants: ${permissions}.`),
-      button(submit, { onclick }),
+      may.PutBucketAcl && button(submit, { onclick }),
     ]
   );
 }
@@ -115,7 +115,7 @@ async function blockForm(scope, onchange) {
     await onchange();
   };
   return form(
-    { submit: 'Save block', onsubmit },
+    { submit: 'Save block', onsubmit, readOnly: !scope.may.PutBucketPublicAccessBlock },
     (await clusterBlocksPublicAccess(scope.signal)) &&
       notice(
         'info',
@@ -133,10 +133,10 @@ async function blockForm(scope, onchange) {
 /**
  * @param {Scope} scope
  * @param {() => void} redrawMark
- * @returns {HTMLElement[]}
+ * @returns {import('../../lib/dom.js').Child}
  */
 export function accessSettings(scope, redrawMark) {
-  const { signal } = scope;
+  const { signal, may } = scope;
   const refresh = () => {
     redrawMark();
     return exposure.reload();
@@ -144,6 +144,7 @@ export function accessSettings(scope, redrawMark) {
   /** @type {ReturnType<typeof settingCard>} */
   const exposure = settingCard(
     signal,
+    may.GetBucketPolicyStatus,
     {
       title: 'Public access',
       subtitle: 'Whether the policy or the ACL opens the bucket to everyone.',
@@ -155,6 +156,7 @@ export function accessSettings(scope, redrawMark) {
   );
   const policy = settingCard(
     signal,
+    may.GetBucketPolicy,
     {
       title: 'Bucket policy',
       subtitle: "Grants access to other users, or denies it to anyone, in AWS's policy language.",
@@ -163,6 +165,7 @@ export function accessSettings(scope, redrawMark) {
   );
   const block = settingCard(
     signal,
+    may.GetBucketPublicAccessBlock,
     { title: 'Block public access', subtitle: 'Overrides public grants without deleting them.' },
     (reload) => blockForm(scope, () => Promise.all([reload(), refresh()])),
   );

@@ -8,7 +8,7 @@ import { badge } from '../../lib/ui.js';
 import { childText } from '../../lib/xml.js';
 import { hasCode, readSetting } from './settings-api.js';
 
-/** @typedef {import('./settings-api.js').Scope} Scope */
+/** @typedef {import('./settings-api.js').Visit} Visit */
 /** @typedef {'private' | 'public' | 'blocked'} Exposure */
 
 /**
@@ -22,7 +22,7 @@ export async function clusterBlocksPublicAccess(signal) {
 }
 
 /**
- * @param {Scope} scope
+ * @param {Visit} scope
  * @returns {Promise<Exposure>} `blocked` only if it is certain that no public grant has an effect.
  */
 export async function readExposure(scope) {
@@ -39,7 +39,7 @@ export async function readExposure(scope) {
 }
 
 /**
- * @param {Scope} scope
+ * @param {Visit} scope
  * @param {boolean} isQuiet Omits the mark of a private bucket, and of one that the key may not check.
  * @returns {Promise<HTMLElement | null>} A failure gives "unknown", never "not public".
  */

@@ -129,11 +129,12 @@ function summary(kind, rule, name) {
 /**
  * @param {Scope} scope
  * @param {RuleKind} kind
- * @returns {HTMLElement}
+ * @param {boolean} isEditable
+ * @returns {Child}
  */
-export function ruleList(scope, kind) {
+export function ruleList(scope, kind, isEditable) {
   const view = { filter: '', page: 0 };
-  return settingCard(scope.signal, kind.heading, async (reload) => {
+  return settingCard(scope.signal, true, kind.heading, async (reload) => {
     const rules = children(await readSetting(scope, kind.resource), kind.rule);
     /** @type {(rule: Element) => string} */
     const nameOf = (rule) => childText(rule, 'ID') || `Rule ${rules.indexOf(rule) + 1}`;
@@ -165,7 +166,8 @@ export function ruleList(scope, kind) {
         name: `${label} ${nameOf(rule)}`,
         onclick: () => act(rule),
       });
-    const add = button('Add rule', { kind: 'primary', icon: 'plus', onclick: () => edit() });
+    const add =
+      isEditable && button('Add rule', { kind: 'primary', icon: 'plus', onclick: () => edit() });
     if (rules.length === 0) return emptyState({ ...kind.empty, action: add });
     /** @type {import('../../lib/ui/layout.js').Column<Element>[]} */
     const columns = [
@@ -178,6 +180,7 @@ export function ruleList(scope, kind) {
         ],
       },
     ];
+    if (!isEditable) columns.pop();
     const list = { caption: 'Rules', columns, rows: rules };
     const isLong = rules.length > UNFILTERED_RULES_MAX;
     return [

@@ -8,11 +8,13 @@ import { hasCode } from './settings-api.js';
 
 /**
  * @param {AbortSignal} signal
+ * @param {boolean} isReadable Otherwise there is no card.
  * @param {{title: string, subtitle: string}} heading
  * @param {(reload: () => Promise<void>) => Promise<Child>} produce
- * @returns {{element: HTMLElement, reload: () => Promise<void>}}
+ * @returns {{element?: HTMLElement, reload: () => Promise<void>}}
  */
-export function settingCard(signal, heading, produce) {
+export function settingCard(signal, isReadable, heading, produce) {
+  if (!isReadable) return { reload: async () => {} };
   const body = h('div', { class: 'stack' });
   /** @type {() => Promise<void>} */
   const reload = load(body, signal, async () => {

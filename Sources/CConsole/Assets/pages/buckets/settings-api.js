@@ -2,7 +2,8 @@
 
 import { ApiError, s3Xml } from '../../lib/api.js';
 
-/** @typedef {{bucket: string, signal: AbortSignal}} Scope A bucket, for the length of a visit. */
+/** @typedef {{bucket: string, signal: AbortSignal}} Visit A bucket, while its page is open. */
+/** @typedef {Visit & {may: Record<string, boolean>}} Scope With the key's permitted actions. */
 
 const UNSET = new Set([
   'NoSuchBucketPolicy',
@@ -36,7 +37,7 @@ export async function unlessUnset(request) {
 }
 
 /**
- * @param {Scope} scope
+ * @param {Visit} visit
  * @param {string} resource A sub-resource, such as `cors`.
  * @returns {Promise<Element | undefined>}
  */

@@ -25,16 +25,20 @@ export function attributesOf(head) {
   );
 }
 
+/** @param {Address} source */
+export const copySource = ({ bucket, key, version }) =>
+  `${bucket}/${uriEncode(key)}${version ? `?versionId=${uriEncode(version)}` : ''}`;
+
 /**
  * @param {Address} source
  * @param {Headers} head The source's. The copy fails if the source has changed since.
  * @param {Record<string, string>} [replacement] Attributes instead of the source's.
  */
 export async function copyOntoKey(source, head, replacement) {
-  const { bucket, key, version } = source;
+  const { bucket, key } = source;
   const etag = head.get('etag') ?? '';
   const from = {
-    'x-amz-copy-source': `${bucket}/${uriEncode(key)}${version ? `?versionId=${uriEncode(version)}` : ''}`,
+    'x-amz-copy-source': copySource(source),
     'x-amz-copy-source-if-match': etag,
   };
   // A change of metadata must not undo an upload that commits during the copy.

@@ -135,15 +135,17 @@ function editMetadata(address, head) {
 /**
  * @param {Address} address
  * @param {Headers} head
+ * @param {boolean} isEditable
  * @param {() => unknown} onchange
  * @returns {HTMLElement}
  */
-export function metadataCard(address, head, onchange) {
+export function metadataCard(address, head, isEditable, onchange) {
   const standard = Object.entries(attributesOf(head)).filter(
     ([name]) => !name.startsWith(METADATA_PREFIX),
   );
   const onclick = async () => (await editMetadata(address, head)) && onchange();
   const edit =
+    isEditable &&
     !address.version &&
     button('Edit', { icon: 'edit', small: true, name: 'Edit metadata', onclick });
   return card(

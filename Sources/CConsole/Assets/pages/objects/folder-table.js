@@ -8,7 +8,7 @@ import { confirmDelete } from './delete.js';
 import { download, share } from './links.js';
 import { folderLink, objectLink } from './paths.js';
 
-/** @typedef {import('./listing.js').Entry} Entry */
+/** @typedef {import('./listing.js').Entry & {may: {read: boolean, remove: boolean}}} Entry */
 /** @typedef {import('./paths.js').Folder} Folder */
 
 const IMAGE_NAME = /\.(avif|bmp|gif|jpe?g|png|svg|webp)$/i;
@@ -59,11 +59,12 @@ function rowActions(folder, entry, remove) {
   return h(
     'div',
     { class: 'actions' },
-    entry.kind === 'object' && [
-      action('Download', 'download', () => download(address)),
-      action('Share', 'link', () => share(address)),
-    ],
-    action('Delete', 'trash', () => remove([entry])),
+    entry.kind === 'object' &&
+      entry.may.read && [
+        action('Download', 'download', () => download(address)),
+        action('Share', 'link', () => share(address)),
+      ],
+    entry.may.remove && action('Delete', 'trash', () => remove([entry])),
   );
 }
 
@@ -84,7 +85,7 @@ export function folderTable({ folder, entries, selected, pages, versioning, relo
   const summary = h('div', { class: 'row' });
   const footer = h('div', { class: 'row folder-footer' }, summary, pages);
   const all = h('input', { type: 'checkbox', 'aria-label': 'Select all on this page' });
-  const selectable = entries.filter(({ kind }) => kind !== 'marker');
+  const selectable = entries.filter(({ kind, may }) => kind !== 'marker' && may.remove);
   const boxes = new Map(
     selectable.map((entry) => {
       const box = h('input', {
@@ -134,5 +135,6 @@ export function folderTable({ folder, entries, selected, pages, versioning, relo
     },
     { label: '', secondary: true, cell: (entry) => rowActions(folder, entry, remove) },
   ];
+  if (selectable.length === 0) columns.shift();
   return [table({ caption: 'Objects', columns, rows: entries }), footer];
 }

@@ -3,6 +3,7 @@
 import { ApiError, s3 } from '../../lib/api.js';
 import { h, userText } from '../../lib/dom.js';
 import { icon } from '../../lib/icons.js';
+import { permitted } from '../../lib/permissions.js';
 import {
   button,
   checkbox,
@@ -16,6 +17,7 @@ import {
 import { bucketHeader } from '../buckets/header.js';
 import { folderTable } from './folder-table.js';
 import { listObjects, listWithDeleted, readVersioning } from './listing.js';
+import { entryNeeds, folderNeeds } from './needs.js';
 import { pager } from './pager.js';
 import { folderLink, pathBar } from './paths.js';
 import { dropZone, uploadButtons } from './upload/pick.js';
@@ -48,9 +50,10 @@ function createFolder({ bucket, prefix }) {
 
 /**
  * @param {View} view
+ * @param {boolean} mayUpload
  * @returns {HTMLElement}
  */
-function emptyFolder({ search, cursors }) {
+function emptyFolder({ search, cursors }, mayUpload) {
   if (cursors.length > 0) return emptyState({ icon: 'folder', title: 'Nothing on this page' });
   if (search) {
     const text = [
@@ -60,8 +63,8 @@ function emptyFolder({ search, cursors }) {
     ];
     return emptyState({ icon: 'search', title: 'No matches', text });
   }
-  const text = 'Drop files or folders here to upload them.';
-  return emptyState({ icon: 'upload', title: 'This folder is empty', text });
+  const text = mayUpload && 'Drop files or folders here to upload them.';
+  return emptyState({ icon: mayUpload ? 'upload' : 'folder', title: 'This folder is empty', text });
 }
 
 /**
@@ -168,8 +171,9 @@ function followUploads({ bucket, prefix }, reload, signal) {
  * @param {string} search
  * @param {AbortSignal} signal
  */
-export function renderFolder(main, folder, search, signal) {
+export async function renderFolder(main, folder, search, signal) {
   const { bucket, prefix } = folder;
+  const [may] = await permitted({ bucket, signal }, [folderNeeds(prefix, PAGE_SIZE)]);
   /** @type {View} Kept in the history, so that Back returns to the same page. */
   let view = { cursors: [], withDeleted: false, ...history.state?.folder, search };
   /** @type {Set<string>} */
@@ -189,8 +193,10 @@ export function renderFolder(main, folder, search, signal) {
     try {
       const { entries, next } = await readPage(folder, shown, signal);
       const pages = pager(shown.cursors, next, (cursors) => show({ cursors }));
-      if (entries.length === 0) return [emptyFolder(shown), pages];
-      return folderTable({ folder, entries, selected, pages, versioning, reload });
+      if (entries.length === 0) return [emptyFolder(shown, may.upload), pages];
+      const rights = await permitted({ bucket, signal }, entries.map(entryNeeds));
+      const rows = entries.map((entry, i) => ({ ...entry, may: rights[i] }));
+      return folderTable({ folder, entries: rows, selected, pages, versioning, reload });
     } catch (error) {
       if (error instanceof ApiError && error.code === 'AccessDenied')
         return deniedState(error, shown);
@@ -207,7 +213,7 @@ export function renderFolder(main, folder, search, signal) {
   );
   const versioning = readVersioning(bucket, signal);
   void versioning.then((state) => {
-    deleted.hidden &&= state === 'Off';
+    deleted.hidden &&= state === 'Off' || !may.listDeleted;
   });
   const newFolder = button('New folder', { icon: 'plus', onclick: () => createFolder(folder) });
   const toolbar = h(
@@ -218,7 +224,8 @@ export function renderFolder(main, folder, search, signal) {
     searchBox(folder, search, (text) => show({ search: text }), signal),
     button('Refresh', { icon: 'refresh', iconOnly: true, onclick: () => reload() }),
   );
-  const header = bucketHeader(bucket, 'objects', signal, [newFolder, uploadButtons(folder)]);
-  main.append(header, toolbar, content, dropZone(folder, signal));
+  const actions = [may.createFolder && newFolder, may.upload && uploadButtons(folder)];
+  main.append(bucketHeader(bucket, 'objects', signal, actions), toolbar, content);
+  if (may.upload) main.append(dropZone(folder, signal));
   followUploads(folder, reload, signal);
 }

@@ -8,7 +8,7 @@ import { showUploads } from './upload/panel.js';
  * @param {HTMLElement} main
  * @param {import('../../lib/router.js').Route} route
  */
-export function render(main, { parts, query, signal }) {
+export async function render(main, { parts, query, signal }) {
   const bucket = parts[1];
   const key = query.get('key');
   showUploads();
@@ -17,6 +17,6 @@ export function render(main, { parts, query, signal }) {
   } else {
     const path = query.get('prefix') ?? '';
     const prefix = path.slice(0, path.lastIndexOf('/') + 1);
-    renderFolder(main, { bucket, prefix }, path.slice(prefix.length), signal);
+    await renderFolder(main, { bucket, prefix }, path.slice(prefix.length), signal);
   }
 }

@@ -68,6 +68,7 @@ export async function share(address) {
         session().isAdmin
           ? 'Signing out does not end it; only changing the root key does.'
           : 'Signing out does not end it; disabling your access key does.',
+        session().token && ' It also ends when your temporary credentials expire.',
       ),
     );
   };

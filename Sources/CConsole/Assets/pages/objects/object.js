@@ -2,6 +2,7 @@
 
 import { ApiError } from '../../lib/api.js';
 import { h, replace } from '../../lib/dom.js';
+import { permitted } from '../../lib/permissions.js';
 import { navigate } from '../../lib/router.js';
 import { button, card, errorState, load, notice } from '../../lib/ui.js';
 import { bucketHeader } from '../buckets/header.js';
@@ -10,10 +11,11 @@ import { detailsCard, metadataCard } from './details.js';
 import { headObject } from './head.js';
 import { download, share } from './links.js';
 import { readVersioning } from './listing.js';
+import { objectNeeds } from './needs.js';
 import { folderLink, objectLink, parentOf, pathBar } from './paths.js';
 import { previewCard } from './preview.js';
 import { tagsCard } from './tags.js';
-import { versionsCard } from './versions.js';
+import { PAGE_SIZE, versionsCard } from './versions.js';
 
 /** @typedef {import('./paths.js').Address} Address */
 
@@ -45,16 +47,21 @@ export function renderObject(main, address, signal) {
   const showCurrent = () => signal.aborted || navigate(['buckets', bucket, 'objects'], { key });
 
   load(content, signal, async () => {
-    const [head, versioning] = await Promise.all([
+    const [head, versioning, [may]] = await Promise.all([
       headOrRefusal(address, signal),
       readVersioning(bucket, signal),
+      permitted({ bucket, signal }, [objectNeeds(address, PAGE_SIZE)]),
     ]);
-    const versions = versioning !== 'Off' && versionsCard(address, versioning, showCurrent, signal);
+    const versions =
+      versioning !== 'Off' &&
+      may.listVersions &&
+      versionsCard(address, versioning, showCurrent, signal);
     const remove = async () => {
       const isDeleted = await confirmDelete(bucket, [{ key, kind: 'object' }], versioning);
       if (isDeleted && !signal.aborted) location.hash = folderLink(bucket, parentOf(key));
     };
-    const deleteButton = !version && button('Delete', { icon: 'trash', onclick: remove });
+    const deleteButton =
+      !version && may.remove && button('Delete', { icon: 'trash', onclick: remove });
     if (head instanceof ApiError) {
       replace(actions, head.status === 400 && deleteButton);
       return [card({}, errorState(head)), versions];
@@ -76,8 +83,8 @@ export function renderObject(main, address, signal) {
           'div',
           { class: 'stack' },
           detailsCard(address, head, signal),
-          metadataCard(address, head, showCurrent),
-          tagsCard(address, signal),
+          metadataCard(address, head, may.copy, showCurrent),
+          may.readTags && tagsCard(address, may.editTags, signal),
         ),
       ),
     ];

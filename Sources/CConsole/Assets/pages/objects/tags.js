@@ -49,10 +49,11 @@ async function editTags(address, signal) {
 
 /**
  * @param {Address} address
+ * @param {boolean} isEditable
  * @param {AbortSignal} signal
  * @returns {HTMLElement}
  */
-export function tagsCard(address, signal) {
+export function tagsCard(address, isEditable, signal) {
   const content = h('div');
   const onclick = async () => (await editTags(address, signal)) && reload();
   const edit = button('Edit', { icon: 'edit', small: true, name: 'Edit tags', onclick });
@@ -65,5 +66,5 @@ export function tagsCard(address, signal) {
       return h('p', { class: 'muted' }, visible(describeError(error)));
     }
   });
-  return card({ title: 'Tags', actions: edit }, content);
+  return card({ title: 'Tags', actions: isEditable && edit }, content);
 }

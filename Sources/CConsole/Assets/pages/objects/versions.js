@@ -3,20 +3,22 @@
 import { ApiError } from '../../lib/api.js';
 import { h, userText } from '../../lib/dom.js';
 import { bytes, dateTime } from '../../lib/format.js';
+import { permitted } from '../../lib/permissions.js';
 import { badge, button, card, confirmAction, load, table, toast } from '../../lib/ui.js';
 import { copyOntoKey } from './copy.js';
 import { confirmDeleteVersion } from './delete.js';
 import { headObject } from './head.js';
 import { download } from './links.js';
 import { listVersions } from './listing.js';
+import { versionNeeds } from './needs.js';
 import { pager } from './pager.js';
 import { objectLink } from './paths.js';
 
 /** @typedef {import('./paths.js').Address} Address */
-/** @typedef {import('./listing.js').Entry} Entry */
+/** @typedef {import('./listing.js').Entry & {may: Record<string, boolean>}} Entry */
 /** @typedef {import('./listing.js').Versioning} Versioning */
 
-const PAGE_SIZE = 20;
+export const PAGE_SIZE = 20;
 
 /**
  * @param {string} bucket
@@ -65,19 +67,21 @@ function confirmRestore(bucket, { key, version, modified }, versioning) {
  */
 function versionTable({ bucket, key, version: shown }, rows, versioning, onchange) {
   /** @param {Entry} entry */
-  const when = ({ kind, version, modified, isLatest }) => {
+  const when = ({ kind, version, modified, isLatest, may }) => {
     const href = objectLink({ bucket, key, version: isLatest ? undefined : version });
     const isShown = shown ? shown === version : isLatest;
     return h(
       'div',
       { class: 'row' },
-      kind === 'marker' || isShown ? dateTime(modified) : h('a', { href }, dateTime(modified)),
+      kind === 'marker' || isShown || !(may.read || isLatest)
+        ? dateTime(modified)
+        : h('a', { href }, dateTime(modified)),
       kind === 'marker' ? badge('Delete marker', 'warn') : isLatest && badge('Current', 'ok'),
     );
   };
   /** @param {Entry} entry */
   const actions = (entry) => {
-    const { kind, version, isLatest } = entry;
+    const { kind, version, isLatest, may } = entry;
     /** @type {(label: string, icon: string, onclick: () => unknown) => HTMLElement} */
     const action = (label, icon, onclick) =>
       button(label, {
@@ -91,13 +95,16 @@ function versionTable({ bucket, key, version: shown }, rows, versioning, onchang
     return h(
       'div',
       { class: 'actions' },
-      kind === 'object' && !isLatest && action('Restore', 'history', restore),
-      kind === 'object' && action('Download', 'download', () => download({ bucket, key, version })),
-      action(
-        'Delete',
-        'trash',
-        async () => (await confirmDeleteVersion(bucket, entry)) && onchange(),
-      ),
+      kind === 'object' && !isLatest && may.copy && action('Restore', 'history', restore),
+      kind === 'object' &&
+        may.read &&
+        action('Download', 'download', () => download({ bucket, key, version })),
+      may.remove &&
+        action(
+          'Delete',
+          'trash',
+          async () => (await confirmDeleteVersion(bucket, entry)) && onchange(),
+        ),
     );
   };
   /** @type {import('../../lib/ui/layout.js').Column<Entry>[]} */
@@ -146,9 +153,12 @@ export function versionsCard(address, versioning, onchange, signal) {
     };
     try {
       const { entries, next } = await listVersions(listing);
+      const needs = entries.map(({ version }) => versionNeeds({ ...address, version }));
+      const rights = await permitted(listing, needs);
+      const rows = entries.map((entry, i) => ({ ...entry, may: rights[i] }));
       const list =
         entries.length > 0
-          ? versionTable(address, entries, versioning, onchange)
+          ? versionTable(address, rows, versioning, onchange)
           : h('p', { class: 'muted' }, 'No versions.');
       return [list, pager(cursors, next, go)];
     } catch (error) {

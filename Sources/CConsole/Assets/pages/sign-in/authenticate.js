@@ -17,7 +17,7 @@ const CLOCK_TOLERANCE_MILLISECONDS = 5000;
 /**
  * @param {string} accessKey
  * @param {string} secret
- * @param {{region: string, clockOffset: number, isAdmin: boolean}} gateway
+ * @param {{region: string, clockOffset: number, isAdmin: boolean, token?: string}} gateway
  * @returns {Session}
  */
 function createSession(accessKey, secret, gateway) {
@@ -51,11 +51,12 @@ function clockOffsetFrom(serverTime) {
 /**
  * @param {string} accessKey
  * @param {string} secret
+ * @param {string} [token]
  * @returns {Promise<Session>}
  * @throws {ApiError}
  */
-export async function authenticate(accessKey, secret) {
-  const gateway = { region: 'us-east-1', clockOffset: 0, isAdmin: false };
+export async function authenticate(accessKey, secret, token) {
+  const gateway = { region: 'us-east-1', clockOffset: 0, isAdmin: false, token };
   for (let attempt = 1; ; attempt += 1) {
     try {
       const response = await probe(createSession(accessKey, secret, gateway));

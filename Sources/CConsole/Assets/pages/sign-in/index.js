@@ -34,16 +34,23 @@ export function signInScreen(ending, onSignIn) {
   // The inputs have no name, so no submission can put them into a URL.
   const key = h('input', { ...verbatim, autocomplete: 'username' });
   const secret = h('input', { ...verbatim, type: 'password', autocomplete: 'current-password' });
+  const token = h('input', { autocomplete: 'off', spellcheck: false, pattern: '[ -~]*' });
   const onsubmit = async () => {
     const accessKey = key.value.trim();
     if (!/^[!-~]+$/.test(accessKey) || accessKey.includes(','))
       throw new InputError(key, UNKNOWN_KEY);
     try {
-      const started = await authenticate(accessKey, secret.value.trim());
+      const started = await authenticate(
+        accessKey,
+        secret.value.trim(),
+        token.value.trim() || undefined,
+      );
       secret.value = '';
       onSignIn(started);
     } catch (error) {
       const code = error instanceof ApiError ? error.code : '';
+      if (code === 'InvalidToken' || code === 'ExpiredToken')
+        throw new InputError(token, 'This token has expired, or does not belong to the key.');
       if (isInvalidKey(error)) throw new InputError(key, UNKNOWN_KEY);
       if (code === 'SignatureDoesNotMatch') throw new InputError(secret, WRONG_SECRET);
       throw error;
@@ -68,6 +75,7 @@ export function signInScreen(ending, onSignIn) {
         { submit: 'Sign in', onsubmit },
         field({ label: 'Access key ID', control: key }),
         field({ label: 'Secret access key', control: secret }),
+        field({ label: 'Session token', hint: 'Only for temporary credentials.', control: token }),
       ),
       !window.isSecureContext &&
         notice(

@@ -1,0 +1,28 @@
+// The sections of a bucket's settings that the key can use.
+
+import { permittedActions } from '../../lib/permissions.js';
+import { session } from '../../lib/session.js';
+
+const ACTIONS = `DeleteBucket GetBucketVersioning PutBucketVersioning PutBucketAcl
+  GetBucketObjectLockConfiguration PutBucketObjectLockConfiguration GetBucketPolicyStatus
+  GetBucketPolicy PutBucketPolicy DeleteBucketPolicy GetBucketPublicAccessBlock
+  PutBucketPublicAccessBlock GetLifecycleConfiguration PutLifecycleConfiguration GetBucketCORS
+  PutBucketCORS`.split(/\s+/);
+
+/** @param {import('./settings-api.js').Visit} visit */
+export async function readSections(visit) {
+  const may = await permittedActions(visit, ACTIONS);
+  const seesProtection = may.GetBucketVersioning || may.GetBucketObjectLockConfiguration;
+  const shown = {
+    general: session().isAdmin || seesProtection || may.DeleteBucket,
+    policy: may.GetBucketPolicy || may.GetBucketPolicyStatus || may.GetBucketPublicAccessBlock,
+    lifecycle: may.GetLifecycleConfiguration,
+    cors: may.GetBucketCORS,
+  };
+  return { may, names: Object.entries(shown).flatMap(([name, isShown]) => (isShown ? name : [])) };
+}
+
+/** @param {import('./settings-api.js').Visit} visit */
+export async function hasSettings(visit) {
+  return session().isAdmin || (await readSections(visit)).names.length > 0;
+}
