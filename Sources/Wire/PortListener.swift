@@ -70,7 +70,7 @@ package final class PortListener: Sendable {
             .serverChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
                     try channel.pipeline.syncOperations.addHandler(
-                        acceptBackoff(configuration.logger))
+                        AcceptBackoff(logger: configuration.logger))
                 }
             }
             .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
@@ -92,22 +92,6 @@ package final class PortListener: Sendable {
             return PortListener(channel: channel, counters: counters, open: open)
         } catch {
             throw PortListenerError(error, address: address)
-        }
-    }
-
-    /// A connection that cannot be accepted keeps the socket readable, so an immediate retry would
-    /// spin.
-    private static func acceptBackoff(_ logger: Logger) -> AcceptBackoffHandler {
-        var nextWarning = NIODeadline.distantPast
-        return AcceptBackoffHandler { error in
-            guard [EMFILE, ENFILE, ENOBUFS, ENOMEM].contains(error.errnoCode) else { return nil }
-            if nextWarning <= .now() {
-                nextWarning = .now() + .seconds(10)
-                logger.warning(
-                    "cannot accept connections: out of file descriptors or memory",
-                    metadata: ["error": "\(error)"])
-            }
-            return .milliseconds(100)
         }
     }
 

@@ -34,9 +34,14 @@ def connect(node):
     return socket.create_connection((host, int(port)), timeout=30)
 
 
-def cpu_seconds(node):
-    fields = Path(f"/proc/{node.pid}/stat").read_text().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+def is_idle(node):
+    """Whether all threads sleep most of the time. CPU time would hide a spin on a busy machine."""
+    asleep = 0
+    for _ in range(20):
+        time.sleep(0.01)
+        threads = Path(f"/proc/{node.pid}/task").glob("*/stat")
+        asleep += all(") S " in stat.read_text() for stat in threads)
+    return asleep > 10
 
 
 class LoneNode(unittest.TestCase):
@@ -91,9 +96,7 @@ class LoneNode(unittest.TestCase):
             waiting = self.enterContext(connect(self.node))
             waiting.sendall(b"GET /health HTTP/1.1\r\nHost: node\r\n\r\n")
             wait_until("the warning", lambda: "cannot accept connections" in self.node.tail(50))
-            before = cpu_seconds(self.node)
-            time.sleep(1)
-            self.assertLess(cpu_seconds(self.node) - before, 0.3)
+            wait_until("no thread spins", lambda: is_idle(self.node), 20)
         self.assertIn(b" 200 ", waiting.recv(100))
 
     def test_clients_leave_descriptors_for_files(self):
