@@ -127,6 +127,10 @@ import Wire
         var place = GarbagePlace()
         #expect(try await worker.round(range, &place) == 0)
         consensus.fence.store(UInt32(fence / 1000), ordering: .relaxed)
+        // A fence in the future does not cut the grace period short.
+        #expect(try await worker.round(range, &place) == 0)
+        clocks.advance(milliseconds: 1_000_000_000)
+        place = GarbagePlace()
         #expect(try await worker.round(range, &place) == 1)
         // A row behind one that is too young waits with it.
         #expect(try await worker.round(range, &place) == 0)
