@@ -135,7 +135,7 @@ class FullCoordinator(ClusterCase):
 
     @classmethod
     def make_cluster(cls):
-        if subprocess.run(["unshare", "--mount", "true"], capture_output=True).returncode != 0:
+        if subprocess.run(["unshare", "--mount", "true"], check=False).returncode != 0:
             raise unittest.SkipTest("needs the right to mount a file system")
         cluster = Cluster("ballast", coordinators=1, storage=1, gateways=1, REPLICATION_FACTOR=1)
         node = cluster.node("c1")
