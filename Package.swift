@@ -154,7 +154,9 @@ let package = Package(
     targets: [
         // 0: the floor. Everything may use it; it uses libraries only.
         .target(name: "CAllocator"),
-        .target(name: "CCore", dependencies: ["CLibCrypto", crypto]),
+        .target(
+            name: "CCore", dependencies: ["CLibCrypto", crypto],
+            linkerSettings: isTested || isFuzzed ? [] : [.unsafeFlags(wrappedOpen, isStandalone)]),
         .target(name: "CTasks", dependencies: ["CCore"]),
         // Of the program alone: it changes with each commit, and what needs it is built anew.
         .target(name: "CBuild", cSettings: commit),
@@ -241,7 +243,7 @@ let package = Package(
             ] + pinnedOnly,
             swiftSettings: settings
                 + (isTested ? [] : [.unsafeFlags(standalone, isStandalone)]),
-            linkerSettings: isTested ? [] : [.unsafeFlags(standalone + wrappedOpen, isStandalone)]),
+            linkerSettings: isTested ? [] : [.unsafeFlags(standalone, isStandalone)]),
 
         tests("Core", ["Core"]),
         tests("Raft", ["Raft", "Simulation"]),
