@@ -13,7 +13,6 @@ import { pairEditor, pairList } from './pairs.js';
 /** @typedef {import('./paths.js').Address} Address */
 /** @typedef {import('../../lib/dom.js').Child} Child */
 
-const CHECKSUMS = ['CRC32', 'CRC32C', 'CRC64NVME', 'SHA1', 'SHA256'];
 const EDITED_HEADERS = { 'content-type': 'Content type', 'cache-control': 'Cache control' };
 const METADATA_MAX = 100;
 
@@ -71,7 +70,9 @@ export function detailsCard(address, head, signal) {
       ['Size', size < 1024 ? plural(size, 'byte') : `${bytes(size)} (${plural(size, 'byte')})`],
       fact('Modified', 'last-modified', date),
       fact('ETag', 'etag'),
-      ...CHECKSUMS.map((name) => fact(name, `x-amz-checksum-${name}`)),
+      ...[...head.keys()]
+        .filter((name) => /^x-amz-checksum-(?!type)/.test(name))
+        .map((name) => fact(name.split('-')[3].toUpperCase(), name)),
       fact('Version', 'x-amz-version-id'),
       ['ACL', acl],
       fact(
