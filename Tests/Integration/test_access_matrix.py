@@ -196,6 +196,7 @@ ADMIN_OPERATIONS = """
     GET /encryption, GET /encryption/ring, POST /encryption/adopt
 """
 ADMIN_ROUTES = re.findall(r"([A-Z]+) (/[^\s,]+)", ADMIN_OPERATIONS)
+ANY_KEY_ROUTES = [("POST", "/permissions")]
 
 
 def read(pattern):
@@ -226,13 +227,14 @@ class Completeness(unittest.TestCase):
     def test_every_admin_route_has_an_entry(self):
         paths, sources = admin_paths(), read("Sources/Gateway/**/*.swift")
         self.assertIn("/hold/accept-rollback", paths.values())
+        listed = ADMIN_ROUTES + ANY_KEY_ROUTES
         for path in paths.values():
-            self.assertTrue(any(f"{own}/".startswith(f"{path}/") for _, own in ADMIN_ROUTES), path)
+            self.assertTrue(any(f"{own}/".startswith(f"{path}/") for _, own in listed), path)
         handled = re.findall(r'\("([A-Z]+)", AdminPaths\.(\w+)\)', sources)
         routes = {(method, paths[name]) for method, name in handled}
         for method, path in re.findall(r"`([A-Z]+) (/[^`?]+)", read("docs/reference/admin-api*.md")):
             routes.add((method, re.sub(r"\{\w+\}", "{id}", path)))
-        self.assertEqual(routes - set(ADMIN_ROUTES), set())
+        self.assertEqual(routes - set(listed), set())
         for method, action in re.findall(r'case \("([A-Z]+)", "([a-z-]+)"\)', sources):
             self.assertTrue(
                 any(own == method and path.endswith(f"/{action}") for own, path in ADMIN_ROUTES),
@@ -367,6 +369,12 @@ class Matrix(AccessCase):
             with self.subTest(name):
                 callers = ("alice", "bob", "restricted", "anonymous")
                 self.assertEqual(tuple(self.other_operation(name, c) for c in callers), expected)
+
+    def test_every_key_may_ask_for_its_own_permissions(self):
+        body = json.dumps({"bucket": "any", "checks": [{"action": "s3:CreateBucket"}]}).encode()
+        for method, path in ANY_KEY_ROUTES:
+            for caller, status in (("root", 200), ("bob", 200), ("restricted", 200), ("anonymous", 403)):
+                self.assertEqual(self.send(caller, method, ADMIN + path, body=body), status, caller)
 
     def test_the_admin_api_takes_the_root_key_only(self):
         created = self.admin("POST", "/keys", {"label": "of the built-in user"})

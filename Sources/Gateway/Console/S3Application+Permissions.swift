@@ -15,7 +15,8 @@ extension S3Application {
                 ObjectStoreLimits.smallStreamBytesMin + bytes * GatewayLimits.documentMemoryFactor)
         }
         let query = try PermissionQuery.parse(body)
-        let grant = try await emptyGrant(exchange, identity)
+        let grant = AccessGrant(
+            try await authorizer(of: identity, exchange), identity: identity, gate: gate)
         let isNew = query.isNew == true
         let bucket = isNew ? nil : try await access.bucket(named: query.bucket)
         var allowed: [Bool] = []
@@ -39,28 +40,6 @@ extension S3Application {
             }
         }
         return try AdminApplication.json(["allowed": allowed])
-    }
-
-    private func emptyGrant(
-        _ exchange: Exchange, _ identity: Authenticator.Identity
-    ) async throws -> AccessGrant {
-        var requester = Requester(user: identity.user)
-        requester.isRoot = identity.isRoot
-        requester.sessionPolicy = identity.session?.policy
-        requester.keyPolicy = try await access.policy(
-            ofKey: identity.keyID, revision: identity.policyRevision)?.policy
-        var context = PolicyContext(
-            principal: .user(name: identity.user, accessKeyID: identity.keyID), now: clocks.wall)
-        context.signature = identity.signature
-        context.tokenIssueTime = identity.session?.issued
-        context.region = configuration.location
-        context.region = configuration.location
-        context.sourceIP = exchange.clientIP
-        context.isSecureTransport = exchange.isSecure
-        if exchange.isSecure { context.tlsVersion = await exchange.tlsVersion() }
-        let authorizer = Authorizer(
-            requester: requester, context: context, blocksPublicAccess: access.blocksPublicAccess)
-        return AccessGrant(authorizer, identity: identity, gate: gate)
     }
 
     private func isPermitted(

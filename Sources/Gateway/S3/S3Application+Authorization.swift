@@ -97,7 +97,9 @@ extension S3Application {
         guard let requirement = operation.requirement else {
             throw Self.refusal(of: operation, isAnonymous: call.identity == nil)
         }
-        let grant = AccessGrant(try await authorizer(call), identity: call.identity, gate: gate)
+        let grant = AccessGrant(
+            try await authorizer(of: call.identity, call.exchange, call: call),
+            identity: call.identity, gate: gate)
         call.exchange.grant = grant
         var request = S3Request(
             call,
@@ -133,10 +135,13 @@ extension S3Application {
         return bucket
     }
 
-    private func authorizer(_ call: S3Call) async throws(S3Error) -> Authorizer {
-        var requester = Requester(user: call.identity?.user)
+    /// - Parameter call: Its headers and query become condition keys.
+    func authorizer(
+        of identity: Authenticator.Identity?, _ exchange: Exchange, call: S3Call? = nil
+    ) async throws(S3Error) -> Authorizer {
+        var requester = Requester(user: identity?.user)
         var context = PolicyContext(principal: .anonymous, now: clocks.wall)
-        if let identity = call.identity {
+        if let identity {
             requester.isRoot = identity.isRoot
             requester.sessionPolicy = identity.session?.policy
             if identity.policyRevision != 0 {
@@ -147,13 +152,11 @@ extension S3Application {
             context.signature = identity.signature
             context.tokenIssueTime = identity.session?.issued
         }
-        let exchange = call.exchange
         context.region = configuration.location
         context.sourceIP = exchange.clientIP
         context.isSecureTransport = exchange.isSecure
         if context.isSecureTransport { context.tlsVersion = await exchange.tlsVersion() }
-        context.headers = call.head.headers
-        context.query = call.query
+        if let call { (context.headers, context.query) = (call.head.headers, call.query) }
         return Authorizer(
             requester: requester, context: context, blocksPublicAccess: access.blocksPublicAccess)
     }
