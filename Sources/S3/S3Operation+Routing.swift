@@ -1,7 +1,7 @@
 /// Maps a request to its operation.
 ///
 /// At most one parameter names a sub-resource, and it must fit the method and the target. A read
-/// ignores other parameters, unless they look like another server's sub-resource. A write is
+/// ignores other parameters, unless they are another server's sub-resource. A write is
 /// refused unless its operation takes every parameter, because an unknown one may be a
 /// sub-resource, and the plain operation would overwrite or delete.
 extension S3Operation {
@@ -153,28 +153,18 @@ extension S3Operation {
     }
 
     /// Whether the client of this plain read expects something else, such as a stream of events.
-    /// Links to objects carry arbitrary parameters, so only a listing refuses any bare word.
     private func isForeignSubresource(_ parameter: S3Query.Parameter) -> Bool {
-        let name = parameter.name
         switch self {
-        case .getObject: return name == "lambdaArn"
-        case .listBuckets, .listObjects:
-            return Self.foreignSubresources.contains(name)
-                || parameter.value.isEmpty && name.first?.isLetter == true
-                    && !Self.listingParameters.contains(name)
-                    && !Self.selectsNothing(name.lowercased())
-        default: return false
+        case .getObject: parameter.name == "lambdaArn"
+        case .listBuckets, .listObjects: Self.foreignSubresources.contains(parameter.name)
+        default: false
         }
     }
 
-    /// Those of MinIO that take a value.
-    private static let foreignSubresources: Set<String> = ["events", "replication-metrics"]
-
-    /// Clients send these empty when they have no value for them.
-    private static let listingParameters: Set<String> = [
-        "bucket-region", "continuation-token", "delimiter", "encoding-type", "fetch-owner",
-        "key-marker", "marker", "max-buckets", "max-keys", "prefix", "start-after",
-        "version-id-marker", "versionId",
+    /// Those of MinIO and Ceph. Any other word is ignored, as in S3: it may be a cache buster.
+    private static let foreignSubresources: Set<String> = [
+        "events", "replication-check", "replication-metrics", "replication-reset",
+        "replication-reset-status", "layout", "mdsearch", "usage",
     ]
 
     /// The first parameter that this write does not take, or takes only once.

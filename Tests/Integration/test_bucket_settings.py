@@ -128,9 +128,9 @@ class BucketSettings(AccessCase):
         self.alice.put_object(Bucket=self.name, Key="key", Body=b"data")
         for status, targets in [
             (501, "/?events=a /?usage /B?events /B?events=a&events=b&ping=10&prefix= /B?replication-metrics=2"),
-            (501, "/B?replication-check /B?replication-reset-status&arn=a /B?brandNew /B/key?lambdaArn=a"),
+            (501, "/B?replication-check /B?replication-reset-status&arn=a /B/key?lambdaArn=a"),
             (200, "/?prefix= /B?prefix=&marker=&delimiter= /B?1700000000 /B?cache=1 /B?x-trace /B/key?events"),
-            (200, "/B?list-type=2&metadata=true /B/key?download"),
+            (200, "/B?list-type=2&metadata=true /B/key?download /B?nocache"),
         ]:
             for target in targets.split():
                 self.assertEqual(self.send("GET", target.replace("/B", f"/{self.name}")).status, status, target)
