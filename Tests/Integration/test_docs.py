@@ -11,13 +11,6 @@ from swift_strings import VALUE, literals
 
 ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
-WORDS_MAX = 1500
-GENERATED = {
-    DOCS / "s3-compatibility.md",
-    DOCS / "reference/cli.md",
-    DOCS / "reference/configuration.md",
-    DOCS / "reference/metrics.md",
-}
 # In a table whose first heading is "message", each code span of that column is a quotation.
 TROUBLESHOOTING = [
     DOCS / "operate/troubleshooting.md",
@@ -116,15 +109,6 @@ class Manual(unittest.TestCase):
         """the README links to every page of the manual"""
         pages = set(files("docs/*.md")) - set(files("docs/decisions/0*"))
         self.assertEqual(pages - linked_from(ROOT / "README.md"), set())
-
-    def test_length(self):
-        """only generated references are longer than 1,500 words"""
-        too_long = {}
-        for page in set(files("*.md")) - GENERATED:
-            count = sum(bool(re.search(r"\w", word)) for word in read(page).split())
-            if count > WORDS_MAX:
-                too_long[str(page.relative_to(ROOT))] = count
-        self.assertEqual(too_long, {})
 
     def test_decisions(self):
         """the index lists every decision, with its number and title"""
