@@ -14,8 +14,7 @@ DOCS = ROOT / "docs"
 # In a table whose first heading is "message", each code span of that column is a quotation.
 TROUBLESHOOTING = [
     DOCS / "operate/troubleshooting.md",
-    DOCS / "operate/startup-errors.md",
-    DOCS / "operate/client-errors.md",
+    DOCS / "operate/storage-problems.md",
 ]
 FENCE = re.compile(r"^ *```.*?^ *```$", re.MULTILINE | re.DOTALL)
 CODE = re.compile(r"(`+)(.+?)\1", re.DOTALL)
