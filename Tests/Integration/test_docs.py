@@ -104,10 +104,12 @@ class Manual(unittest.TestCase):
         ]
         self.assertEqual(missing, [])
 
-    def test_readme(self):
-        """the README links to every page of the manual"""
-        pages = set(files("docs/*.md")) - set(files("docs/decisions/0*"))
-        self.assertEqual(pages - linked_from(ROOT / "README.md"), set())
+    def test_index(self):
+        """the README links to the index, and the index to every page of the manual"""
+        index = DOCS / "README.md"
+        self.assertIn(index, linked_from(ROOT / "README.md"))
+        pages = set(files("docs/*.md")) - set(files("docs/decisions/0*")) - {index}
+        self.assertEqual(pages - linked_from(index), set())
 
     def test_decisions(self):
         """the index lists every decision, with its number and title"""
