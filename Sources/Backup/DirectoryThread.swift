@@ -31,7 +31,8 @@ final class DirectoryThread: Sendable {
     func run<Value: Sendable>(_ body: @escaping @Sendable () throws -> Value) async throws -> Value
     {
         let call = try begin()
-        let cancellation = AsyncStream.makeStream(of: Void.self)
+        let cancellation = AsyncStream.makeStream(
+            of: Void.self, bufferingPolicy: .bufferingNewest(1))
         return try await withTaskCancellationHandler {
             try await withCheckedThrowingContinuation {
                 (caller: CheckedContinuation<Value, any Error>) in
