@@ -1,3 +1,5 @@
+import ClusterView
+import Messages
 import Core
 import S3
 import Testing
@@ -37,6 +39,11 @@ import Testing
     func `every framing with every checksum`(algorithm: ChecksumAlgorithm) async throws {
         try await GatewayWorld.with { world in
             _ = try await world.ask("PUT", "/bucket")
+            if let version = algorithm.featureVersion {
+                var cluster = ClusterState()
+                _ = cluster.apply(ProtoChanges.with { $0.featureVersion = UInt32(version) })
+                world.access.update(cluster)
+            }
             let sum = ChecksumHasher.of(body, algorithm).text
             for mode in [
                 "STREAMING-AWS4-HMAC-SHA256-PAYLOAD-TRAILER", "STREAMING-UNSIGNED-PAYLOAD-TRAILER",
