@@ -21,14 +21,14 @@ package struct CallerDirectory {
 enum DeniedCaller: Sendable {
     case principal(PrincipalPattern)
     /// `NotPrincipal` with `*`.
-    case nobody
+    case noCaller
     /// A condition on the caller with one value, and the text of that value.
     case condition(PolicyCondition, String)
 
     /// Why it selects no caller; `nil` if it can.
     func fault(in directory: CallerDirectory) -> String? {
         switch self {
-        case .nobody: return "NotPrincipal with * exempts everyone, so the Deny matches no caller"
+        case .noCaller: return "NotPrincipal with * exempts everyone, so the Deny matches no caller"
         case .principal(.everyone): return nil
         case .principal(.user(let name)):
             return directory.hasUser(name)

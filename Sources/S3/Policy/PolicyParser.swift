@@ -114,7 +114,9 @@ struct PolicyParser {
             throw JSONError(offset: field.offset, reason: "NotPrincipal requires the Effect Deny")
         }
         if case .string("*") = field.value.content {
-            if statement.isNotPrincipal { deniedCallers.append((.nobody, place(of: field.offset))) }
+            if statement.isNotPrincipal {
+                deniedCallers.append((.noCaller, place(of: field.offset)))
+            }
             return
         }
         guard case .object(let types) = field.value.content, !types.isEmpty else {
@@ -151,7 +153,8 @@ struct PolicyParser {
                 guard statement.isDeny, principal != .everyone || statement.isNotPrincipal else {
                     continue
                 }
-                let caller: DeniedCaller = principal == .everyone ? .nobody : .principal(principal)
+                let caller: DeniedCaller =
+                    principal == .everyone ? .noCaller : .principal(principal)
                 deniedCallers.append((caller, place(of: offset)))
             }
         }
