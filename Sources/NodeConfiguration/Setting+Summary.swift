@@ -78,6 +78,12 @@ extension Setting {
         case .websiteDomain:
             "Domain of static websites (bucket.DOMAIN); it must differ from S3_DOMAIN. Default: "
                 + "none, and no website is served."
+        case .defaultBuckets:
+            "Buckets that a gateway creates before it is ready, such as uploads,assets:public. "
+                + "Anyone can download from a public one. Default: none."
+        case .provisionFile:
+            "YAML file of buckets, users and keys that a gateway applies before it is ready. "
+                + "Default: none."
         case .gatewayMemory:
             "A gateway's memory budget for requests: at least 96MiB, and at most half of the "
                 + "node's memory. A large upload or download takes 3 MiB. Requests over the "

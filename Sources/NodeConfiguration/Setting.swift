@@ -34,6 +34,8 @@ package enum Setting: String, CaseIterable, Sendable {
     case s3Region = "S3_REGION"
     case s3Domain = "S3_DOMAIN"
     case websiteDomain = "WEBSITE_DOMAIN"
+    case defaultBuckets = "DEFAULT_BUCKETS"
+    case provisionFile = "PROVISION_FILE"
     case gatewayMemory = "GATEWAY_MEMORY"
     case metadataRanges = "METADATA_RANGES"
     case repairDelay = "REPAIR_DELAY"
@@ -121,7 +123,7 @@ package enum Setting: String, CaseIterable, Sendable {
     var isList: Bool {
         switch self {
         case .seedNodes, .clusterSecret, .encryptionKey, .discoveryMethod, .discoveryDNSNames,
-            .trustedProxies:
+            .trustedProxies, .defaultBuckets:
             true
         default: false
         }
@@ -182,6 +184,7 @@ package enum Setting: String, CaseIterable, Sendable {
             .discoveryDNSNames, .discoveryDNSServer, .discoveryAzureClientID, .backupTarget,
             .backupS3Endpoint, .backupS3AccessKey, .backupS3SecretKey, .tlsCertFile, .tlsKeyFile,
             .tlsCAFile, .trustedProxies, .metricsToken, .auditToken, .backupS3Region, .launchHook,
+            .defaultBuckets, .provisionFile,
             .joinTokenSource, .storageTokenTarget, .gatewayTokenTarget, .websiteDomain:
             nil
         }

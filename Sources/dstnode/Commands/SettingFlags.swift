@@ -87,6 +87,10 @@ struct SettingFlags: ParsableArguments {
     var s3Domain: String?
     @Option(help: "\(Setting.websiteDomain.summary)")
     var websiteDomain: String?
+    @Option(help: "\(Setting.defaultBuckets.summary)")
+    var defaultBuckets: String?
+    @Option(help: "\(Setting.provisionFile.summary)")
+    var provisionFile: String?
     @Option(help: "\(Setting.gatewayMemory.summary)")
     var gatewayMemory: String?
     @Option(help: "\(Setting.metadataRanges.summary)")
@@ -183,6 +187,7 @@ struct SettingFlags: ParsableArguments {
             (.formCluster, formCluster), (.rootAccessKey, rootAccessKey),
             (.rootSecretKey, rootSecretKeyFile), (.encryptionKey, encryptionKeyFile),
             (.s3Region, s3Region), (.s3Domain, s3Domain), (.gatewayMemory, gatewayMemory),
+            (.defaultBuckets, defaultBuckets), (.provisionFile, provisionFile),
             (.websiteDomain, websiteDomain), (.metadataRanges, metadataRanges),
             (.repairDelay, repairDelay), (.garbageGrace, garbageGrace), (.sweepAge, sweepAge),
             (.staleUploadsExpiry, staleUploadsExpiry), (.lifecycleDay, lifecycleDay),
