@@ -79,7 +79,7 @@ package struct MethodRule: Sendable {
             .unreferenced: rule("catalogue.unreferenced", .control, [.gateway]),
             .control: rule("cluster.control", .control, [.gateway]),
             .digest: rule("catalogue.digest", .control, [.coordinator]),
-            .repairStatus: rule("cluster.repair", .control, [.gateway]),
+            .repairStatus: rule("cluster.repair", .control, [.gateway, .storage]),
             .scrub: rule("chunk.scrub", .control, [.gateway]),
             .chunkProbe: rule("chunk.probe", .bulk, [.storage, .coordinator]),
             .chunkOwners: rule("chunk.owners", .bulk, [.gateway]),

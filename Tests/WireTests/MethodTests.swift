@@ -14,7 +14,7 @@ import Testing
     private static let calls: [NodeRole: Set<Wire.Method>] = [
         .storage: [
             .formationProbe, .watch, .heartbeat, .sweep, .chunkRead, .chunkList, .chunkPull,
-            .chunkProbe,
+            .chunkProbe, .repairStatus,
         ],
         .gateway: [
             .formationProbe, .watch, .heartbeat, .status, .propose, .query, .chunkWrite, .chunkRead,
