@@ -154,6 +154,9 @@ extension Setting {
         case .customerKeysOverHTTP:
             "true accepts customer-provided encryption keys (SSE-C) in requests that did not come "
                 + "over HTTPS. Gateways."
+        case .consoleAddress:
+            "A second host:port of a node with all roles, where / redirects to the console. It "
+                + "also serves the S3 and admin APIs, which the console calls. Default: none."
         case .console:
             "false turns off the web console at /-/console/, and the sandbox that keeps stored "
                 + "pages from running on its origin. Gateways."

@@ -64,6 +64,7 @@ package enum Setting: String, CaseIterable, Sendable {
     case trustedProxies = "TRUSTED_PROXIES"
     case customerKeysOverHTTP = "SSE_C_ALLOW_HTTP"
     case console = "CONSOLE"
+    case consoleAddress = "CONSOLE_ADDRESS"
     case metricsToken = "METRICS_TOKEN"
     case auditLog = "AUDIT_LOG"
     case auditReads = "AUDIT_READS"
@@ -184,7 +185,7 @@ package enum Setting: String, CaseIterable, Sendable {
             .discoveryDNSNames, .discoveryDNSServer, .discoveryAzureClientID, .backupTarget,
             .backupS3Endpoint, .backupS3AccessKey, .backupS3SecretKey, .tlsCertFile, .tlsKeyFile,
             .tlsCAFile, .trustedProxies, .metricsToken, .auditToken, .backupS3Region, .launchHook,
-            .defaultBuckets, .provisionFile,
+            .defaultBuckets, .provisionFile, .consoleAddress,
             .joinTokenSource, .storageTokenTarget, .gatewayTokenTarget, .websiteDomain:
             nil
         }

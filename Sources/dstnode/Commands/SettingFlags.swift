@@ -149,6 +149,8 @@ struct SettingFlags: ParsableArguments {
     var customerKeysOverHTTP: String?
     @Option(name: .customLong("console"), help: "\(Setting.console.summary)")
     var console: String?
+    @Option(help: "\(Setting.consoleAddress.summary)")
+    var consoleAddress: String?
     @Option(
         name: .customLong("metrics-token-file"),
         help: "A file with METRICS_TOKEN. \(Setting.metricsToken.summary)")
@@ -193,6 +195,7 @@ struct SettingFlags: ParsableArguments {
             (.staleUploadsExpiry, staleUploadsExpiry), (.lifecycleDay, lifecycleDay),
             (.lifecycleRate, lifecycleRate), (.customerKeysOverHTTP, customerKeysOverHTTP),
             (.logLevel, logLevel), (.logFormat, logFormat), (.console, console),
+            (.consoleAddress, consoleAddress),
             (.discoveryDNSNames, discoveryDNSNames), (.discoveryDNSServer, discoveryDNSServer),
             (.discoveryPort, discoveryPort), (.discoveryAzureClientID, discoveryAzureClientId),
             (.lifecycle, lifecycle), (.upgradeFinalizeAfter, upgradeFinalizeAfter),
