@@ -10,19 +10,30 @@
 ARG BUILD_IMAGE=swift:6.3-bookworm
 ARG RUNTIME_IMAGE=debian:bookworm-slim
 
-# What runs: the shared libraries, a user, a place for the data; no manuals, no translations.
+# What runs: the shared libraries, a user, a place for the data; no manuals, translations or
+# character set converters. curl is for health checks.
 FROM ${RUNTIME_IMAGE} AS root
 RUN apt-get update \
     && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
-        ca-certificates libsqlite3-0 libssl3 libstdc++6 zlib1g \
+        ca-certificates curl libsqlite3-0 libssl3 libstdc++6 zlib1g \
     && groupadd --gid 10001 dstorage \
     && useradd --uid 10001 --gid dstorage --no-create-home --home-dir /var/lib/dstorage \
         --shell /usr/sbin/nologin dstorage \
-    # A new volume takes owner and mode from here.
-    && install -d -o dstorage -g dstorage -m 0700 /var/lib/dstorage \
+    # A new volume takes owner and mode from here, and any user must be able to write it. The
+    # other paths are where MinIO services usually mount their volume.
+    && install -d -o dstorage -g dstorage -m 1777 /var/lib/dstorage \
+        /data /bitnami/minio/data /export /minio_data /mnt/data /storage \
+    && ln -s dstnode /usr/bin/minio \
+    # As in MinIO's image: `sh -c 'mkdir … && minio server …'` then execs the node, so it gets SIGTERM.
+    && ln -sf bash /bin/sh \
+    # A certificate mounted at /root/.minio/certs must not go unnoticed.
+    && chmod 0711 /root \
     && find /usr/share/doc -type f ! -name copyright -delete \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/* /var/cache/debconf/*-old /var/log/* \
-        /usr/share/man/* /usr/share/info/* /usr/share/locale/* /usr/share/groff/*
+        /usr/share/man/* /usr/share/info/* /usr/share/locale/* /usr/share/groff/* \
+        /usr/lib/*/gconv/* /usr/share/zoneinfo/right /var/lib/dpkg/info/*.symbols
+COPY docker/bin/ /usr/bin/
+RUN chmod 0755 /usr/bin/docker-entrypoint.sh /usr/bin/mc
 
 # As one layer: what was removed takes no room.
 FROM scratch AS runtime-base
@@ -30,6 +41,7 @@ COPY --from=root / /
 LABEL org.opencontainers.image.title="dstorage" \
     org.opencontainers.image.description="A distributed object store that speaks S3"
 ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
+    DEFAULT_NODE_TYPE=all \
     DATA_PATH=/var/lib/dstorage \
     LISTEN_ADDRESS=0.0.0.0:9000 \
     LOG_FORMAT=json
@@ -40,7 +52,7 @@ EXPOSE 9000
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=30s --timeout=10s --start-period=30s --retries=3 \
     CMD ["/usr/bin/dstnode", "health"]
-ENTRYPOINT ["/usr/bin/dstnode"]
+ENTRYPOINT ["/usr/bin/docker-entrypoint.sh"]
 CMD ["start"]
 
 # With a program built outside. TARGETARCH is only set by BuildKit, which comes here only if asked.

@@ -16,7 +16,7 @@ from .deployment import CHECKOUT
 from .package import ARCHITECTURES
 from .process import CommandFailed, capture, require
 
-BUILD_INPUTS = ("Package.swift", "Sources", "packaging", "docker/Dockerfile")
+BUILD_INPUTS = ("Package.swift", "Sources", "packaging", "docker/Dockerfile", "docker/bin")
 DOCKER_SECONDS = 60
 
 
