@@ -18,7 +18,8 @@ enum CommandVersions {
             .setUserEnabled, .deleteUser, .createAccessKey, .changeBucketDocuments,
             .setPublicAccessBlocked:
             FeatureVersion.recovery
-        case .setDefaultOwnership: FeatureVersion.interoperability
+        case .setDefaultOwnership, .raiseReplication, .finishReplication:
+            FeatureVersion.interoperability
         }
     }
 

@@ -32,6 +32,45 @@ extension SystemChange {
         return try store(cluster)
     }
 
+    func raiseReplication(to factor: UInt32) throws(SQLiteError) -> [UInt8] {
+        guard var cluster = try cluster() else {
+            return result(.preconditionFailed, "the cluster is not initialized")
+        }
+        let settings = cluster.settings
+        let wanted = max(settings.replicationFactor, settings.targetReplicationFactor)
+        if factor == wanted { return result(.none) }
+        guard factor > wanted else {
+            return result(.preconditionFailed, "REPLICATION_FACTOR cannot go below \(wanted)")
+        }
+        let row = try connection.statement(
+            "SELECT count(*) FROM nodes WHERE role = ?1 AND membership = ?2")
+        row.bind(1, ProtoRole.storage.rawValue).bind(2, ProtoMembership.member.rawValue)
+        defer { row.reset() }
+        guard try row.step(), row.integer(0) >= Int64(factor) else {
+            return result(.preconditionFailed, "\(factor) copies need \(factor) storage nodes")
+        }
+        cluster.settings.targetReplicationFactor = factor
+        return try store(cluster)
+    }
+
+    func finishReplication(_ command: ProtoFinishReplication) throws(SQLiteError) -> [UInt8] {
+        guard command.epoch == UInt64(writer.registers[.epoch]) else { return result(.staleEpoch) }
+        guard var cluster = try cluster(),
+            cluster.settings.targetReplicationFactor == command.factor
+        else { return result(.preconditionFailed, "that is not the target replication factor") }
+        let row = try connection.statement(
+            "SELECT count(*) FROM partitions WHERE length(nodes) >= ?1")
+        row.bind(1, Int64(command.factor) * Int64(NodeID.byteCount))
+        defer { row.reset() }
+        guard try row.step(), row.integer(0) == Int64(PartitionID.count) else {
+            return result(.preconditionFailed, "some partitions have too few nodes")
+        }
+        cluster.settings.replicationFactor = command.factor
+        cluster.settings.targetReplicationFactor = 0
+        cluster.settings.replicationEpoch = command.epoch
+        return try store(cluster)
+    }
+
     private func store(_ cluster: ProtoChanges) throws(SQLiteError) -> [UInt8] {
         guard let value: [UInt8] = try? cluster.serializedBytes() else {
             return result(.invalidCommand, "the settings cannot be encoded")
@@ -43,6 +82,11 @@ extension SystemChange {
 }
 
 extension SystemLimits {
+    static func replicationFactor(_ factor: UInt32) -> String? {
+        (1...Limits.replicationFactorMax).contains(Int(factor))
+            ? nil : "1 to \(Limits.replicationFactorMax) copies"
+    }
+
     static func ownership(_ name: String) -> String? {
         ["", "BucketOwnerEnforced", "BucketOwnerPreferred", "ObjectWriter"].contains(name)
             ? nil : "the object ownership is unknown"

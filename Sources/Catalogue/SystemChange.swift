@@ -48,6 +48,8 @@ struct SystemChange {
         case .changeBucketDocuments(let command): return try changeDocuments(command)
         case .setPublicAccessBlocked(let command): return try blockPublicAccess(command.isBlocked)
         case .setDefaultOwnership(let command): return try setDefaultOwnership(command.ownership)
+        case .raiseReplication(let command): return try raiseReplication(to: command.factor)
+        case .finishReplication(let command): return try finishReplication(command)
         case .digestSpan(let command):
             try writer.digest(command)
             return result(.none)

@@ -79,6 +79,8 @@ enum SystemLimits {
             return nil
         case .setDefaultOwnership(let command): return ownership(command.ownership)
         case .setRepairDelay(let command): return repairDelay(command)
+        case .raiseReplication(let command): return replicationFactor(command.factor)
+        case .finishReplication(let command): return replicationFactor(command.factor)
         case .putKeyRing(let ring): return keyRing(ring)
         case .setAccessKeyExpiry(let command):
             return (0...CatalogueLimits.timeMillisecondsMax).contains(command.expiresMs)
@@ -150,9 +152,7 @@ enum SystemLimits {
         if command.settings.partitionCount != UInt32(PartitionID.count) {
             return "there are \(PartitionID.count) partitions"
         }
-        if !(1...Limits.replicationFactorMax).contains(Int(command.settings.replicationFactor)) {
-            return "1 to \(Limits.replicationFactorMax) copies"
-        }
+        if let broken = replicationFactor(command.settings.replicationFactor) { return broken }
         if !(1...CatalogueLimits.rangesMax).contains(command.ranges.count) { return "no ranges" }
         var last: ProtoRangeBounds?
         for bounds in command.ranges {

@@ -75,6 +75,10 @@ package struct ClusterState: Sendable {
     /// Its generation is 0 until the first gateway has created it.
     package private(set) var keyRing = ProtoKeyRing()
     package private(set) var replicationFactor = 0
+    /// The copies that the map is planned for: above ``replicationFactor`` while that is raised.
+    package private(set) var targetReplicationFactor = 0
+    /// The map's epoch when the last raise finished; 0 if there was none.
+    package private(set) var replicationEpoch = Epoch(rawValue: 0)
     package private(set) var repairDelayMilliseconds: Int64 = 0
     /// The coordinators' REPAIR_DELAY setting that was applied last. An operator's command changes
     /// the delay and leaves this.
@@ -182,6 +186,9 @@ package struct ClusterState: Sendable {
         if !changes.ranges.isEmpty { setRanges(changes.ranges) }
         if changes.hasSettings {
             replicationFactor = Int(changes.settings.replicationFactor)
+            targetReplicationFactor = max(
+                replicationFactor, Int(changes.settings.targetReplicationFactor))
+            replicationEpoch = Epoch(rawValue: changes.settings.replicationEpoch)
             repairDelayMilliseconds = changes.settings.repairDelayMs
             configuredRepairDelayMilliseconds = changes.settings.lastConfiguredRepairDelayMs
             wasRepairDelayChanged = changes.settings.configuredRepairDelayMs != 0

@@ -43,10 +43,12 @@ import Wire
             .createUser(.init()), .setUserEnabled(.init()), .deleteUser(.init()),
             .createAccessKey(.init()), .changeBucketDocuments(.init()),
             .setPublicAccessBlocked(.init()), .setDefaultOwnership(.init()),
+            .raiseReplication(.init()),
         ]
         for kind in administration { #expect(try senders(system: kind) == [.gateway], "\(kind)") }
         #expect(try senders(system: .deleteBucket(.init())) == [.gateway, .coordinator])
         let ofLeader: [ProtoSystemCommand.OneOf_Kind] = [
+            .finishReplication(.init()),
             .initialize(.init()), .putNode(.init()), .changePartitions(.init()),
             .raiseRules(.init()), .setMembership(.with { $0.membership = .lost }),
             .beginTimeline(.init()),

@@ -42,7 +42,7 @@ enum CatalogueAccess {
             .revokeJoinToken, .setHold, .releaseHold, .beginBackup, .endBackupSchedule,
             .putKeyRing, .setRepairDelay, .setAccessKeyExpiry, .recordAccessKeyUses, .createUser,
             .setUserEnabled, .deleteUser, .createAccessKey, .changeBucketDocuments,
-            .setPublicAccessBlocked, .setDefaultOwnership:
+            .setPublicAccessBlocked, .setDefaultOwnership, .raiseReplication:
             [.gateway]
         // Only the leader releases a pin, because of its expiry or for space.
         case .changeBackup(let command):
@@ -53,7 +53,7 @@ enum CatalogueAccess {
         case .setMembership(let change):
             [.draining, .member, .left].contains(change.membership) ? [.gateway] : []
         case .initialize, .putNode, .changePartitions, .raiseRules, .beginTimeline, .raiseDiskMarks,
-            .digestSpan, nil:
+            .digestSpan, .finishReplication, nil:
             []
         }
     }

@@ -576,6 +576,12 @@ package nonisolated struct ProtoSettings: Sendable {
   /// of new buckets, as S3 names it; empty: none
   package var defaultObjectOwnership: String = String()
 
+  /// Both since feature version 4.
+  package var targetReplicationFactor: UInt32 = 0
+
+  /// of the map when the last raise finished
+  package var replicationEpoch: UInt64 = 0
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -1213,6 +1219,36 @@ package nonisolated struct ProtoSetRepairDelay: Sendable {
   package init() {}
 }
 
+/// Sets the target that the map is widened to. No effect if that is the factor or the target already.
+/// PRECONDITION_FAILED if it is lower, or if fewer storage nodes are members.
+package nonisolated struct ProtoRaiseReplication: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var factor: UInt32 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+/// Makes the target the replication factor. STALE_EPOCH unless the map is at `epoch`;
+/// PRECONDITION_FAILED unless `factor` is the target and every partition has that many nodes.
+package nonisolated struct ProtoFinishReplication: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var factor: UInt32 = 0
+
+  package var epoch: UInt64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
 /// The ring key, encrypted under one value of ENCRYPTION_KEY.
 package nonisolated struct ProtoKeyRingSlot: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
@@ -1593,6 +1629,24 @@ package nonisolated struct ProtoSystemCommand: @unchecked Sendable {
     set {_uniqueStorage()._kind = .setDefaultOwnership(newValue)}
   }
 
+  /// feature version 4
+  package var raiseReplication: ProtoRaiseReplication {
+    get {
+      if case .raiseReplication(let v)? = _storage._kind {return v}
+      return ProtoRaiseReplication()
+    }
+    set {_uniqueStorage()._kind = .raiseReplication(newValue)}
+  }
+
+  /// feature version 4
+  package var finishReplication: ProtoFinishReplication {
+    get {
+      if case .finishReplication(let v)? = _storage._kind {return v}
+      return ProtoFinishReplication()
+    }
+    set {_uniqueStorage()._kind = .finishReplication(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Kind: Equatable, Sendable {
@@ -1630,6 +1684,10 @@ package nonisolated struct ProtoSystemCommand: @unchecked Sendable {
     case setPublicAccessBlocked(ProtoSetPublicAccessBlocked)
     /// feature version 4
     case setDefaultOwnership(ProtoSetDefaultOwnership)
+    /// feature version 4
+    case raiseReplication(ProtoRaiseReplication)
+    /// feature version 4
+    case finishReplication(ProtoFinishReplication)
 
   }
 
@@ -2695,7 +2753,7 @@ nonisolated extension ProtoRangeBounds: SwiftProtobuf.Message, SwiftProtobuf._Me
 
 nonisolated extension ProtoSettings: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Settings"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}replication_factor\0\u{3}partition_count\0\u{3}repair_delay_ms\0\u{3}configured_repair_delay_ms\0\u{3}blocks_public_access\0\u{3}default_object_ownership\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}replication_factor\0\u{3}partition_count\0\u{3}repair_delay_ms\0\u{3}configured_repair_delay_ms\0\u{3}blocks_public_access\0\u{3}default_object_ownership\0\u{3}target_replication_factor\0\u{3}replication_epoch\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2709,6 +2767,8 @@ nonisolated extension ProtoSettings: SwiftProtobuf.Message, SwiftProtobuf._Messa
       case 4: try { try decoder.decodeSingularInt64Field(value: &self.configuredRepairDelayMs) }()
       case 5: try { try decoder.decodeSingularBoolField(value: &self.blocksPublicAccess) }()
       case 6: try { try decoder.decodeSingularStringField(value: &self.defaultObjectOwnership) }()
+      case 7: try { try decoder.decodeSingularUInt32Field(value: &self.targetReplicationFactor) }()
+      case 8: try { try decoder.decodeSingularUInt64Field(value: &self.replicationEpoch) }()
       default: break
       }
     }
@@ -2733,6 +2793,12 @@ nonisolated extension ProtoSettings: SwiftProtobuf.Message, SwiftProtobuf._Messa
     if !self.defaultObjectOwnership.isEmpty {
       try visitor.visitSingularStringField(value: self.defaultObjectOwnership, fieldNumber: 6)
     }
+    if self.targetReplicationFactor != 0 {
+      try visitor.visitSingularUInt32Field(value: self.targetReplicationFactor, fieldNumber: 7)
+    }
+    if self.replicationEpoch != 0 {
+      try visitor.visitSingularUInt64Field(value: self.replicationEpoch, fieldNumber: 8)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -2743,6 +2809,8 @@ nonisolated extension ProtoSettings: SwiftProtobuf.Message, SwiftProtobuf._Messa
     if lhs.configuredRepairDelayMs != rhs.configuredRepairDelayMs {return false}
     if lhs.blocksPublicAccess != rhs.blocksPublicAccess {return false}
     if lhs.defaultObjectOwnership != rhs.defaultObjectOwnership {return false}
+    if lhs.targetReplicationFactor != rhs.targetReplicationFactor {return false}
+    if lhs.replicationEpoch != rhs.replicationEpoch {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -3999,6 +4067,71 @@ nonisolated extension ProtoSetRepairDelay: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
+nonisolated extension ProtoRaiseReplication: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".RaiseReplication"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}factor\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt32Field(value: &self.factor) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.factor != 0 {
+      try visitor.visitSingularUInt32Field(value: self.factor, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoRaiseReplication, rhs: ProtoRaiseReplication) -> Bool {
+    if lhs.factor != rhs.factor {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoFinishReplication: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".FinishReplication"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}factor\0\u{1}epoch\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt32Field(value: &self.factor) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.epoch) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.factor != 0 {
+      try visitor.visitSingularUInt32Field(value: self.factor, fieldNumber: 1)
+    }
+    if self.epoch != 0 {
+      try visitor.visitSingularUInt64Field(value: self.epoch, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoFinishReplication, rhs: ProtoFinishReplication) -> Bool {
+    if lhs.factor != rhs.factor {return false}
+    if lhs.epoch != rhs.epoch {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
 nonisolated extension ProtoKeyRingSlot: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".KeyRingSlot"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}value_id\0\u{3}wrapped_key\0")
@@ -4200,7 +4333,7 @@ nonisolated extension ProtoRaiseDiskMarks: SwiftProtobuf.Message, SwiftProtobuf.
 
 nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SystemCommand"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{1}initialize\0\u{3}put_node\0\u{3}set_membership\0\u{3}create_bucket\0\u{3}delete_bucket\0\u{3}put_access_key\0\u{3}set_access_key_enabled\0\u{3}delete_access_key\0\u{3}change_partitions\0\u{3}put_join_token\0\u{3}revoke_join_token\0\u{3}raise_rules\0\u{3}set_hold\0\u{3}release_hold\0\u{3}begin_timeline\0\u{3}begin_backup\0\u{3}change_backup\0\u{3}end_backup_schedule\0\u{3}request_census\0\u{3}set_repair_delay\0\u{4}\u{2}raise_disk_marks\0\u{3}digest_span\0\u{3}put_key_ring\0\u{3}set_access_key_expiry\0\u{3}record_access_key_uses\0\u{3}create_user\0\u{3}set_user_enabled\0\u{3}delete_user\0\u{3}create_access_key\0\u{3}change_bucket_documents\0\u{3}set_public_access_blocked\0\u{3}set_default_ownership\0\u{c}\u{17}\u{1}")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{1}initialize\0\u{3}put_node\0\u{3}set_membership\0\u{3}create_bucket\0\u{3}delete_bucket\0\u{3}put_access_key\0\u{3}set_access_key_enabled\0\u{3}delete_access_key\0\u{3}change_partitions\0\u{3}put_join_token\0\u{3}revoke_join_token\0\u{3}raise_rules\0\u{3}set_hold\0\u{3}release_hold\0\u{3}begin_timeline\0\u{3}begin_backup\0\u{3}change_backup\0\u{3}end_backup_schedule\0\u{3}request_census\0\u{3}set_repair_delay\0\u{4}\u{2}raise_disk_marks\0\u{3}digest_span\0\u{3}put_key_ring\0\u{3}set_access_key_expiry\0\u{3}record_access_key_uses\0\u{3}create_user\0\u{3}set_user_enabled\0\u{3}delete_user\0\u{3}create_access_key\0\u{3}change_bucket_documents\0\u{3}set_public_access_blocked\0\u{3}set_default_ownership\0\u{3}raise_replication\0\u{3}finish_replication\0\u{c}\u{17}\u{1}")
 
   fileprivate class _StorageClass {
     var _id: Data = Data()
@@ -4655,6 +4788,32 @@ nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._
             _storage._kind = .setDefaultOwnership(v)
           }
         }()
+        case 36: try {
+          var v: ProtoRaiseReplication?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .raiseReplication(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .raiseReplication(v)
+          }
+        }()
+        case 37: try {
+          var v: ProtoFinishReplication?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .finishReplication(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .finishReplication(v)
+          }
+        }()
         default: break
         }
       }
@@ -4801,6 +4960,14 @@ nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._
       case .setDefaultOwnership?: try {
         guard case .setDefaultOwnership(let v)? = _storage._kind else { preconditionFailure() }
         try visitor.visitSingularMessageField(value: v, fieldNumber: 35)
+      }()
+      case .raiseReplication?: try {
+        guard case .raiseReplication(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 36)
+      }()
+      case .finishReplication?: try {
+        guard case .finishReplication(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 37)
       }()
       case nil: break
       }
