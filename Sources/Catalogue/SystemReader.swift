@@ -14,6 +14,7 @@ struct SystemReader {
         case .getBucket(let query): return try bucket(query)
         case .listBuckets(let query): return try buckets(query)
         case .getDocuments(let query): return try documents(query)
+        case .findDeleted(let query): return try deleted(query)
         case .getChanges(let query):
             let changes = try changes(since: query.since)
             return bytes { $0.changes = changes }
@@ -85,6 +86,27 @@ struct SystemReader {
             list.buckets.append(bucket)
         }
         return bytes { $0.buckets = list }
+    }
+
+    private func deleted(_ query: ProtoFindDeleted) throws(SQLiteError) -> [UInt8] {
+        var names = ProtoDeletedNames()
+        names.revision = UInt64(try Registers.read(.revision, on: connection))
+        if try hasDocuments() {
+            let row = try connection.statement("SELECT 1 FROM users WHERE name = ?1 AND is_deleted")
+            for name in query.users {
+                row.bind(1, name)
+                defer { row.reset() }
+                if try row.step() { names.users.append(name) }
+            }
+        }
+        let wanted = Set(query.accessKeys)
+        let rows = try connection.statement("SELECT DISTINCT id FROM deletions WHERE kind = ?1")
+        rows.bind(1, SystemDeletion.accessKey.rawValue)
+        defer { rows.reset() }
+        while try rows.step() {
+            if wanted.contains(rows.text(0)) { names.accessKeys.append(rows.text(0)) }
+        }
+        return bytes { $0.deleted = names }
     }
 
     // MARK: Documents

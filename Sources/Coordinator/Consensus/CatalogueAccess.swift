@@ -75,7 +75,7 @@ enum CatalogueAccess {
 
     private static func senders(of kind: ProtoSystemQuery.OneOf_Kind?) -> [NodeRole] {
         switch kind {
-        case .getBucket, .listBuckets, .listJoinTokens, .listAccessKeyUses: [.gateway]
+        case .getBucket, .listBuckets, .listJoinTokens, .listAccessKeyUses, .findDeleted: [.gateway]
         // The leader of a range reads lifecycle rules.
         case .getDocuments: [.gateway, .coordinator]
         // The leader of a range reads the newest cluster map.

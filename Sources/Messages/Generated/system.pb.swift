@@ -2070,6 +2070,38 @@ package nonisolated struct ProtoDocumentList: Sendable {
   fileprivate var _bucket: ProtoBucket? = nil
 }
 
+/// Which of these users and access keys were deleted. From feature version 4.
+package nonisolated struct ProtoFindDeleted: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var users: [String] = []
+
+  package var accessKeys: [String] = []
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+package nonisolated struct ProtoDeletedNames: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var users: [String] = []
+
+  /// Only those among the last deletions. One may have been created again since.
+  package var accessKeys: [String] = []
+
+  package var revision: UInt64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
 package nonisolated struct ProtoSystemQuery: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -2149,6 +2181,14 @@ package nonisolated struct ProtoSystemQuery: Sendable {
     set {kind = .getDocuments(newValue)}
   }
 
+  package var findDeleted: ProtoFindDeleted {
+    get {
+      if case .findDeleted(let v)? = kind {return v}
+      return ProtoFindDeleted()
+    }
+    set {kind = .findDeleted(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Kind: Equatable, Sendable {
@@ -2161,6 +2201,7 @@ package nonisolated struct ProtoSystemQuery: Sendable {
     case getDiskMark(ProtoGetDiskMark)
     case listAccessKeyUses(ProtoListAccessKeyUses)
     case getDocuments(ProtoGetDocuments)
+    case findDeleted(ProtoFindDeleted)
 
   }
 
@@ -2250,6 +2291,14 @@ package nonisolated struct ProtoSystemAnswer: Sendable {
     set {kind = .documents(newValue)}
   }
 
+  package var deleted: ProtoDeletedNames {
+    get {
+      if case .deleted(let v)? = kind {return v}
+      return ProtoDeletedNames()
+    }
+    set {kind = .deleted(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Kind: Equatable, Sendable {
@@ -2262,6 +2311,7 @@ package nonisolated struct ProtoSystemAnswer: Sendable {
     case diskMark(UInt64)
     case accessKeyUses(ProtoAccessKeyUses)
     case documents(ProtoDocumentList)
+    case deleted(ProtoDeletedNames)
 
   }
 
@@ -5689,9 +5739,84 @@ nonisolated extension ProtoDocumentList: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
+nonisolated extension ProtoFindDeleted: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".FindDeleted"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}users\0\u{3}access_keys\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedStringField(value: &self.users) }()
+      case 2: try { try decoder.decodeRepeatedStringField(value: &self.accessKeys) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.users.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.users, fieldNumber: 1)
+    }
+    if !self.accessKeys.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.accessKeys, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoFindDeleted, rhs: ProtoFindDeleted) -> Bool {
+    if lhs.users != rhs.users {return false}
+    if lhs.accessKeys != rhs.accessKeys {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoDeletedNames: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".DeletedNames"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}users\0\u{3}access_keys\0\u{1}revision\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedStringField(value: &self.users) }()
+      case 2: try { try decoder.decodeRepeatedStringField(value: &self.accessKeys) }()
+      case 3: try { try decoder.decodeSingularUInt64Field(value: &self.revision) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.users.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.users, fieldNumber: 1)
+    }
+    if !self.accessKeys.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.accessKeys, fieldNumber: 2)
+    }
+    if self.revision != 0 {
+      try visitor.visitSingularUInt64Field(value: self.revision, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoDeletedNames, rhs: ProtoDeletedNames) -> Bool {
+    if lhs.users != rhs.users {return false}
+    if lhs.accessKeys != rhs.accessKeys {return false}
+    if lhs.revision != rhs.revision {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
 nonisolated extension ProtoSystemQuery: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SystemQuery"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}get_bucket\0\u{3}list_buckets\0\u{3}get_changes\0\u{3}get_join_token\0\u{3}list_join_tokens\0\u{3}list_backups\0\u{3}get_disk_mark\0\u{3}list_access_key_uses\0\u{3}get_documents\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}get_bucket\0\u{3}list_buckets\0\u{3}get_changes\0\u{3}get_join_token\0\u{3}list_join_tokens\0\u{3}list_backups\0\u{3}get_disk_mark\0\u{3}list_access_key_uses\0\u{3}get_documents\0\u{3}find_deleted\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -5816,6 +5941,19 @@ nonisolated extension ProtoSystemQuery: SwiftProtobuf.Message, SwiftProtobuf._Me
           self.kind = .getDocuments(v)
         }
       }()
+      case 10: try {
+        var v: ProtoFindDeleted?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .findDeleted(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .findDeleted(v)
+        }
+      }()
       default: break
       }
     }
@@ -5863,6 +6001,10 @@ nonisolated extension ProtoSystemQuery: SwiftProtobuf.Message, SwiftProtobuf._Me
       guard case .getDocuments(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 9)
     }()
+    case .findDeleted?: try {
+      guard case .findDeleted(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 10)
+    }()
     case nil: break
     }
     try unknownFields.traverse(visitor: &visitor)
@@ -5877,7 +6019,7 @@ nonisolated extension ProtoSystemQuery: SwiftProtobuf.Message, SwiftProtobuf._Me
 
 nonisolated extension ProtoSystemAnswer: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SystemAnswer"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}bucket\0\u{1}buckets\0\u{1}changes\0\u{3}join_token\0\u{3}join_tokens\0\u{1}backups\0\u{3}disk_mark\0\u{3}access_key_uses\0\u{1}documents\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}bucket\0\u{1}buckets\0\u{1}changes\0\u{3}join_token\0\u{3}join_tokens\0\u{1}backups\0\u{3}disk_mark\0\u{3}access_key_uses\0\u{1}documents\0\u{1}deleted\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -5999,6 +6141,19 @@ nonisolated extension ProtoSystemAnswer: SwiftProtobuf.Message, SwiftProtobuf._M
           self.kind = .documents(v)
         }
       }()
+      case 12: try {
+        var v: ProtoDeletedNames?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .deleted(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .deleted(v)
+        }
+      }()
       default: break
       }
     }
@@ -6051,6 +6206,10 @@ nonisolated extension ProtoSystemAnswer: SwiftProtobuf.Message, SwiftProtobuf._M
     case .documents?: try {
       guard case .documents(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
+    }()
+    case .deleted?: try {
+      guard case .deleted(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 12)
     }()
     case nil: break
     }
