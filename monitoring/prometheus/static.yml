@@ -15,6 +15,7 @@ scrape_configs:
   - job_name: dstorage
     # If the nodes have METRICS_TOKEN:
     # authorization: {credentials_file: /etc/prometheus/dstorage-metrics-token}
+    # List a node with all roles once, with `node_role: all`.
     static_configs:
       - targets: ["10.0.0.11:9000", "10.0.0.12:9000", "10.0.0.13:9000"]
         labels: {cluster: dstorage, node_role: coordinator}

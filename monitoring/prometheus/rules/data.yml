@@ -103,12 +103,15 @@ groups:
           summary: "Deleted data has awaited garbage collection for over a day."
           runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragegarbagenotcollected
 
-      # Before the first census, the coordinator's uptime stands in for its age.
+      # Before the first census, the coordinator's uptime stands in for its age. The roles of a
+      # NODE_TYPE=all process differ in the label `node`, and only one has the process's series.
       - alert: DstorageFsckOverdue
         expr: |
           max by (cluster) (
             dst_census_age_seconds
-            or (time() - process_start_time_seconds and dst_census_interval_seconds)
+            or ignoring (node) (
+              time() - process_start_time_seconds and ignoring (node) dst_census_interval_seconds
+            )
           ) > 2 * max by (cluster) (dst_census_interval_seconds)
         for: 1h
         labels: {severity: warning}
@@ -119,8 +122,8 @@ groups:
       # Before the first round, the node's uptime stands in for its age.
       - alert: DstorageScrubOverdue
         expr: |
-          (dst_scrub_last_age_seconds or time() - process_start_time_seconds)
-          > 2 * dst_scrub_interval_seconds
+          (dst_scrub_last_age_seconds or ignoring (node) time() - process_start_time_seconds)
+          > ignoring (node) group_right () 2 * dst_scrub_interval_seconds
         for: 1h
         labels: {severity: warning}
         annotations:

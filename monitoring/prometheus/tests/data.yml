@@ -247,33 +247,60 @@ tests:
   - name: a late round, a first round that never ends, and one on time
     interval: 1m
     input_series:
-      - {series: 'dst_scrub_last_age_seconds{cluster="a",node="s1"}', values: '7170+60x200'}
-      - {series: 'dst_scrub_last_age_seconds{cluster="a",node="s3"}', values: '60x200'}
-      - {series: 'dst_scrub_interval_seconds{cluster="a",node="s1"}', values: '3600x200'}
-      - {series: 'process_start_time_seconds{cluster="a",node="s1"}', values: '0x200'}
-      - {series: 'dst_scrub_interval_seconds{cluster="a",node="s2"}', values: '3600x200'}
-      - {series: 'process_start_time_seconds{cluster="a",node="s2"}', values: '0x200'}
-      - {series: 'dst_scrub_interval_seconds{cluster="a",node="s3"}', values: '3600x200'}
-      - {series: 'process_start_time_seconds{cluster="a",node="s3"}', values: '0x200'}
+      - {series: 'dst_scrub_last_age_seconds{cluster="a",instance="s1",node="s1"}', values: '7170+60x200'}
+      - {series: 'dst_scrub_last_age_seconds{cluster="a",instance="s3",node="s3"}', values: '60x200'}
+      - {series: 'dst_scrub_interval_seconds{cluster="a",instance="s1",node="s1"}', values: '3600x200'}
+      - {series: 'process_start_time_seconds{cluster="a",instance="s1",node="s1"}', values: '0x200'}
+      - {series: 'dst_scrub_interval_seconds{cluster="a",instance="s2",node="s2"}', values: '3600x200'}
+      - {series: 'process_start_time_seconds{cluster="a",instance="s2",node="s2"}', values: '0x200'}
+      - {series: 'dst_scrub_interval_seconds{cluster="a",instance="s3",node="s3"}', values: '3600x200'}
+      - {series: 'process_start_time_seconds{cluster="a",instance="s3",node="s3"}', values: '0x200'}
     alert_rule_test:
       - {eval_time: 60m, alertname: DstorageScrubOverdue, exp_alerts: []}
       - eval_time: 61m
         alertname: DstorageScrubOverdue
         exp_alerts:
-          - exp_labels: {cluster: a, node: s1, severity: warning}
+          - exp_labels: {cluster: a, instance: s1, node: s1, severity: warning}
             exp_annotations:
               summary: No scrub has completed on s1 for twice SCRUB_INTERVAL.
               runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragescruboverdue
       - eval_time: 181m
         alertname: DstorageScrubOverdue
         exp_alerts:
-          - exp_labels: {cluster: a, node: s1, severity: warning}
+          - exp_labels: {cluster: a, instance: s1, node: s1, severity: warning}
             exp_annotations:
               summary: No scrub has completed on s1 for twice SCRUB_INTERVAL.
               runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragescruboverdue
-          - exp_labels: {cluster: a, node: s2, severity: warning}
+          - exp_labels: {cluster: a, instance: s2, node: s2, severity: warning}
             exp_annotations:
               summary: No scrub has completed on s2 for twice SCRUB_INTERVAL.
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragescruboverdue
+
+  - name: a node with all roles completes neither a census nor a scrub; another completes both
+    interval: 1m
+    input_series:
+      - {series: 'process_start_time_seconds{cluster="a",instance="n1",node="n1-gateway"}', values: '0x200'}
+      - {series: 'dst_census_interval_seconds{cluster="a",instance="n1",node="n1-coordinator"}', values: '3600x200'}
+      - {series: 'dst_scrub_interval_seconds{cluster="a",instance="n1",node="n1-storage"}', values: '3600x200'}
+      - {series: 'process_start_time_seconds{cluster="b",instance="n1",node="n1-gateway"}', values: '0x200'}
+      - {series: 'dst_census_interval_seconds{cluster="b",instance="n1",node="n1-coordinator"}', values: '3600x200'}
+      - {series: 'dst_scrub_interval_seconds{cluster="b",instance="n1",node="n1-storage"}', values: '3600x200'}
+      - {series: 'dst_census_age_seconds{cluster="b",instance="n1",node="n1-coordinator"}', values: '60x200'}
+      - {series: 'dst_scrub_last_age_seconds{cluster="b",instance="n1",node="n1-storage"}', values: '60x200'}
+    alert_rule_test:
+      - eval_time: 181m
+        alertname: DstorageFsckOverdue
+        exp_alerts:
+          - exp_labels: {cluster: a, severity: warning}
+            exp_annotations:
+              summary: No census has completed for twice FSCK_INTERVAL.
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragefsckoverdue
+      - eval_time: 181m
+        alertname: DstorageScrubOverdue
+        exp_alerts:
+          - exp_labels: {cluster: a, instance: n1, node: n1-storage, severity: warning}
+            exp_annotations:
+              summary: No scrub has completed on n1-storage for twice SCRUB_INTERVAL.
               runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragescruboverdue
 
   - name: a backup fails
