@@ -95,6 +95,12 @@ install_conda_packages() {
     echo "$*" >"$prefix/packages.txt"
 }
 
+# Sets HELM, unless that already names a binary. Returns like install_conda_packages.
+install_helm() {
+    [ -n "${HELM:-}" ] || install_conda_packages "$ROOT/.build/helm" kubernetes-helm=4.2.0 || return
+    export HELM=${HELM:-$ROOT/.build/helm/bin/helm}
+}
+
 install_build_packages() {
     command -v swift >/dev/null ||
         die "no swift on the PATH: install the Swift 6.3 toolchain (https://swift.org/install)"

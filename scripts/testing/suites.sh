@@ -103,6 +103,24 @@ compose_setup() {
 }
 compose_suite() { suite compose ComposeTests 1 "$@"; }
 
+helm_setup() {
+    local prefix=$ROOT/.build/kubernetes
+    install_helm || return 0
+    install_conda_packages "$prefix" kubernetes-server=1.34.3 kubernetes-client=1.34.3 etcd=3.4.16 || return 0
+    [ "$(id -u)" = 0 ] || die "the Helm tests serve DNS on port 53 and set the owners of volumes: run this as root"
+    install_packages dnsmasq-base openssl prometheus
+    prepare Helm 'import engine; engine.prepare()'
+    export KUBERNETES_PREFIX=$prefix
+}
+
+helm_suite() {
+    if [ -n "${KUBERNETES_PREFIX:-}" ]; then
+        PYTHONPATH=$ROOT/Tests/ComposeTests suite helm Helm 1 "$@"
+    else
+        say "SKIPPED Helm tests: install micromamba"
+    fi
+}
+
 release_setup() {
     install_packages binutils
     prepare Release 'import images; images.build_image()'

@@ -1,0 +1,149 @@
+# Tested by ../tests/data.yml. Each alert has an entry in docs/operate/runbook-data.md.
+groups:
+  - name: dstorage-data
+    rules:
+      - alert: DstorageObjectsDamaged
+        expr: max by (cluster) (dst_objects_damaged) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} object(s) have lost data."
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstorageobjectsdamaged
+
+      - alert: DstorageLastCopy
+        expr: |
+          max by (cluster) (dst_repair_last_copy_partitions) > 0
+          and max by (cluster) (dst_replication_factor) > 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} partition(s) have only one replica node that is up."
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragelastcopy
+
+      - alert: DstorageUnderReplicated
+        expr: max by (cluster) (dst_partitions_under_replicated) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} partition(s) are under-replicated."
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstorageunderreplicated
+
+      - alert: DstorageCopiesMissing
+        expr: sum by (cluster) (dst_copies_missing) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} chunk copies await repair."
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragecopiesmissing
+
+      - alert: DstorageCorruptChunks
+        expr: |
+          increase(dst_chunks_corrupt_blocks_total[1h]) > 0
+          or dst_chunks_corrupt > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.node }} returned corrupt data."
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragecorruptchunks
+
+      - alert: DstorageDiskDamage
+        expr: |
+          increase(dst_disk_damage_found_total[1h]) > 0
+          or dst_disk_damage_pending > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Chunk files on {{ $labels.node }} were deleted, truncated or replaced."
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragediskdamage
+
+      - alert: DstorageCatalogueReplicaDiffered
+        expr: sum by (cluster) (increase(dst_catalogue_differences_total[1h])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A replica of the catalogue differed from the others."
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragecataloguereplicadiffered
+
+      - alert: DstorageStorageNodeNearlyFull
+        expr: dst_used_bytes / (dst_used_bytes + dst_free_bytes) > 0.9
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Storage node {{ $labels.node }} is {{ $value | humanizePercentage }} full."
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragestoragenodenearlyfull
+
+      - alert: DstorageClusterNearlyFull
+        expr: |
+          sum by (cluster) (dst_used_bytes)
+          / sum by (cluster) (dst_used_bytes + dst_free_bytes) > 0.85
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "The storage nodes are {{ $value | humanizePercentage }} full."
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstorageclusternearlyfull
+
+      - alert: DstorageHold
+        expr: max by (cluster) (dst_hold) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster is on hold and frees no space."
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragehold
+
+      - alert: DstorageSweepBrake
+        expr: dst_sweep_brake_engaged > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The sweep brake is engaged on {{ $labels.node }}."
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragesweepbrake
+
+      - alert: DstorageGarbageNotCollected
+        expr: |
+          max by (cluster) (dst_garbage_oldest_age_seconds) > 86400
+          unless max by (cluster) (dst_hold) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Deleted data has awaited garbage collection for over a day."
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragegarbagenotcollected
+
+      # Before the first census, the coordinator's uptime stands in for its age. The roles of a
+      # NODE_TYPE=all process differ in the label `node`, and only one has the process's series.
+      - alert: DstorageFsckOverdue
+        expr: |
+          max by (cluster) (
+            dst_census_age_seconds
+            or ignoring (node) (
+              time() - process_start_time_seconds and ignoring (node) dst_census_interval_seconds
+            )
+          ) > 2 * max by (cluster) (dst_census_interval_seconds)
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "No census has completed for twice FSCK_INTERVAL."
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragefsckoverdue
+
+      # Before the first round, the node's uptime stands in for its age.
+      - alert: DstorageScrubOverdue
+        expr: |
+          (dst_scrub_last_age_seconds or ignoring (node) time() - process_start_time_seconds)
+          > ignoring (node) group_right () 2 * dst_scrub_interval_seconds
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "No scrub has completed on {{ $labels.node }} for twice SCRUB_INTERVAL."
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragescruboverdue
+
+      - alert: DstorageBackupFailing
+        expr: max by (cluster) (dst_backup_problems) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A scheduled backup failed or is late, or its pin was released."
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragebackupfailing
+
+      - alert: DstorageNoRecentBackup
+        expr: |
+          count by (cluster) (dst_backup_problems)
+          unless min by (cluster) (dst_backup_age_seconds) < 2 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The catalogue has no backup from the last two days."
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragenorecentbackup
