@@ -19,7 +19,7 @@ set_aside_removed_roles() {
         return
     fi
     while read -r _ role _ membership id; do
-        if [ "$membership" = left ] && grep -qsF "$id" "$DATA_PATH/$role/node.json"; then
+        if [ "$membership" = left ] && grep -qsF "${id//-/}" "$DATA_PATH/$role/node.json"; then
             mkdir -p "$DATA_PATH/.removed"
             mv --no-target-directory "$DATA_PATH/$role" "$DATA_PATH/.removed/$role-$id"
             echo "the $role node was removed from the cluster: its files are now in .removed/$role-$id"
