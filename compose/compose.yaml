@@ -57,11 +57,7 @@ x-coordinator-settings: &coordinator-settings
   LIFECYCLE_DAY: ${LIFECYCLE_DAY:-}
   LIFECYCLE_RATE: ${LIFECYCLE_RATE:-}
   UPGRADE_FINALIZE_AFTER: ${UPGRADE_FINALIZE_AFTER:-}
-  REPAIR_RATE: ${REPAIR_RATE:-}
-  SCRUB_INTERVAL: ${SCRUB_INTERVAL:-}
-  SCRUB_RATE: ${SCRUB_RATE:-}
   FSCK_INTERVAL: ${FSCK_INTERVAL:-}
-  INLINE_LIMIT: ${INLINE_LIMIT:-}
 
 x-storage: &storage
   <<: *node
@@ -71,6 +67,9 @@ x-storage-settings: &storage-settings
   <<: *settings
   NODE_TYPE: storage
   CAPACITY_GB: ${STORAGE_CAPACITY:-10GB}
+  REPAIR_RATE: ${REPAIR_RATE:-}
+  SCRUB_INTERVAL: ${SCRUB_INTERVAL:-}
+  SCRUB_RATE: ${SCRUB_RATE:-}
 
 x-gateway: &gateway
   <<: *node
@@ -82,6 +81,8 @@ x-gateway-settings: &gateway-settings
   ENCRYPTION_KEY_FILE: /run/secrets/encryption-key
   ROOT_ACCESS_KEY_FILE: /run/secrets/root-access-key
   ROOT_SECRET_KEY_FILE: /run/secrets/root-secret-key
+  DEFAULT_BUCKETS: ${DEFAULT_BUCKETS:-}
+  INLINE_LIMIT: ${INLINE_LIMIT:-}
   S3_REGION: ${S3_REGION:-}
   S3_DOMAIN: ${S3_DOMAIN:-}
   WEBSITE_DOMAIN: ${WEBSITE_DOMAIN:-}

@@ -8,6 +8,8 @@ SECRETS=${DSTORAGE_SECRETS:-$HERE/secrets}
 case $SECRETS in /*) ;; *) SECRETS=$HERE/$SECRETS ;; esac
 IMAGE=${DSTORAGE_IMAGE:-dstorage}
 PROJECT=${COMPOSE_PROJECT_NAME:-dstorage}
+# Layouts exclude each other. Without one, a cluster has ten single-role nodes.
+LAYOUTS='one-node three-nodes single'
 OVERLAYS='single faults load-balancer https monitoring no-grafana'
 # Written by compose/up for Prometheus: the nodes to scrape, and their METRICS_TOKEN.
 TARGETS=$SECRETS/targets-$PROJECT
@@ -34,20 +36,39 @@ find_compose() {
     else
         die "no compose: install the docker compose plugin, or docker-compose 1.29 or later"
     fi
-    COMPOSE+=(--project-name "$PROJECT" --project-directory "$HERE" -f "$HERE/compose.yaml")
+    COMPOSE+=(--project-name "$PROJECT" --project-directory "$HERE")
 }
 
-# add_overlays NAME...: into COMPOSE. compose/up notes them in the secrets' directory.
+# layout_of NAME...: prints the layouts among the names.
+layout_of() {
+    local name found=
+    for name in $LAYOUTS; do
+        if has_overlay "$name" "$@"; then found+=" $name"; fi
+    done
+    echo "${found# }"
+}
+
+# add_overlays NAME...: adds the files of the layout and the overlays to COMPOSE. compose/up notes the
+# names in the secrets' directory.
 add_overlays() {
-    local name
+    local name base
+    base=$(layout_of "$@")
+    case $base in
+    *' '*) die "name only one of these layouts: $base" ;;
+    '' | single) base=compose ;;
+    esac
+    COMPOSE+=(-f "$HERE/$base.yaml")
     for name in "$@"; do
-        if [ "$name" = more ]; then
-            COMPOSE+=(--profile more)
-            continue
-        fi
-        case " $OVERLAYS " in
-        *" $name "*) COMPOSE+=(-f "$HERE/$name.yaml") ;;
-        *) die "unknown overlay '$name': there are more $OVERLAYS" ;;
+        case $base:$name in
+        *:one-node | *:three-nodes) ;;
+        compose:more) COMPOSE+=(--profile more) ;;
+        *-node*:more | *-node*:faults) die "the overlay $name does not apply to $base" ;;
+        *-node*:https) COMPOSE+=(-f "$HERE/$base-https.yaml") ;;
+        *)
+            has_overlay "$name" "$OVERLAYS" ||
+                die "unknown overlay '$name': there are one-node three-nodes more $OVERLAYS"
+            COMPOSE+=(-f "$HERE/$name.yaml")
+            ;;
         esac
     done
     if has_overlay no-grafana "$@" && ! has_overlay monitoring "$@"; then

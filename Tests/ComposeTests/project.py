@@ -17,7 +17,8 @@ from image import balancer_image, image
 
 PREFIX = "dsttest"
 READY_SECONDS_MAX = 120
-ROLES = ("coordinator", "storage", "gateway")
+# The first word of a service's name; "node" has all roles.
+ROLES = ("coordinator", "storage", "gateway", "node")
 
 
 class Project:

@@ -1,0 +1,10 @@
+# https.yaml for one-node.yaml.
+x-https: &https
+  environment:
+    TLS_CERT_FILE: ${TLS_CERT_FILE:-/etc/dstorage/tls/cert.pem}
+    TLS_KEY_FILE: ${TLS_KEY_FILE:-/etc/dstorage/tls/key.pem}
+    TLS_CA_FILE: ${TLS_CA_FILE-/etc/dstorage/tls/ca.pem}
+  volumes: ["${TLS_DIRECTORY:-./secrets/tls}:/etc/dstorage/tls:ro"]
+
+services:
+  node-1: *https

@@ -1,0 +1,12 @@
+# https.yaml for three-nodes.yaml.
+x-https: &https
+  environment:
+    TLS_CERT_FILE: ${TLS_CERT_FILE:-/etc/dstorage/tls/cert.pem}
+    TLS_KEY_FILE: ${TLS_KEY_FILE:-/etc/dstorage/tls/key.pem}
+    TLS_CA_FILE: ${TLS_CA_FILE-/etc/dstorage/tls/ca.pem}
+  volumes: ["${TLS_DIRECTORY:-./secrets/tls}:/etc/dstorage/tls:ro"]
+
+services:
+  node-1: *https
+  node-2: *https
+  node-3: *https
