@@ -129,6 +129,7 @@ class Package(unittest.TestCase):
             ("coordinator", ["cluster-secret"]),
             ("storage", ["cluster-secret"]),
             ("gateway", ["cluster-secret", "encryption-key", "root-secret-key"]),
+            ("all", ["cluster-secret", "encryption-key", "root-secret-key"]),
         ):
             example = ROOT / "packaging/env" / f"{role}.env"
             settings = dict(
@@ -164,7 +165,7 @@ class Package(unittest.TestCase):
             sorted(blocks()),
             sorted(
                 "install secrets coordinator storage gateway check firewall start ready use "
-                "token upgrade instance recover restore rejoin https renew".split()
+                "token upgrade instance recover restore rejoin https renew all three restart".split()
             ),
         )
 
