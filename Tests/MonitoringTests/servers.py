@@ -79,10 +79,11 @@ def prometheus(cluster, alertmanager_address, token):
     for path in RULES:
         (directory / "rules" / path.name).write_text(edited(path.read_text(), (r"for: \w+$", "for: 2s")))
     (directory / "token").write_text(token)
-    targets = [
-        (rf"\[.*\](\n.*node_role: {role})", json.dumps([node.address for node in cluster.of(role)]) + r"\1")
-        for role in ("coordinator", "storage", "gateway")
-    ]
+    targets = []
+    for listed in ("coordinator", "storage", "gateway"):
+        role = cluster.nodes[0].role if listed == "coordinator" else listed
+        addresses = json.dumps([node.address for node in cluster.nodes if node.role == role])
+        targets.append((rf"\[.*\](\n.*node_role:) {listed}", rf"{addresses}\1 {role}"))
     config = edited(
         (PROMETHEUS / "static.yml").read_text(), *targets,
         (r"_interval: 15s", "_interval: 2s"), (r"127\.0\.0\.1:9093", alertmanager_address),

@@ -25,10 +25,14 @@ class Live(ClusterCase):
     token = secrets.token_hex(16)
 
     @classmethod
+    def make_nodes(cls):
+        return Cluster("monitoring", storage=3, gateways=1, METRICS_TOKEN=cls.token)
+
+    @classmethod
     def make_cluster(cls):
-        cluster = Cluster("monitoring", storage=3, gateways=1, METRICS_TOKEN=cls.token)
+        cluster = cls.make_nodes()
         certificate = Authority(cluster.directory / "ca").issue(days=90)
-        cluster.node("g1").environment.update(
+        cluster.of("gateway")[0].environment.update(
             TLS_CERT_FILE=str(certificate.chain), TLS_KEY_FILE=str(certificate.key)
         )
         return cluster
@@ -112,7 +116,8 @@ class Live(ClusterCase):
             names = {alert["labels"]["alertname"] for alert in active} - MACHINE_DEPENDENT
             assert not names, names
             # Rules have been evaluated with every node's series.
-            return len(self.series("count_over_time(dst_build_info[1m]) > 2")) == len(self.cluster.nodes)
+            roles = sum(3 if node.role == "all" else 1 for node in self.cluster.nodes)
+            return len(self.series("count_over_time(dst_build_info[1m]) > 2")) == roles
 
         wait_until("no alert is pending or firing", is_quiet, SECONDS_MAX, 0.5)
 
@@ -146,11 +151,15 @@ class Live(ClusterCase):
 
     def test_killed_node(self):
         """alerts reach the webhook when a node is killed, and resolve when it returns"""
-        node = self.cluster.node("s2")
+        node = self.cluster.of("storage")[1]
         expected = [
             ("/tickets", {"alertname": "DstorageNodeUnreachable", "instance": node.address}),
             ("/tickets", {"alertname": "DstorageNodeDown", "role": "storage", "cluster": "dstorage"}),
         ]
+        self.assert_alerts([node], expected)
+
+    def assert_alerts(self, nodes, expected):
+        """The `expected` receivers and labels are notified while `nodes` are down, and then resolved."""
 
         def wait_notified(status):
             def arrived():
@@ -165,11 +174,13 @@ class Live(ClusterCase):
 
         self.wait_quiet()
         self.notifications.clear()
-        node.kill()
+        for node in nodes:
+            node.kill()
         try:
             wait_notified("firing")
             self.notifications.clear()
         finally:
-            node.start()
+            for node in nodes:
+                node.start()
         wait_notified("resolved")
         self.wait_quiet()
