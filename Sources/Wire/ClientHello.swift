@@ -7,8 +7,9 @@ import NIOCore
 enum FirstBytes {
     enum Verdict: Equatable {
         case needMore
-        /// The application protocols that the client offers (RFC 7301), in its order.
-        case tls(alpn: [String])
+        /// The application protocols that the client offers (RFC 7301), in its order, and the
+        /// server name that it asks for (RFC 6066).
+        case tls(alpn: [String], serverName: String?)
         case http
         case garbage
     }
@@ -16,6 +17,7 @@ enum FirstBytes {
     private static let recordHeaderBytes = 5
     private static let handshakeRecord: UInt8 = 22
     private static let clientHello: UInt8 = 1
+    private static let serverNameExtension: UInt16 = 0
     private static let alpnExtension: UInt16 = 16
 
     static func look(at buffer: ByteBuffer) -> Verdict {
@@ -78,11 +80,11 @@ enum FirstBytes {
         let length = Int(high) << 16 | Int(low)
         guard length <= WireLimits.sniffBytesMax else { return .garbage }
         guard let body = handshake.readSlice(length: length) else { return .needMore }
-        return offers(in: body).map { .tls(alpn: $0) } ?? .garbage
+        return offers(in: body) ?? .garbage
     }
 
     /// - Returns: `nil` when the hello is malformed.
-    private static func offers(in hello: ByteBuffer) -> [String]? {
+    private static func offers(in hello: ByteBuffer) -> Verdict? {
         var hello = hello
         // legacy_version and random; then session id, cipher suites, compression methods.
         guard hello.readSlice(length: 34) != nil,
@@ -90,15 +92,22 @@ enum FirstBytes {
             hello.readLengthPrefixedSlice(as: UInt16.self) != nil,
             hello.readLengthPrefixedSlice(as: UInt8.self) != nil
         else { return nil }
-        if hello.readableBytes == 0 { return [] }
+        if hello.readableBytes == 0 { return .tls(alpn: [], serverName: nil) }
         guard var extensions = hello.readLengthPrefixedSlice(as: UInt16.self),
             hello.readableBytes == 0
         else { return nil }
         var offers: [String] = []
+        var serverName: String?
         while extensions.readableBytes > 0 {
             guard let type = extensions.readInteger(as: UInt16.self),
                 var content = extensions.readLengthPrefixedSlice(as: UInt16.self)
             else { return nil }
+            // The list's length and the first entry's type precede its name.
+            if type == serverNameExtension, content.readSlice(length: 3) != nil {
+                serverName = content.readLengthPrefixedSlice(as: UInt16.self).map {
+                    String(buffer: $0)
+                }
+            }
             guard type == alpnExtension else { continue }
             guard var names = content.readLengthPrefixedSlice(as: UInt16.self) else { return nil }
             while names.readableBytes > 0 {
@@ -106,6 +115,6 @@ enum FirstBytes {
                 offers.append(String(decoding: name.readableBytesView, as: UTF8.self))
             }
         }
-        return offers
+        return .tls(alpn: offers, serverName: serverName)
     }
 }

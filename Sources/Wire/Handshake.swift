@@ -11,6 +11,15 @@ struct HandshakeRefusal: Error, Equatable, CustomStringConvertible {
 /// What both sides agree on before the first call. Pure.
 enum Handshake {
     static let alpn = "dst/1"
+    private static let serverNameSuffix: String = ".node.invalid"
+
+    /// The TLS server name by which a client selects one of the nodes that share a port.
+    static func serverName(of node: NodeID) -> String { node.hex + serverNameSuffix }
+
+    static func node(named serverName: String) -> NodeID? {
+        guard serverName.hasSuffix(serverNameSuffix) else { return nil }
+        return NodeID(hex: String(serverName.dropLast(serverNameSuffix.count)))
+    }
     /// Versions of the node protocol that this program speaks.
     static let versions: ClosedRange<UInt32> = 1...1
 

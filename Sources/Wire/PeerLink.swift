@@ -230,7 +230,7 @@ extension PeerLink {
             failed(.unreachable("no address is known for node \(targetText)"))
             return
         }
-        guard let place = HostPort(address) else {
+        guard let place = pool.shortcuts[address] ?? HostPort(address) else {
             failed(.unreachable("'\(address)' is not a valid host:port"))
             return
         }
@@ -294,7 +294,7 @@ extension PeerLink {
         let verify = check.verify
         begin(channel, check, expected) {
             try NIOSSLClientHandler(
-                context: contexts.client, serverHostname: nil,
+                context: contexts.client, serverHostname: expected.map(Handshake.serverName),
                 customVerificationCallback: verify, configuration: .wire)
         }
     }

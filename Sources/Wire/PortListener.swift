@@ -27,6 +27,8 @@ package final class PortListener: Sendable {
         package var group: any EventLoopGroup
         package var logger: Logger
         package var wire: WireServer?
+        /// Where nodes share the port: the server of the node that the client asks for, if any.
+        package var sharedWire: (@Sendable (NodeID?) -> WireServer?)?
         /// For nodes that have no certificate yet; coordinators only.
         package var enrolment: EnrolmentServer?
         package var http: Initializer?

@@ -43,15 +43,16 @@ final class PortSniffer: ChannelDuplexHandler, RemovableChannelHandler {
             }
             guard countClient(context) else { return }
             hand(over: context) { http(context.channel) }
-        case .tls(let alpn) where alpn.contains(Handshake.alpn):
-            guard let wire = configuration.wire else {
+        case .tls(let alpn, let serverName) where alpn.contains(Handshake.alpn):
+            let node = serverName.flatMap(Handshake.node(named:))
+            guard let wire = configuration.sharedWire?(node) ?? configuration.wire else {
                 refuse(context, "the node protocol is not served here")
                 return
             }
             hand(over: context) {
                 context.eventLoop.makeCompletedFuture { try wire.initialize(context.channel) }
             }
-        case .tls(let alpn) where alpn.contains(EnrolmentChannel.alpn):
+        case .tls(let alpn, _) where alpn.contains(EnrolmentChannel.alpn):
             guard let enrolment = configuration.enrolment else {
                 refuse(context, "nodes join at coordinators only")
                 return

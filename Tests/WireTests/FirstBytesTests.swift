@@ -42,11 +42,14 @@ import Testing
 
     @Test func `the protocols that a client offers are seen`() throws {
         #expect(
-            FirstBytes.look(at: try Self.clientHello(alpn: ["dst/1"])) == .tls(alpn: ["dst/1"]))
+            FirstBytes.look(at: try Self.clientHello(alpn: ["dst/1"]))
+                == .tls(alpn: ["dst/1"], serverName: "example.org"))
         #expect(
             FirstBytes.look(at: try Self.clientHello(alpn: ["h2", "http/1.1"]))
-                == .tls(alpn: ["h2", "http/1.1"]))
-        #expect(FirstBytes.look(at: try Self.clientHello(alpn: [])) == .tls(alpn: []))
+                == .tls(alpn: ["h2", "http/1.1"], serverName: "example.org"))
+        #expect(
+            FirstBytes.look(at: try Self.clientHello(alpn: []))
+                == .tls(alpn: [], serverName: "example.org"))
     }
 
     @Test(arguments: [40, 50, 1000])
@@ -56,7 +59,7 @@ import Testing
             let piece = hello.getSlice(at: hello.readerIndex, length: count)!
             #expect(FirstBytes.look(at: piece) == .needMore, "\(count)")
         }
-        #expect(FirstBytes.look(at: hello) == .tls(alpn: ["dst/1"]))
+        #expect(FirstBytes.look(at: hello) == .tls(alpn: ["dst/1"], serverName: "example.org"))
     }
 
     @Test func `a hello cut to crumbs is garbage`() throws {
