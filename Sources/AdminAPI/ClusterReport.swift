@@ -142,6 +142,8 @@ package struct ClusterReport: Codable, Sendable, Equatable {
     /// Version of the cluster map.
     package var epoch: UInt64
     package var replicationFactor: UInt32
+    /// `nil` unless the factor is being raised.
+    package var replicationChange: ReplicationChange?
     package var nodes: [Node]
     package var ranges: [Range]
     package var partitions: Partitions

@@ -18,6 +18,10 @@ package struct ClusterSettings: Codable, Sendable, Equatable {
 
     package var clusterName: String
     package var replicationFactor: Int
+    /// `nil` unless the factor is being raised. Until that is done, the old factor is reported.
+    package var replicationChange: ReplicationChange?
+    /// What the loss of one node would still cost, and the remedy. Absent in release 0.2.0.
+    package var redundancyNotes: [String]?
     package var metadataRanges: Int
     /// The active value.
     package var repairDelayMilliseconds: Int64
@@ -47,6 +51,9 @@ package struct ClusterSettings: Codable, Sendable, Equatable {
 package struct SettingChange: Codable, Sendable, Equatable {
     package var name: String
     package var value: String
+
+    /// The name may also be written as in the configuration file or a flag.
+    package var canonicalName: String { name.uppercased().replacing("-", with: "_") }
 
     package init(name: String, value: String) {
         self.name = name

@@ -9,8 +9,10 @@ package final class AddressBook: Sendable {
     }
 
     private let state = Mutex(State())
+    /// Keeps ``coordinators`` across restarts.
+    package let known: KnownCoordinators?
 
-    package init() {}
+    package init(known: KnownCoordinators? = nil) { self.known = known }
 
     package func address(of node: NodeID) -> String? { state.withLock { $0.addresses[node] } }
 
@@ -32,5 +34,6 @@ package final class AddressBook: Sendable {
             }
             state.coordinators = coordinators
         }
+        known?.record(coordinators)
     }
 }

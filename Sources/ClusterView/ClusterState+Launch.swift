@@ -6,7 +6,7 @@ extension ClusterState {
     ///   cluster has its full redundancy.
     package func storageLaunchObstacle(of node: NodeID) -> String? {
         let degraded = partitions.count { partition in
-            partition.nodes.count { liveness[$0]?.state == .up } < replicationFactor
+            partition.nodes.count { liveness[$0]?.state == .up } < targetReplicationFactor
         }
         if degraded > 0 { return "\(degraded) partitions are under-replicated" }
         let counts = partitionCounts

@@ -87,6 +87,7 @@ struct CoordinatorServices: Sendable {
         group.addTask { try await rollback.run() }
         group.addTask { try await backups.run() }
         group.addTask { try await census.run() }
+        group.addTask { try await ReplicationController(context: context).run() }
         group.addTask { try await comparison.run() }
     }
 

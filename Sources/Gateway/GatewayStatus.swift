@@ -12,9 +12,14 @@ final class GatewayStatus: Sendable {
     private let follower: ClusterFollower
     private let heartbeats: Heartbeats
     private let keyCheck: EncryptionKeyCheck
+    let provisioning: StartupProvisioning
     private let state = Mutex(State())
 
-    init(follower: ClusterFollower, heartbeats: Heartbeats, keyCheck: EncryptionKeyCheck) {
+    init(
+        follower: ClusterFollower, heartbeats: Heartbeats, keyCheck: EncryptionKeyCheck,
+        provisioning: StartupProvisioning
+    ) {
+        self.provisioning = provisioning
         self.follower = follower
         self.heartbeats = heartbeats
         self.keyCheck = keyCheck
@@ -25,6 +30,9 @@ final class GatewayStatus: Sendable {
     func depart(_ reason: String) { state.withLock { $0.departure = reason } }
 
     func refuse(_ reason: String) { state.withLock { $0.refusal = reason } }
+
+    /// The cluster has accepted this process and its ENCRYPTION_KEY.
+    var hasJoined: Bool { follower.isFresh && heartbeats.isAccepted && keyCheck.refusal == nil }
 
     var health: NodeEndpoints.Verdict {
         if let refusal = state.withLock({ $0.refusal }) {
@@ -49,12 +57,13 @@ final class GatewayStatus: Sendable {
         let living = cluster.nodes(of: .storage).filter { node in
             cluster.liveness[node.id]?.state == .up
         }
-        guard living.count >= cluster.replicationFactor / 2 + 1 else {
+        let copies = cluster.partitions.lazy.map { cluster.requiredCopies(on: $0.nodes) }.min() ?? 0
+        guard living.count >= copies / 2 + 1 else {
             return .problem("\(living.count) storage nodes are up: too few for a write quorum")
         }
         guard heartbeats.isAccepted else {
             return .problem("the cluster has not accepted this process yet")
         }
-        return NodeEndpoints.Verdict(problem: keyCheck.refusal)
+        return NodeEndpoints.Verdict(problem: keyCheck.refusal ?? provisioning.unreadiness)
     }
 }

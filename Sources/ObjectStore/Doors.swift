@@ -39,7 +39,7 @@ package protocol ClusterDoor: Sendable {
 /// One state of the cluster map and of the nodes' health. Copying costs three references.
 package struct ClusterSnapshot: Sendable {
     package struct Partition: Hashable, Sendable {
-        /// In order of preference: the first `replicationFactor` hold the copies.
+        /// In order of preference. More than `replicationFactor` while that is being raised.
         package var nodes: [NodeID]
         /// While it moves: the nodes it will have. No new chunks until that is done.
         package var next: [NodeID]

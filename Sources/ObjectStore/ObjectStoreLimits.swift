@@ -9,8 +9,9 @@ package enum ObjectStoreLimits {
     package static var sendBlocksMax: Int { ProcessDoors.limit(4, tight: 1) }
     /// Pieces of one upload that are kept for reuse.
     package static var sendBuffersMax: Int { ProcessDoors.limit(4, tight: 1) }
-    /// Sealed bytes of a chunk kept so that it can be sent again to another partition.
-    package static let keptBytesMax = 1 << 20
+    /// Sealed bytes of a chunk kept so that it can be sent again to another partition. More than
+    /// a stream's window and queue, which can fill before a moving partition refuses the write.
+    package static let keptBytesMax = 2 << 20
     /// Partitions that one chunk is sent to before the client is told to slow down.
     package static let chunkAttemptsMax = 4
     /// Rounds over all copies of a chunk before a read gives up, and the pause between them.

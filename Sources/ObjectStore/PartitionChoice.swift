@@ -60,10 +60,11 @@ struct PartitionChoice: Hashable, Sendable {
             _ number: Int, _ snapshot: ClusterSnapshot, _ avoiding: Set<NodeID>
         ) -> PartitionChoice? {
             let partition = snapshot.partitions[number]
-            let factor = snapshot.replicationFactor
+            // While the factor is raised, a partition's quorum follows its copies (decision 47).
+            let factor = max(snapshot.replicationFactor, partition.nodes.count)
             let isAtRest = partition.next.isEmpty || Mutation.isOn(.writeDuringMove)
-            guard isAtRest, partition.nodes.count > 0, factor > 0 else { return nil }
-            let replicas = Array(partition.nodes.prefix(factor))
+            guard isAtRest, partition.nodes.count > 0 else { return nil }
+            let replicas = partition.nodes
             let absent = replicas.filter { node in
                 guard let health = snapshot.health[node] else { return true }
                 if self == .all && avoiding.contains(node) { return true }

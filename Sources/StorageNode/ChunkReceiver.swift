@@ -57,7 +57,7 @@ enum ChunkReceiver {
         case .behind:
             call.run { call in
                 _ = await gate.reached(announced.epoch, atMost: StorageNodeLimits.mapWait)
-                switch gate.begin(partition, writerEpoch: gate.epoch) {
+                switch gate.begin(partition, writerEpoch: announced.epoch) {
                 case .admitted: take(announced, call, store, gate)
                 case .stopping: refuse(call, .stopping, gate)
                 case .refused, .behind: refuse(call, .staleEpoch, gate)

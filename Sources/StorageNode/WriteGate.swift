@@ -12,7 +12,8 @@ package final class WriteGate: Sendable {
         /// Go on, and call ``end(_:)`` exactly once.
         case admitted
         /// Moving, or not this node's, by a map as new as the writer's or newer; or this node may
-        /// have been given up, and what it holds by its map be others'.
+        /// have been given up, and what it holds by its map be others'; or the writer's map is
+        /// from before the replication factor was raised.
         case refused
         /// The writer knows a newer map: wait for it, then ask again.
         case behind
@@ -78,6 +79,7 @@ package final class WriteGate: Sendable {
             guard isAtRest && place.nodes.contains(me) || Mutation.isOn(.skipEpochCheck) else {
                 return writerEpoch > state.map.epoch ? .behind : .refused
             }
+            guard writerEpoch >= state.map.oldestWriterEpoch(of: partition) else { return .refused }
             state.underWay[partition, default: 0] += 1
             return .admitted
         }

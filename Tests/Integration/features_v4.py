@@ -9,6 +9,7 @@ from cluster import wait_until
 
 BUCKET = {"Bucket": "version-4"}
 SETTING = ("settings", "set", "DEFAULT_OBJECT_OWNERSHIP", "none")
+FACTOR = ("settings", "set", "REPLICATION_FACTOR", "8")
 
 
 def policy(**fields):
@@ -41,17 +42,27 @@ def requests(cluster):
     ]
 
 
+def provision_user(cluster):
+    file = cluster.directory / "version-4.yaml"
+    file.write_text("users: [{name: version-4}]")
+    return cluster.dstnode("apply", str(file), gateway=-1)
+
+
 def assert_refused(case, cluster):
+    case.assertIn("feature version 4", provision_user(cluster).stderr)
     for call, arguments in requests(cluster):
         with case.assertRaisesRegex(ClientError, "feature version 4", msg=call.__name__):
             call(**arguments)
     case.assertIn("feature version 4", cluster.dstnode(*SETTING, gateway=-1).stderr)
+    case.assertIn("feature version 4", cluster.dstnode(*FACTOR, gateway=-1).stderr)
 
 
 def assert_accepted(case, cluster):
     wait_until("the gateway uses version 4", lambda: cluster.dstnode(*SETTING, gateway=-1).returncode == 0)
+    case.assertIn("8 copies need 8 storage nodes", cluster.dstnode(*FACTOR, gateway=-1).stderr)
     for call, arguments in requests(cluster):
         call(**arguments)
+    case.assertEqual(provision_user(cluster).returncode, 0)
     s3 = cluster.s3()
     case.assertIn("ChecksumSHA512", s3.head_object(**BUCKET, Key="summed", ChecksumMode="ENABLED"))
     case.assertIn("RestoreObject", s3.get_bucket_policy(**BUCKET)["Policy"])

@@ -37,6 +37,11 @@ class Simulation(unittest.TestCase):
             played = self.simulate("--seed", seed, "--scenario", scenario, "--replay-every", 1)
             self.assertEqual(played.returncode, 0, played.stderr)
 
+    def test_growth_under_faults(self):
+        """the replication factor rises under faults; the tiers' first seeds do not reach this scenario"""
+        played = self.simulate("--scenario", "growth", "--seeds", 2, "--seconds", 30)
+        self.assertEqual(played.returncode, 0, played.stderr)
+
     def test_a_seed_that_does_not_replay_fails(self):
         """a world that ends otherwise the second time is named"""
         worlds = []

@@ -102,6 +102,19 @@ import Testing
         #expect(world.chunks.chunkCount == 20)
     }
 
+    @Test func `a chunk that fails within a stream's window and queue goes elsewhere`() async throws
+    {
+        let world = World(nodeCount: 9)
+        try await world.makeBucket()
+        for node in world.nodes.prefix(6) {
+            world.chunks.set(.dies(afterBytes: 1_400_000), on: node)
+        }
+        let bytes = pattern(3 << 20)
+        for _ in 0..<3 { try await world.put("k", bytes) }
+        let got = try await world.get("k")
+        #expect(got == bytes)
+    }
+
     @Test func `a big chunk that loses its quorum late tells the client to retry`() async throws {
         let world = try await world()
         for node in world.nodes.prefix(2) {

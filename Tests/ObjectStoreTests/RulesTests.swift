@@ -107,6 +107,17 @@ import Testing
         #expect(PartitionChoice.choose(snapshot, avoiding: [], random: &random) == nil)
     }
 
+    @Test func `while the factor is raised, a partition's quorum follows its nodes`() throws {
+        var snapshot = snapshot()
+        snapshot.replicationFactor = 1
+        var random = SeededRandom(seed: 1)
+        let wide = try #require(PartitionChoice.choose(snapshot, avoiding: [], random: &random))
+        #expect(wide.nodes.count == 3 && wide.ackedCountMin == 2)
+        for index in snapshot.partitions.indices { snapshot.partitions[index].nodes.removeLast(2) }
+        let narrow = try #require(PartitionChoice.choose(snapshot, avoiding: [], random: &random))
+        #expect(narrow.nodes.count == 1 && narrow.ackedCountMin == 1)
+    }
+
     @Test func `choices spread over the partitions`() {
         let snapshot = snapshot()
         var random = SeededRandom(seed: 1)

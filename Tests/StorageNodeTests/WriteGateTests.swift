@@ -47,6 +47,23 @@ private final class HandClocks: Clocks {
         #expect(gate.underWayCount == 2)
     }
 
+    @Test(arguments: [true, false])
+    func `a writer whose map predates the added replica nodes is refused`(isRaising: Bool) {
+        var state = map(epoch: 5, nodes: [me, other])
+        let isTaken = state.apply(
+            ProtoChanges.with {
+                $0.epoch = 9
+                $0.settings.replicationFactor = isRaising ? 1 : 2
+                $0.settings.targetReplicationFactor = isRaising ? 2 : 0
+                $0.settings.replicationEpoch = isRaising ? 0 : 9
+            })
+        #expect(isTaken)
+        let gate = WriteGate(me: me)
+        gate.take(state)
+        #expect(gate.begin(partition, writerEpoch: Epoch(rawValue: 4)) == .refused)
+        #expect(gate.begin(partition, writerEpoch: Epoch(rawValue: 5)) == .admitted)
+    }
+
     @Test func `one that moves, or is elsewhere, does not`() {
         let gate = WriteGate(me: me)
         gate.take(map(epoch: 5, nodes: [me], next: [other]))

@@ -73,7 +73,7 @@ struct PinController {
         let disks = state.nodes(of: .storage).filter(\.isMember)
             .compactMap { state.liveness[$0.id] }.filter { $0.state == .up }
             .map { PinPlan.Disk(usedBytes: $0.usedBytes, freeBytes: $0.freeBytes) }
-        return PinPlan.isNearlyFull(disks, replicationFactor: state.replicationFactor)
+        return PinPlan.isNearlyFull(disks, replicationFactor: state.targetReplicationFactor)
     }
 
     private var isSharedDiskFull: Bool {

@@ -43,7 +43,8 @@ struct RepairPass {
             job.liveCopies = map[row.chunk.partition].nodes.count {
                 !gone.contains($0) && lacking[row.chunk]?.contains($0) != true
             }
-            job.isLastCopy = job.liveCopies == 1 && !job.isUnnamed && map.replicationFactor > 1
+            job.isLastCopy =
+                job.liveCopies == 1 && !job.isUnnamed && map.targetReplicationFactor > 1
             return job
         }
         lastCopyRows = Set(jobs.filter(\.isLastCopy).map(\.row))

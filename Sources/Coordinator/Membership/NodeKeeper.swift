@@ -140,7 +140,7 @@ actor NodeKeeper {
         let state = mirror.state
         guard let known = state.nodes[node], known.role == .storage, known.isMember else { return }
         let others = state.nodes(of: .storage).filter { $0.isMember && $0.id != node }
-        guard others.count >= state.replicationFactor || state.partitionCount(of: node) == 0,
+        guard others.count >= state.targetReplicationFactor || state.partitionCount(of: node) == 0,
             !registering.contains(node)
         else { return }
         registering.insert(node)

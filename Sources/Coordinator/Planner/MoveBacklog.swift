@@ -30,7 +30,7 @@ extension ProtoMoveStatus {
             let isMoving = !place.next.isEmpty
             let planned = target.isEmpty ? place.nodes : target[Int(partition.rawValue)]
             let wanted = (isMoving ? place.next : planned).filter(living.contains)
-            noDestination += UInt64(max(0, factor - wanted.count))
+            noDestination += UInt64(max(0, state.targetReplicationFactor - wanted.count))
             for node in wanted {
                 if holders.contains(node) {
                     if down.contains(node) { awaitingDelay += 1 }

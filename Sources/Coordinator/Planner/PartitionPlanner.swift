@@ -89,7 +89,7 @@ package struct PartitionPlanner: Sendable {
         }
         if isAssigned { return plan(with: candidates) }
         let ready = candidates.filter { up.contains($0.id) }
-        let factor = state.replicationFactor
+        let factor = state.targetReplicationFactor
         let least = Mutation.isOn(.assignedTooEarly) ? factor / 2 + 1 : factor
         guard isSettled, ready.count >= least else { return (nil, []) }
         return plan(with: ready)
@@ -103,12 +103,12 @@ package struct PartitionPlanner: Sendable {
                     id: $0.id, zone: Mutation.isOn(.copiesShareZone) ? "" : $0.zone,
                     capacityBytes: $0.capacityBytes, roomBytes: disks[$0.id]?.roomBytes,
                     usedBytes: disks[$0.id]?.usedBytes, isFull: full.contains($0.id))
-            }, replicas: state.replicationFactor,
+            }, replicas: state.targetReplicationFactor,
             partitionBytes: DiskUse.partitionBytes(of: places, on: disks))
         let plan = MovePlan(
             places: places, target: target, living: living, lost: lost, full: full,
             silent: Set(nodes.map(\.id)).subtracting(up), trials: trials,
-            replicas: state.replicationFactor,
+            replicas: state.targetReplicationFactor,
             limits: MoveLimits(
                 movesMax: CoordinatorLimits.movesMax,
                 receivesPerNodeMax: CoordinatorLimits.movesPerNodeMax,
@@ -182,7 +182,8 @@ package struct PartitionPlanner: Sendable {
     /// Partitions with fewer copies on nodes that answer than the cluster promises.
     package var underReplicatedCount: Int {
         places.count { place in
-            !place.nodes.isEmpty && place.nodes.count { up.contains($0) } < state.replicationFactor
+            !place.nodes.isEmpty
+                && place.nodes.count { up.contains($0) } < state.requiredCopies(on: place.nodes)
         }
     }
 

@@ -54,10 +54,10 @@ struct AdminNodes: Sendable {
                     + "it.")
         }
         let others = cluster.nodes(of: .storage).filter { $0.isMember && $0.id != node.id }
-        guard others.count >= cluster.replicationFactor else {
+        guard others.count >= cluster.targetReplicationFactor else {
             throw Self.refused(
                 "Without \(node.label) there are \(others.count) storage nodes for "
-                    + "\(cluster.replicationFactor) copies: add one first.")
+                    + "\(cluster.targetReplicationFactor) copies: add one first.")
         }
     }
 

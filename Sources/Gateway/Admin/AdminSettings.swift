@@ -12,9 +12,11 @@ struct AdminSettings: AdminRoute {
         case repairDelay(milliseconds: Int64)
         case blockPublicAccess(Bool)
         case defaultOwnership(ObjectOwnership?)
+        case replicationFactor(Int)
     }
 
-    private static let fixedNames = ["CLUSTER_NAME", "REPLICATION_FACTOR", "METADATA_RANGES"]
+    private static let fixedNames = ["CLUSTER_NAME", "METADATA_RANGES"]
+    private static let newNodeWait = Duration.seconds(1)
 
     private let context: AdminContext
 
@@ -39,7 +41,7 @@ struct AdminSettings: AdminRoute {
                         label: node.label, repairDelayMilliseconds: $0.repairDelayMs)
             }
         }
-        return ClusterSettings(
+        var settings = ClusterSettings(
             clusterName: state.clusterName, replicationFactor: state.replicationFactor,
             metadataRanges: state.ranges.count,
             repairDelayMilliseconds: state.repairDelayMilliseconds,
@@ -47,6 +49,10 @@ struct AdminSettings: AdminRoute {
             defaultObjectOwnership: state.defaultObjectOwnership.isEmpty
                 ? "none" : state.defaultObjectOwnership,
             coordinators: coordinators.sorted { $0.label < $1.label })
+        let report = StatusReport.make(survey)
+        settings.replicationChange = report.replicationChange
+        settings.redundancyNotes = ReplicationSurvey(state).notes(report)
+        return settings
     }
 
     private func set(_ body: [UInt8]) async throws -> ClusterSettings {
@@ -54,7 +60,8 @@ struct AdminSettings: AdminRoute {
         let value: String
         let command: ProtoSystemCommand.OneOf_Kind
         var version = FeatureVersion.recovery
-        switch try Self.change(in: body) {
+        let change = try Self.change(in: body)
+        switch change {
         case .repairDelay(let delay):
             (name, value) = ("REPAIR_DELAY", DurationText.format(.milliseconds(delay)))
             command = .setRepairDelay(.with { $0.delayMs = delay })
@@ -65,8 +72,23 @@ struct AdminSettings: AdminRoute {
             (name, value) = ("DEFAULT_OBJECT_OWNERSHIP", ownership?.rawValue ?? "none")
             command = .setDefaultOwnership(.with { $0.ownership = ownership?.rawValue ?? "" })
             version = FeatureVersion.interoperability
+        case .replicationFactor(let factor):
+            (name, value) = ("REPLICATION_FACTOR", "\(factor)")
+            command = .raiseReplication(.with { $0.factor = UInt32(factor) })
+            version = FeatureVersion.interoperability
         }
         try await context.require(version, for: "Changing \(name)")
+        if case .replicationFactor(let factor) = change {
+            // Nodes that have just become ready may not be in this gateway's view yet.
+            _ = await context.follower.wait(atMost: Self.newNodeWait) {
+                factor < $0.targetReplicationFactor
+                    || ReplicationSurvey($0).refusal(of: factor) == nil
+            }
+            let state = try await context.surveyWithLeader().state
+            if let refusal = ReplicationSurvey(state).refusal(of: factor) {
+                throw S3Error(.invalidRequest, "Nothing was changed: \(refusal).")
+            }
+        }
         let revision = try await context.system.propose(command)
         context.logger.notice("\(name) changed by an operator", metadata: ["value": "\(value)"])
         try await context.waitUntilInEffect(revision)
@@ -77,8 +99,7 @@ struct AdminSettings: AdminRoute {
         guard let change = try? JSONDecoder().decode(SettingChange.self, from: Data(body)) else {
             throw S3Error(.invalidRequest, "The body must be {\"name\": TEXT, \"value\": TEXT}.")
         }
-        // As in the environment, the configuration file or a flag.
-        let name = change.name.uppercased().replacing("-", with: "_")
+        let name = change.canonicalName
         if fixedNames.contains(name) {
             throw S3Error(.invalidRequest, "\(name) is fixed when the cluster forms.")
         }
@@ -93,12 +114,21 @@ struct AdminSettings: AdminRoute {
             }
             return .blockPublicAccess(isBlocked)
         case "DEFAULT_OBJECT_OWNERSHIP": return .defaultOwnership(try ownership(change.value))
+        case "REPLICATION_FACTOR":
+            guard let factor = Int(change.value), (1...Limits.replicationFactorMax).contains(factor)
+            else {
+                throw S3Error(
+                    .invalidRequest,
+                    "REPLICATION_FACTOR must be a number from 1 to \(Limits.replicationFactorMax); "
+                        + "'\(change.value.prefix(100).printable)' is not.")
+            }
+            return .replicationFactor(factor)
         default:
             throw S3Error(
                 .invalidRequest,
                 "'\(change.name.printable)' is not a cluster-wide setting; only REPAIR_DELAY, "
-                    + "BLOCK_PUBLIC_ACCESS and DEFAULT_OBJECT_OWNERSHIP can be changed here. Each "
-                    + "node reads its other settings when it starts.")
+                    + "REPLICATION_FACTOR, BLOCK_PUBLIC_ACCESS and DEFAULT_OBJECT_OWNERSHIP can be "
+                    + "changed here. Each node reads its other settings when it starts.")
         }
     }
 

@@ -130,8 +130,8 @@ struct RepairSurvey {
         if moves.noDestination > 0 {
             let members = state.nodes(of: .storage).count(where: \.isMember)
             let reason =
-                members < state.replicationFactor
-                ? "\(state.replicationFactor) storage nodes are needed, and the cluster has "
+                members < state.targetReplicationFactor
+                ? "\(state.targetReplicationFactor) storage nodes are needed, and the cluster has "
                     + "\(members)"
                 : "no other node has free space"
             blockers.append(

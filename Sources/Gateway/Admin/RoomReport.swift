@@ -31,7 +31,7 @@ enum RoomReport {
         return ClusterReport.Space(
             usedBytes: disks.reduce(0) { $0 + min($1.usedBytes, bytesMax) },
             freeBytes: free.reduce(0, +),
-            usableBytes: usableBytes(free: free, copies: state.replicationFactor))
+            usableBytes: usableBytes(free: free, copies: state.targetReplicationFactor))
     }
 
     /// How much fits if each copy is on another node. Zones do not limit it: a node that is nearly

@@ -64,6 +64,7 @@ enum StatusReport {
         report.hold = hold
         report.notes = notes(survey)
         CensusSummary.describe(survey, in: &report)
+        if !survey.isStale { ReplicationSurvey(state).describe(in: &report) }
         report.usage = usage(survey)
         report.space = survey.isStale ? nil : RoomReport.space(of: state)
         report.failuresTolerated = ClusterReport.FailuresTolerated(

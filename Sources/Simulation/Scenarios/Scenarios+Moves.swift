@@ -111,6 +111,26 @@ extension Scenario {
             $0.settings.replicationFactor = 1
         },
         Scenario(
+            "growth", "the replication factor is raised while nodes fail and gateways lag",
+            [
+                (.mute, 6), (.killStorage, 2), (.killCoordinator, 2), (.powerCut, 1), (.drain, 1),
+                (.fullDisk, 1), (.cut, 1), (.mend, 3),
+            ]
+        ) {
+            $0.pauses = 500...4_000
+            $0.downs = 500...25_000
+            $0.clients.keys = 100
+            $0.clients.sizes = [40, 20_000, 200_000]
+            $0.settings.founderCount = 1
+            $0.variation = { scenario, random in
+                let steps = [(1, 2), (1, 3), (1, 3), (2, 3), (3, 5)]
+                let (old, new) = steps[.random(in: steps.indices, using: &random)]
+                scenario.settings.replicationFactor = old
+                scenario.settings.raisedReplicationFactor = new
+                scenario.settings.storageCount = new + .random(in: 0...1, using: &random)
+            }
+        },
+        Scenario(
             "retire", "nodes with the only copies are drained, and are away meanwhile",
             [(.retire, 1)]
         ) {

@@ -22,6 +22,8 @@ package final class ClusterWorld: @unchecked Sendable {
         package var gatewayCount = 2
         package var rangeCount = 4
         package var replicationFactor = 3
+        /// What an operator raises the factor to during the fault phase.
+        package var raisedReplicationFactor: Int?
         package var repairDelayMilliseconds: Int64 = 20_000
         package var garbageGraceMilliseconds: Int64 = 10_000
         package var sweepAgeMilliseconds: Int64 = 60_000

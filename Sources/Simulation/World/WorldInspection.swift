@@ -128,6 +128,9 @@ struct WorldInspection {
             givenUp.insert(node.label)
         }
         inspectZones(state)
+        if let factor = settings.raisedReplicationFactor, state.replicationFactor != factor {
+            unfinished.append("the replication factor is not \(factor) yet")
+        }
         let moving = state.partitions.count { !$0.next.isEmpty }
         if moving > 0 { unfinished.append("\(moving) partitions move") }
         let short = state.partitions.filter { place in
@@ -265,7 +268,7 @@ struct WorldInspection {
     /// What would be lost with these nodes, though nobody knows that it has too few copies.
     ///
     /// - Returns: `nil` as well where not all disks can be looked at.
-    func loss(without nodes: Set<NodeID>) -> String? {
+    func loss(without nodes: Set<NodeID>, copies: Int? = nil) -> String? {
         guard isComplete, let map else { return nil }
         for chunk in referenced.subtracting(incomplete).sorted() {
             let all = holders[chunk] ?? []
@@ -275,7 +278,7 @@ struct WorldInspection {
                 struck[$0]?.contains(chunk) ?? true || doubts[chunk]?.contains($0) == true
             }
             let others = all.union(excused).subtracting(nodes).count
-            if others < settings.replicationFactor {
+            if others < copies ?? settings.replicationFactor {
                 return "chunk \(chunk) of an object has \(others) copies elsewhere: it is on "
                     + "[\(map.labels(all))], its partition is held by [\(map.labels(place.nodes))]"
                     + (place.next.isEmpty ? "" : " and moves to [\(map.labels(place.next))]")

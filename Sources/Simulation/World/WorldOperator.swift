@@ -91,6 +91,21 @@ final class WorldOperator: @unchecked Sendable {
         }
     }
 
+    /// Waits until the cluster reports the new factor: no chunk may lack a copy then.
+    func raiseReplication(to factor: Int) async {
+        for _ in 0..<10 * Self.attemptsMax {
+            let state = door.newestState
+            if state?.replicationFactor == factor {
+                guard let loss = inspect().loss(without: [], copies: factor) else { return }
+                return watch.failed("the replication factor is reported as raised, but \(loss)")
+            }
+            if state?.targetReplicationFactor != factor {
+                _ = await door.propose { $0.raiseReplication.factor = UInt32(factor) }
+            }
+            try? await clocks.sleep(for: .milliseconds(500))
+        }
+    }
+
     func isRemoved(_ node: SimulatedNode) -> Bool {
         guard let identity = node.process?.identity.node else { return false }
         return door.newestState?.nodes[identity]?.membership == .left

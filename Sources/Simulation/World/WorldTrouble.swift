@@ -62,6 +62,13 @@ final class WorldTrouble: @unchecked Sendable {
     }
 
     func begin(_ plan: [Disaster]) {
+        if let factor = scenario.settings.raisedReplicationFactor {
+            let delay = UInt64.random(in: 0...scenario.seconds * 500, using: &time.random)
+            time.after(SimulatedTime.milliseconds(delay)) {
+                self.note("the replication factor is raised to \(factor)")
+                Task { await self.administrator.raiseReplication(to: factor) }
+            }
+        }
         for disaster in plan {
             time.after(SimulatedTime.milliseconds(disaster.at)) {
                 guard !self.isOver, self.failure == nil else { return }

@@ -34,22 +34,45 @@ struct SettingsCommand: AsyncParsableCommand {
                 true, no ACL or policy makes anything public. DEFAULT_OBJECT_OWNERSHIP is for \
                 new buckets: BucketOwnerEnforced (ACLs disabled), BucketOwnerPreferred, \
                 ObjectWriter or none.
+
+                REPLICATION_FACTOR can be raised, and never lowered. Exits with code 0 once every \
+                chunk has its copies. Exits with code 2 if that takes longer than --wait: copying \
+                continues, and the same command waits again.
                 """)
 
-        @Argument(help: "REPAIR_DELAY, BLOCK_PUBLIC_ACCESS or DEFAULT_OBJECT_OWNERSHIP.")
+        @Argument(
+            help:
+                "REPLICATION_FACTOR, REPAIR_DELAY, BLOCK_PUBLIC_ACCESS or DEFAULT_OBJECT_OWNERSHIP."
+        )
         var name: String
-        @Argument(help: "A duration from 10s to 7d, such as 30m; true or false; or an ownership.")
+        @Argument(
+            help: "1 to 8; a duration from 10s to 7d, such as 30m; true or false; or an ownership.")
         var value: String
+        @Option(help: "How long to wait for the copies of REPLICATION_FACTOR; 0s only starts.")
+        var wait: DurationOption = "1h"
         @Flag(help: "Print JSON.")
         var json = false
         @OptionGroup var options: ClientOptions
 
         func run() async throws {
-            let settings = try await options.client().jsonOfNewRoute(
-                "POST", AdminPaths.settings, body: SettingChange(name: name, value: value),
-                as: ClusterSettings.self)
-            if json { return try Terminal.sayJSON(settings) }
-            Terminal.say(SettingsText.text(of: settings))
+            let timeout = try wait.value(of: "--wait")
+            let client = try options.client()
+            let change = SettingChange(name: name, value: value)
+            var settings = try await client.jsonOfNewRoute(
+                "POST", AdminPaths.settings, body: change, as: ClusterSettings.self)
+            let isFactor = change.canonicalName == "REPLICATION_FACTOR"
+            if isFactor {
+                settings = try await ReplicationWait(client: client, isJSON: json)
+                    .run(from: settings, atMost: timeout)
+            }
+            if json {
+                try Terminal.sayJSON(settings)
+            } else {
+                Terminal.say(SettingsText.text(of: settings))
+            }
+            guard isFactor, settings.replicationChange != nil else { return }
+            Terminal.complain("not finished yet: copying continues; run this command again to wait")
+            throw ExitCode(2)
         }
     }
 }
@@ -61,7 +84,10 @@ enum SettingsText {
         let delay = settings.repairDelayMilliseconds
         var table = TextTable(["SETTING", "VALUE", "CHANGE"])
         table.append(["CLUSTER_NAME", settings.clusterName, fixed])
-        table.append(["REPLICATION_FACTOR", "\(settings.replicationFactor)", fixed])
+        table.append([
+            "REPLICATION_FACTOR", "\(settings.replicationFactor)",
+            "dstnode settings set REPLICATION_FACTOR VALUE",
+        ])
         table.append(["METADATA_RANGES", "\(settings.metadataRanges)", fixed])
         table.append(["REPAIR_DELAY", format(delay), "dstnode settings set REPAIR_DELAY VALUE"])
         table.append([
@@ -74,9 +100,14 @@ enum SettingsText {
         }
         let others = settings.coordinators.filter { $0.repairDelayMilliseconds != delay }
             .map { "\($0.label.printable) (\(format($0.repairDelayMilliseconds)))" }
-        guard !others.isEmpty else { return table.text }
-        return table.text + "\n\ncoordinators started with another REPAIR_DELAY, which is not in "
-            + "force: \(others.joined(separator: ", "))"
+        var notes = (settings.replicationChange?.lines ?? []) + (settings.redundancyNotes ?? [])
+        if !others.isEmpty {
+            notes.append(
+                "coordinators started with another REPAIR_DELAY, which is not in force: "
+                    + others.joined(separator: ", "))
+        }
+        return ([table.text] + (notes.isEmpty ? [] : [""] + notes.map(\.printable))).joined(
+            separator: "\n")
     }
 
     private static func format(_ milliseconds: Int64) -> String {

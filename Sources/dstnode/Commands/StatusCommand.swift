@@ -74,7 +74,8 @@ enum StatusText {
         if report.cluster.isEmpty { return "cluster unknown" }
         let name = "cluster \(report.name.printable) \(report.cluster.printable)"
         if report.replicationFactor == 0 { return name }
-        return "\(name), \(report.replicationFactor) copies, map \(report.epoch)"
+        let copies = report.replicationFactor == 1 ? "copy" : "copies"
+        return "\(name), \(report.replicationFactor) \(copies), map \(report.epoch)"
     }
 
     /// Scripts look for its first three words.

@@ -1,0 +1,70 @@
+import ClusterView
+import Core
+import Logging
+import Messages
+
+/// Finishes a raise of the replication factor, on the system leader: once ``PartitionMover`` has
+/// widened every partition, it requests a census and waits for ``ReplicationCheck``. A new leader
+/// requests its own census.
+struct ReplicationController: Sendable {
+    let context: CoordinatorContext
+
+    private static let pause = Duration.seconds(1)
+
+    /// Goes on until cancelled.
+    func run() async throws {
+        var check: ReplicationCheck?
+        while !Task.isCancelled {
+            try await context.clocks.tick(every: Self.pause)
+            check = await step(check)
+        }
+    }
+
+    private func step(_ check: ReplicationCheck?) async -> ReplicationCheck? {
+        let state = context.mirror.own
+        guard state.isRaisingReplication, context.consensus.isLeader(.system),
+            state.widenedPartitionCount == state.partitions.count
+        else { return nil }
+        let factor = state.targetReplicationFactor
+        guard var check, check.factor == factor else {
+            return await propose(.requestCensus(.with { $0.isByOperator = true }))
+                .map { ReplicationCheck(factor: factor, request: $0) }
+        }
+        for range in state.ranges.map(\.range) {
+            guard let status = await census(of: range),
+                check.isComplete(range, status, alarm: state.censusAlarm)
+            else { return check }
+        }
+        let finish = ProtoFinishReplication.with {
+            ($0.factor, $0.epoch) = (UInt32(factor), state.epoch.rawValue)
+        }
+        if await propose(.finishReplication(finish)) != nil {
+            context.logger.notice("replication factor raised", metadata: ["copies": "\(factor)"])
+        }
+        return check
+    }
+
+    /// From this node's replica: one that lags only delays the result.
+    private func census(of range: RangeID) async -> ProtoCensusStatus? {
+        do {
+            let query = ProtoRangeQuery.with { $0.getCensus = ProtoGetCensus() }
+            let bytes = try await context.consensus.localAnswer(range, try query.serializedBytes())
+            return try ProtoRangeAnswer(serializedBytes: bytes).census
+        } catch {
+            context.logger.debug(
+                "cannot read the census of a range",
+                metadata: ["range": "\(range)", "error": "\(error)"])
+            return nil
+        }
+    }
+
+    /// - Returns: The revision after the command; `nil` if the next step must try again.
+    private func propose(_ kind: ProtoSystemCommand.OneOf_Kind) async -> UInt64? {
+        let result = await SystemProposal.propose(context.consensus, context.clocks, context.logger)
+        {
+            $0.kind = kind
+        }
+        guard let result, result.failure == .none else { return nil }
+        return result.revision
+    }
+}

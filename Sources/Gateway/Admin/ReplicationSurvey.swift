@@ -1,0 +1,116 @@
+import AdminAPI
+import ClusterView
+import Core
+import Placement
+
+/// Whether the replication factor can be raised, how far that is, and what redundancy is missing.
+/// Pure.
+struct ReplicationSurvey {
+    private let state: ClusterState
+    private let members: [ClusterState.Node]
+
+    init(_ state: ClusterState) {
+        self.state = state
+        members = state.nodes(of: .storage).filter(\.isMember).sorted { $0.label < $1.label }
+    }
+
+    /// - Returns: Why the factor cannot be set; `nil` also if it is the target already.
+    func refusal(of factor: Int) -> String? {
+        let target = state.targetReplicationFactor
+        if factor == target { return nil }
+        if factor < target {
+            return "REPLICATION_FACTOR cannot be lowered, and it is "
+                + (state.isRaisingReplication ? "being raised to \(target)" : "\(target)")
+        }
+        if let shortage = nodeShortage(for: factor) { return shortage }
+        let disks = disks
+        let absent = members.filter { disks[$0.id] == nil }.map(\.label)
+        guard members.count - absent.count >= factor else {
+            return "\(factor) copies need \(factor) storage nodes that are up; start or wait for "
+                + absent.joined(separator: ", ")
+        }
+        let places = state.partitions.map { PartitionPlace(nodes: $0.nodes) }
+        let (product, isHuge) = DiskUse.partitionBytes(of: places, on: disks)
+            .multipliedReportingOverflow(by: UInt64(places.count))
+        let stored = isHuge ? .max : product
+        let fitting = RoomReport.usableBytes(
+            free: members.compactMap { disks[$0.id]?.roomBytes }, copies: factor)
+        guard stored >= fitting else { return nil }
+        return "too little free space for \(factor) copies: one copy of all chunks takes about "
+            + "\(ByteSize.format(Int(clamping: stored))), and the storage nodes can hold \(factor) "
+            + "copies of \(ByteSize.format(Int(clamping: fitting))). Add nodes or larger disks"
+    }
+
+    /// Call it after the census and the ranges are in the report.
+    func describe(in report: inout ClusterReport) {
+        report.replicationChange = change(report)
+        let lines = (report.replicationChange?.lines ?? []) + notes(report)
+        if !lines.isEmpty { report.notes = (report.notes ?? []) + lines }
+        if state.isRaisingReplication, let text = nodeShortage(for: state.targetReplicationFactor) {
+            report.problems.append("raising REPLICATION_FACTOR cannot finish: \(text)")
+        }
+    }
+
+    /// Missing redundancy that the operator chose, so it leaves the cluster healthy.
+    func notes(_ report: ClusterReport) -> [String] {
+        [copiesNote, votersNote(report)].compactMap { $0 }
+    }
+
+    private var copiesNote: String? {
+        guard state.targetReplicationFactor == 1 else { return nil }
+        let fact = "no redundancy: each chunk has one copy, so losing "
+        guard members.count > 1 else {
+            return fact + "the disk loses data. To add nodes, see docs/operate/grow.md"
+        }
+        return fact + "any of the \(members.count) storage nodes loses data. Run `dstnode settings "
+            + "set REPLICATION_FACTOR \(min(3, members.count))`"
+    }
+
+    private func votersNote(_ report: ClusterReport) -> String? {
+        guard report.ranges.contains(where: { $0.voters.count == 1 }) else { return nil }
+        let missing = 3 - state.nodes(of: .coordinator).count(where: \.isMember)
+        return "the metadata has one voter, so losing that coordinator stops the cluster. "
+            + (missing > 0
+                ? "Three coordinators or `all` nodes are needed: add \(missing)"
+                : "The other coordinators vote once two of them are up and have caught up")
+    }
+
+    private func change(_ report: ClusterReport) -> ReplicationChange? {
+        guard state.isRaisingReplication else { return nil }
+        let target = state.targetReplicationFactor
+        var blockers = nodeShortage(for: target).map { [$0] } ?? []
+        for node in report.nodes where node.role == NodeRole.storage.rawValue {
+            guard node.membership == "member" || node.partitions > 0 else { continue }
+            if node.state != "up" {
+                blockers.append("\(node.label) is \(node.state): start or replace it")
+            } else if node.usedBytes > 0, node.freeBytes < PlacementLimits.refusalBytes {
+                blockers.append("\(node.label) is full: add space, or delete objects")
+            }
+        }
+        if let count = report.census?.damagedObjects, count > 0 {
+            blockers.append(
+                "damaged objects: \(count). List them with `dstnode fsck --damaged`, then "
+                    + "overwrite or delete them")
+        }
+        if let count = report.census?.missingCopies, count > 0 {
+            blockers.append(
+                "chunk copies to repair: \(count). If they remain, run `dstnode fsck --deep`")
+        }
+        return ReplicationChange(
+            target: target, partitionsDone: state.widenedPartitionCount,
+            partitionsTotal: state.partitions.count, blockers: blockers)
+    }
+
+    private func nodeShortage(for factor: Int) -> String? {
+        guard members.count < factor else { return nil }
+        let others = state.nodes(of: .storage).contains { !$0.isMember && $0.membership != .left }
+        return "\(factor) copies need \(factor) storage nodes, and the cluster has \(members.count)"
+            + (others ? " besides draining and lost ones" : "") + ": add \(factor - members.count)"
+    }
+
+    /// Of the nodes that are up and have reported their disk.
+    private var disks: [NodeID: DiskUse] {
+        state.liveness.filter { $1.state == .up && ($1.usedBytes > 0 || $1.freeBytes > 0) }
+            .mapValues { DiskUse(usedBytes: $0.usedBytes, freeBytes: $0.freeBytes) }
+    }
+}

@@ -1,0 +1,50 @@
+import AdminAPI
+import Core
+
+/// Follows a raise of the replication factor, and prints its progress.
+struct ReplicationWait {
+    let client: SignedClient
+    /// Standard output is then reserved for the result.
+    let isJSON: Bool
+
+    /// Requests may fail for this long, as during an election or a restart of the gateway.
+    private static let outageMax = Duration.seconds(60)
+
+    /// - Returns: The last settings, which still have a change in progress after `timeout`.
+    func run(from first: ClusterSettings, atMost timeout: Duration) async throws -> ClusterSettings
+    {
+        guard let target = first.replicationChange?.target else { return first }
+        let end = ContinuousClock.now + timeout
+        var (settings, printed, respondedAt) = (first, [String](), ContinuousClock.now)
+        while let change = settings.replicationChange {
+            if ContinuousClock.now >= end { return settings }
+            if change.lines != printed { for line in change.lines { say(line) } }
+            printed = change.lines
+            try await Task.sleep(for: .seconds(1))
+            do {
+                settings = try await client.json(
+                    "GET", AdminPaths.settings, as: ClusterSettings.self)
+                respondedAt = .now
+            } catch {
+                guard ContinuousClock.now >= min(end, respondedAt + Self.outageMax) else {
+                    continue
+                }
+                throw CommandFailure(
+                    "the change is stored, but its progress is unknown; run this command again to "
+                        + "wait: \(error)")
+            }
+        }
+        guard settings.replicationFactor >= target else {
+            throw CommandFailure(
+                "the catalogue was restored to a state before the change: run this command again")
+        }
+        say(
+            "every chunk has \(settings.replicationFactor) copies. Take a new backup: older ones "
+                + "restore the old factor")
+        return settings
+    }
+
+    private func say(_ line: String) {
+        if isJSON { Terminal.complain(line.printable) } else { Terminal.say(line.printable) }
+    }
+}
