@@ -21,21 +21,30 @@ package struct NodeEndpoints: Sendable {
         }
     }
 
+    /// Some clients cannot send a parameter without a value.
+    private static let redundancyQueries: Set<String> = [
+        "redundancy", "redundancy=", "redundancy=true", "redundancy=1",
+    ]
+
     private let health: @Sendable () async -> Verdict
     private let readiness: @Sendable () async -> Verdict
+    private let redundancy: @Sendable () async -> Verdict
     private let metrics: @Sendable () -> String
 
     /// - Parameters:
     ///   - health: This process and its disk work; never the quorum.
     ///   - readiness: It can serve its role now.
+    ///   - redundancy: For `/ready?redundancy`; `nil` where that is the same as `readiness`.
     ///   - metrics: In Prometheus' text format, as text.
     package init(
         health: @escaping @Sendable () async -> Verdict,
         readiness: @escaping @Sendable () async -> Verdict,
+        redundancy: (@Sendable () async -> Verdict)? = nil,
         metrics: @escaping @Sendable () -> String
     ) {
         self.health = health
         self.readiness = readiness
+        self.redundancy = redundancy ?? readiness
         self.metrics = metrics
     }
 
@@ -43,10 +52,15 @@ package struct NodeEndpoints: Sendable {
     static func serves(_ head: S3RequestHead) -> Bool {
         switch head.path {
         case "/health", "/ready", "/metrics":
-            (head.method == "GET" || head.method == "HEAD") && head.query.isEmpty
+            (head.method == "GET" || head.method == "HEAD")
+                && (head.query.isEmpty || asksForRedundancy(head))
                 && head.headers["authorization"]?.hasPrefix("AWS") != true
         default: false
         }
+    }
+
+    private static func asksForRedundancy(_ head: S3RequestHead) -> Bool {
+        head.path == "/ready" && redundancyQueries.contains(head.query)
     }
 
     /// For a request that it ``serves(_:)``.
@@ -55,6 +69,7 @@ package struct NodeEndpoints: Sendable {
         var reply: Reply
         switch head.path {
         case "/health": reply = Self.reply(await health())
+        case _ where Self.asksForRedundancy(head): reply = Self.reply(await redundancy())
         case "/ready": reply = Self.reply(await readiness())
         case _ where metricsToken?.accepts(authorization: authorization) == false:
             reply = .text(401, "/metrics requires METRICS_TOKEN as a bearer token.\n")

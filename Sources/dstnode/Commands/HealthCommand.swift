@@ -21,6 +21,8 @@ struct HealthCommand: AsyncParsableCommand {
     var address: [String] = []
     @Flag(help: "Check /ready instead of /health.")
     var ready = false
+    @Flag(help: "Like --ready, and the node has caught up since its start: for rolling restarts.")
+    var redundant = false
     @Option(help: "Directory of a dev cluster: checks all its nodes.")
     var home: String?
     @Option(help: "Timeout of each request.")
@@ -97,7 +99,7 @@ struct HealthCommand: AsyncParsableCommand {
     }
 
     private func ask(_ node: Node, within limit: Duration) async -> (Bool, String) {
-        let path = ready ? "/ready" : "/health"
+        let path = redundant ? "/ready?redundancy" : ready ? "/ready" : "/health"
         if let tls = node.tls {
             do {
                 let response = try await EndpointConnection(

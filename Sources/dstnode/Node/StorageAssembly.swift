@@ -1,4 +1,5 @@
 import ChunkStore
+import Coordinator
 import Core
 import Messages
 import NodeConfiguration
@@ -14,6 +15,9 @@ enum StorageAssembly {
             address: configuration.advertiseAddress.description, zone: configuration.zone,
             version: NodeBase.version, directory: directory.path,
             capacityBytes: configuration.capacityBytes)
+        if configuration.isAllInOne {
+            settings.keptFreeBytes = CatalogueBudget(directory: directory.path).reservedBytes
+        }
         settings.sweepAge = configuration.sweepAge
         settings.repairBytesPerSecond = configuration.maintenance.repairBytesPerSecond
         settings.care?.scrubInterval = configuration.maintenance.scrubInterval
@@ -47,14 +51,17 @@ enum StorageAssembly {
                 MetricRegistry.Sample("disk.damage.pending", [], damage.isPending ? 1 : 0),
             ] + (node.scrubStatus.map { samples($0, now: clocks.wall) } ?? [])
         }
+        let catchUp = CatchUp(node)
         try await base.serve(
             NodeChecks(
                 isOpen: { node.isOpen }, disk: DiskProbe(directory, clocks: base.clocks),
                 problem: { node.problem }, unreadiness: { await node.unreadiness() },
+                redundancy: { catchUp.obstacle() },
                 departing: Departing(
                     depart: { node.depart($0) }, keepsIt: { node.keepsIt }))
         ) {
             async let _: Void = LaunchWatch.run(base) { await node.launchObstacle() }
+            async let _: Void = catchUp.run()
             try await node.run()
         }
     }

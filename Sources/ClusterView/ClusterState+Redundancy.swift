@@ -1,0 +1,48 @@
+import Core
+
+/// What the cluster map says about `/ready?redundancy`. Unlike the launch obstacles, these concern
+/// one node: a failure elsewhere must not keep every restarted node unready.
+extension ClusterState {
+    /// - Returns: `nil` once the leader counts on the node again.
+    package func rejoinObstacle(of node: NodeID) -> String? {
+        guard let entry = liveness[node], entry.state == .up, isActive(node) else {
+            return "the cluster does not list this node as up yet"
+        }
+        return entry.isBehind ? "the cluster lists this node as catching up" : nil
+    }
+
+    /// - Parameter startedBlank: The node joined the cluster in this process. After a restart, a
+    ///   replacement is recognized by its predecessor of the same name.
+    /// - Returns: `nil` unless the storage node is new and could restore a partition's redundancy.
+    package func rebuildObstacle(of node: NodeID, startedBlank: Bool) -> String? {
+        guard let me = nodes[node], me.isMember else { return nil }
+        let count = partitions.count { partition in
+            guard !partition.nodes.contains(node),
+                startedBlank || partition.nodes.contains(where: { nodes[$0]?.label == me.label })
+            else { return false }
+            let copies = partition.nodes.count(where: mayRespond)
+            return copies > 0 && copies < requiredCopies(on: partition.nodes)
+        }
+        return count == 0 ? nil : "\(count) partitions have yet to be rebuilt"
+    }
+
+    /// The nodes that may have copies which `node` lacks; none unless it holds the partition.
+    package func catchUpSources(of partition: PartitionID, for node: NodeID) -> [NodeID] {
+        let replicas = self[partition].nodes
+        return replicas.contains(node) ? replicas.filter { $0 != node && mayRespond($0) } : []
+    }
+
+    /// Whether a replica node is down or lost, so that its queued repairs cannot be done.
+    package var hasUnavailableReplica: Bool {
+        partitions.contains { !$0.nodes.allSatisfy(mayRespond) }
+    }
+
+    /// A suspect node counts: within seconds it is up again, or down.
+    private func mayRespond(_ node: NodeID) -> Bool {
+        isActive(node) && (liveness[node]?.state == .up || liveness[node]?.state == .suspect)
+    }
+
+    private func isActive(_ node: NodeID) -> Bool {
+        nodes[node]?.membership == .member || nodes[node]?.membership == .draining
+    }
+}

@@ -1,0 +1,123 @@
+import ChunkStore
+import ClusterView
+import Core
+import Logging
+import Messages
+import NIOCore
+import Synchronization
+import Wire
+
+/// The storage node's part of `/ready?redundancy`: establishes, once in a process, that the node
+/// has the copies that it missed before its start. The first request starts the work.
+package final class CatchUp: Sendable {
+    /// For gateways to learn that the node is up, and to connect. Until then writes skip it.
+    private static let reconnectPause = Duration.seconds(2)
+    private static let pollPause = Duration.milliseconds(500)
+    private static let queueWaitMillisecondsMax: UInt64 = 30_000
+    private static let queueTimeout = TimeAmount.seconds(2)
+
+    private let node: StorageNode
+    private let pending = Mutex<String?>("checking for copies that this node missed")
+    private let requests = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
+
+    package init(_ node: StorageNode) { self.node = node }
+
+    private var me: NodeID { node.configuration.node }
+    private var clocks: any Clocks { node.base.clocks }
+
+    /// For a ready node: what it still waits for, or `nil` once it has caught up.
+    package func obstacle() -> String? {
+        if node.map.nodes(of: .storage).map(\.id) == [me] { return nil }
+        requests.continuation.yield()
+        return pending.withLock { $0 }
+    }
+
+    /// Returns once the node has caught up.
+    ///
+    /// - Throws: `CancellationError`.
+    package func run() async throws {
+        for await _ in requests.stream { break }
+        try await wait { $0.rejoinObstacle(of: me) }
+        try await clocks.sleep(for: Self.reconnectPause)
+        try await wait { $0.rebuildObstacle(of: me, startedBlank: node.base.cluster == nil) }
+        try await fetchMissingCopies()
+        try await waitForRepairQueues()
+        report(nil)
+    }
+
+    private func report(_ obstacle: String?) { pending.withLock { $0 = obstacle } }
+
+    private func wait(for obstacle: (ClusterState) -> String?) async throws {
+        while let reason = await node.unreadiness() ?? obstacle(node.follower.state) {
+            report(reason)
+            try await clocks.sleep(for: Self.pollPause)
+        }
+    }
+
+    private func fetchMissingCopies() async throws {
+        var partitions = Array(PartitionID.all)
+        var (copied, skipped) = (0, 0)
+        var backoff = StorageNodeLimits.comparisonRetryMin
+        while true {
+            if let store = node.openStore, node.isCurrent {
+                let outcome = await pass(on: store).run(over: partitions) {
+                    report("fetching the copies that this node missed: \($0) partitions left")
+                }
+                try Task.checkCancellation()
+                copied += outcome.copiedCount
+                skipped += outcome.skippedCount
+                node.recovered.add(outcome.copiedCount)
+                // A store that was opened again may have lost chunks of any partition.
+                partitions = node.openStore === store ? outcome.incomplete : Array(PartitionID.all)
+                if partitions.isEmpty { break }
+                if let peer = outcome.unresponsive.min().flatMap({ node.map.nodes[$0] }) {
+                    report("cannot compare copies with \(peer.label): it does not respond")
+                }
+            }
+            try await clocks.sleep(for: backoff)
+            backoff = min(backoff * 2, StorageNodeLimits.repairRetryMax)
+        }
+        node.base.logger.log(
+            level: skipped == 0 ? .info : .warning,
+            skipped == 0
+                ? "caught up with the other replica nodes"
+                : "caught up except for chunks that are unreadable or do not fit: run dstnode fsck",
+            metadata: ["copied": "\(copied)", "skipped": "\(skipped)"])
+    }
+
+    private func pass(on store: ChunkStore) -> CatchUpPass {
+        CatchUpPass(
+            me: me,
+            puller: ChunkPuller(
+                store: store, gate: node.gate, pool: node.base.pool, slots: node.copySlots,
+                budget: node.repairBudget, clocks: clocks, logger: node.base.logger))
+    }
+
+    /// The copies are here, but `dstnode status` counts them as missing until the coordinators have
+    /// verified them, which needs every replica node. The wait is bounded because the queues also
+    /// hold the repairs of other nodes and of new writes.
+    private func waitForRepairQueues() async throws {
+        // Older coordinators refuse the request from a storage node.
+        guard node.map.featureVersion >= FeatureVersion.interoperability else { return }
+        let end = clocks.monotonic.milliseconds + Self.queueWaitMillisecondsMax
+        while clocks.monotonic.milliseconds < end, !node.follower.state.hasUnavailableReplica,
+            await !areQueuesEmpty()
+        {
+            report("waiting for the coordinators to verify the repaired copies")
+            try await clocks.sleep(for: Self.pollPause)
+        }
+    }
+
+    private func areQueuesEmpty() async -> Bool {
+        let (state, pool) = (node.follower.state, node.base.pool)
+        var ranges = Set(state.ranges.map(\.range.rawValue))
+        for peer in state.nodes(of: .coordinator) where state.liveness[peer.id]?.state == .up {
+            // The ranges of a leader that does not respond count as not empty.
+            let reply = try? await pool.call(
+                .repairStatus, to: peer.id, ProtoRepairStatusRequest(),
+                deadline: pool.now + Self.queueTimeout, as: ProtoRepairStatusReply.self)
+            ranges.subtract((reply?.queues ?? []).filter { $0.copies <= $0.noSource }.map(\.range))
+        }
+        return ranges.isEmpty
+    }
+}
