@@ -5,6 +5,12 @@
 #include <malloc.h>
 #endif
 
+void dst_allocator_trim(void) {
+#ifdef __GLIBC__
+    (void)malloc_trim(0);
+#endif
+}
+
 void dst_allocator_configure(void) {
 #ifdef __GLIBC__
     // Above the largest buffer of a transfer. Both values are in range, so only the allocator of a

@@ -17,11 +17,12 @@ package final class RangeStore: CatalogueStore {
     /// - Parameter rules: What the program knows: another's, in simulations.
     /// - Throws: ``CatalogueError`` of each kind but `gap`.
     package static func open(
-        path: String, range: RangeID, rules: CatalogueRules = .current
+        path: String, range: RangeID, rules: CatalogueRules = .current, space: FileSpace = .kept
     ) throws(CatalogueError) -> RangeStore {
         precondition(range != .system, "the system range has a store of its own")
         let file = try StoreFile(
-            path: path, machine: RangeMachine(rules: rules), identity: Int64(range.rawValue))
+            path: path, machine: RangeMachine(rules: rules), identity: Int64(range.rawValue),
+            space: space)
         return RangeStore(file: file, range: range)
     }
 

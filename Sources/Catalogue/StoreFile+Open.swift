@@ -3,7 +3,7 @@ import Core
 /// Opening, copying back, closing.
 extension StoreFile {
     static func openWriter(
-        path: String, machine: any StoreMachine, identity: Int64
+        path: String, machine: any StoreMachine, identity: Int64, space: FileSpace
     ) throws(CatalogueError) -> (writer: StoreWriter, note: [UInt8]) {
         do {
             try DurableFile.confirm(path + "-wal")
@@ -17,6 +17,7 @@ extension StoreFile {
                     connection, path: path, machine: machine, identity: identity,
                     isThorough: false)
             }
+            try space.configure(connection, isNew: isNew)
             let mode = try connection.text("PRAGMA journal_mode = WAL")
             guard mode == "wal" else {
                 throw CatalogueError.failed(

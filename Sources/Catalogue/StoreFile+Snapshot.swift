@@ -106,7 +106,8 @@ extension StoreFile {
     }
 
     private func begin(with snapshot: CatalogueSnapshot) throws(CatalogueError) -> StoreWriter {
-        let opened = try Self.openWriter(path: path, machine: machine, identity: identity)
+        let opened = try Self.openWriter(
+            path: path, machine: machine, identity: identity, space: space)
         if Mutation.isOn(.installForgetsLedger) {
             try? opened.writer.connection.execute("DELETE FROM commands")
         }

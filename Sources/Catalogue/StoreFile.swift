@@ -20,6 +20,7 @@ final class StoreFile: Sendable {
     let machine: any StoreMachine
     /// Which range this is; in the file, so that files cannot be mixed up.
     let identity: Int64
+    let space: FileSpace
     /// `nil` once closed.
     let writer: Mutex<StoreWriter?>
     let checkpointer: Mutex<SQLiteConnection?>
@@ -33,11 +34,15 @@ final class StoreFile: Sendable {
     let rulesInForce: Atomic<Int>
     let digests = RecentDigests()
 
-    init(path: String, machine: any StoreMachine, identity: Int64) throws(CatalogueError) {
+    init(path: String, machine: any StoreMachine, identity: Int64, space: FileSpace = .kept)
+        throws(CatalogueError)
+    {
+        self.space = space
         self.path = path
         self.machine = machine
         self.identity = identity
-        let opened = try Self.openWriter(path: path, machine: machine, identity: identity)
+        let opened = try Self.openWriter(
+            path: path, machine: machine, identity: identity, space: space)
         applied = Atomic(UInt64(bitPattern: opened.writer.registers[.applied]))
         durable = Atomic(0)
         noteBytes = Mutex(opened.note)
@@ -160,9 +165,7 @@ final class StoreFile: Sendable {
     }
 
     private func limitWriteAheadLog(of connection: SQLiteConnection) throws(SQLiteError) {
-        let pages = connection.writeAheadPages
-        // A reader may hold the log (a snapshot is being written): do not try at every commit.
-        if pages > CatalogueLimits.writeAheadPagesMax && pages % 64 == 0 {
+        if space.isCheckpointDue(writeAheadPages: connection.writeAheadPages) {
             _ = try connection.checkpointPassively()
         }
     }

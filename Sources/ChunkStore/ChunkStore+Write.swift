@@ -194,7 +194,7 @@ extension ChunkStore {
             let waiting = state.waitingImageBytes + imageBytes
             guard waiting <= ChunkStoreLimits.waitingImageBytesMax else { throw .overloaded }
             guard state.stale.count < ChunkStoreLimits.staleCopiesMax,
-                state.segments.promise(extentBytes, capacity: capacityBytes)
+                state.segments.promise(extentBytes, capacity: space.capacityBytes ?? .max)
             else { throw .full }
             state.waitingImageBytes = waiting
             state.writing[chunk, default: Writing()].count += 1
@@ -244,11 +244,13 @@ extension ChunkStore {
             kind: kind, number: number, store: identity, identity: .random(using: &random),
             bytes: segmentBytes)
         do throws(DiskError) {
-            let reserve = ChunkStoreLimits.reserveBytes(capacity: capacityBytes)
             let free = try disk.freeBytes()
-            state.withLock { $0.diskFreeBytes = free }
+            let allocatable = state.withLock { state in
+                state.diskFreeBytes = free
+                return space.allocatableBytes(used: state.segments.liveBytes, diskFree: free)
+            }
             // Room in other segments is of no use to the index.
-            guard free >= segmentBytes + reserve else { throw DiskError.full }
+            guard allocatable >= segmentBytes else { throw DiskError.full }
             let file = try disk.create(SegmentHeader.fileName(number), bytes: segmentBytes)
             try file.write(header.encoded(), at: 0)
             try file.sync()
@@ -264,6 +266,10 @@ extension ChunkStore {
                     identity: header.identity, kind: kind, bytes: segmentBytes,
                     next: ChunkStoreLimits.segmentHeaderBytes))
             state.segments.activate(number)
+            // Until the next measurement, the new segment would count twice in the capacity.
+            if space.capacityBytes == nil {
+                state.diskFreeBytes = max(0, state.diskFreeBytes - segmentBytes)
+            }
             state.counters.segmentsCreated += 1
         }
     }

@@ -46,7 +46,7 @@ package final class ChunkStore: Sendable {
         var fileDamage: String?
     }
 
-    package let capacityBytes: Int
+    let space: ChunkSpace
     let segmentBytes: Int
     package let identity: StorageIdentity
     let disk: any ChunkDisk
@@ -76,9 +76,11 @@ package final class ChunkStore: Sendable {
     private let nextReader = Atomic<Int>(0)
     private let nextRepairer = Atomic<Int>(0)
 
-    init(_ recovered: Recovery, name: String) {
-        capacityBytes = recovered.capacityBytes
-        segmentBytes = recovered.segmentBytes
+    init(_ recovered: Recovery, space: ChunkSpace, segmentBytes: Int?, name: String) {
+        let diskFree = (try? recovered.disk.freeBytes()) ?? 0
+        let nominal = space.nominalBytes(used: recovered.segments.liveBytes, diskFree: diskFree)
+        self.space = space
+        self.segmentBytes = segmentBytes ?? ChunkStoreLimits.segmentBytes(capacity: nominal)
         identity = recovered.identity
         disk = recovered.disk
         clocks = recovered.clocks
@@ -92,7 +94,7 @@ package final class ChunkStore: Sendable {
             State(
                 segments: recovered.segments, tombstones: recovered.log.end,
                 reclaimed: recovered.position, indexed: recovered.position,
-                stale: recovered.stale, diskFreeBytes: (try? recovered.disk.freeBytes()) ?? 0,
+                stale: recovered.stale, diskFreeBytes: diskFree,
                 counters: recovered.counters))
         let jobs = ChunkStoreLimits.jobCountMax
         func threads(_ kind: String, _ count: Int) -> [DiskThread] {
@@ -144,10 +146,12 @@ package final class ChunkStore: Sendable {
     package var usage: ChunkStoreUsage {
         state.withLock { state in
             let taken = state.segments.liveBytes + state.segments.promisedBytes
-            let reserve = ChunkStoreLimits.reserveBytes(capacity: capacityBytes)
+            let allocatable = space.allocatableBytes(
+                used: state.segments.liveBytes, diskFree: state.diskFreeBytes)
             // What is left beside whole segments takes nothing.
-            let newSegments = max(0, state.diskFreeBytes - reserve) / segmentBytes
+            let newSegments = allocatable / segmentBytes
             let disk = state.segments.roomBytes(newSegments: newSegments, of: segmentBytes)
+            let capacityBytes = space.capacityBytes ?? taken + disk
             return ChunkStoreUsage(
                 chunkCount: state.segments.liveCount, usedBytes: state.segments.liveBytes,
                 promisedBytes: state.segments.promisedBytes,

@@ -21,8 +21,6 @@ import GRDB
 ///
 /// Repeating any part of it changes nothing: recovery may itself be interrupted anywhere.
 struct Recovery {
-    let capacityBytes: Int
-    let segmentBytes: Int
     let identity: StorageIdentity
     let disk: any ChunkDisk
     let clocks: any Clocks
@@ -72,15 +70,11 @@ struct Recovery {
 
     /// - Throws: ``ChunkStoreError/unusable(_:)`` and what the disk says.
     init(
-        disk: any ChunkDisk, indexPath: String, capacityBytes: Int, segmentBytes: Int?,
-        tombstoneFileBytes: Int?, clocks: any Clocks
+        disk: any ChunkDisk, indexPath: String, tombstoneFileBytes: Int?, clocks: any Clocks
     ) throws {
         ChunkStoreLimits.check()
         self.disk = disk
         self.indexPath = indexPath
-        self.capacityBytes = capacityBytes
-        self.segmentBytes =
-            segmentBytes ?? ChunkStoreLimits.segmentBytes(capacity: capacityBytes)
         self.clocks = clocks
         files = SegmentFiles(disk: disk)
         damage = DamageRecord(indexPath: indexPath)
@@ -223,12 +217,14 @@ extension ChunkStore {
     /// Opens the store in `directory`, or makes one there.
     ///
     /// - Parameters:
-    ///   - capacityBytes: What chunks may take, headers and rounding included.
+    ///   - capacityBytes: What chunks may take, headers and rounding included. `nil`: whatever the
+    ///     file system has.
+    ///   - keptFreeBytes: Free space that chunks leave to other users of the file system.
     ///   - name: Begins the names of its threads.
     ///   - simulated: Keeps segments and tombstones instead of files; the index lies in `directory`
     ///     all the same.
     package static func open(
-        directory: String, capacityBytes: Int, name: String = "chunk",
+        directory: String, capacityBytes: Int?, keptFreeBytes: Int = 0, name: String = "chunk",
         clocks: any Clocks = SystemClocks(), simulated: SimulatedStore? = nil
     ) async throws(ChunkStoreError) -> ChunkStore {
         let thread = DiskThread(name: name + "-open", jobCountMax: 1)
@@ -240,7 +236,8 @@ extension ChunkStore {
                     try simulated?.disk ?? FileDisk(directory: directory + "/segments")
                 return try open(
                     disk: disk, indexPath: directory + "/index.sqlite",
-                    capacityBytes: capacityBytes, segmentBytes: simulated?.segmentBytes,
+                    capacityBytes: capacityBytes, keptFreeBytes: keptFreeBytes,
+                    segmentBytes: simulated?.segmentBytes,
                     tombstoneFileBytes: simulated?.tombstoneFileBytes, name: name, clocks: clocks)
             }
         } catch let error as ChunkStoreError {
@@ -252,23 +249,24 @@ extension ChunkStore {
 
     /// The same on a given disk. Blocks.
     static func open(
-        disk: any ChunkDisk, indexPath: String, capacityBytes: Int, segmentBytes: Int? = nil,
-        tombstoneFileBytes: Int? = nil, name: String = "chunk",
+        disk: any ChunkDisk, indexPath: String, capacityBytes: Int?, keptFreeBytes: Int = 0,
+        segmentBytes: Int? = nil, tombstoneFileBytes: Int? = nil, name: String = "chunk",
         clocks: any Clocks = SystemClocks()
     ) throws -> ChunkStore {
-        func recover() throws -> Recovery {
-            try Recovery(
-                disk: disk, indexPath: indexPath, capacityBytes: capacityBytes,
-                segmentBytes: segmentBytes, tombstoneFileBytes: tombstoneFileBytes,
+        let space = ChunkSpace(capacityBytes: capacityBytes, keptFreeBytes: keptFreeBytes)
+        func recover() throws -> ChunkStore {
+            let recovered = try Recovery(
+                disk: disk, indexPath: indexPath, tombstoneFileBytes: tombstoneFileBytes,
                 clocks: clocks)
+            return ChunkStore(recovered, space: space, segmentBytes: segmentBytes, name: name)
         }
         do {
-            return ChunkStore(try recover(), name: name)
+            return try recover()
         } catch {
             // Most of the index is read only when its chunks are counted.
             guard Recovery.isDamage(error) else { throw error }
             try IndexDoubt.note(error, at: Recovery.markerPath(ofIndex: indexPath))
-            return ChunkStore(try recover(), name: name)
+            return try recover()
         }
     }
 }

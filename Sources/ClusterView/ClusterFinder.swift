@@ -31,6 +31,7 @@ package struct ClusterFinder: Sendable {
     /// - Throws: `CancellationError`.
     package func findCluster() async throws -> ClusterID {
         var lastReason = ""
+        let began = clocks.monotonic.milliseconds
         while true {
             try Task.checkCancellation()
             let (cluster, reason) = await ask(await seeds())
@@ -41,7 +42,8 @@ package struct ClusterFinder: Sendable {
                 waits(text)
                 lastReason = reason
             }
-            try await clocks.sleep(for: .milliseconds(250))
+            let waited = clocks.monotonic.milliseconds - began
+            try await clocks.sleep(for: ClusterViewLimits.startingPause(after: waited))
         }
     }
 

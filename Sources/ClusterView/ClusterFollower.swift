@@ -169,12 +169,16 @@ package final class ClusterFollower: Sendable {
     package func run() async {
         var search = LeaderSearch(hint: nil)
         var slow: NodeID?
+        let began = clocks.monotonic.milliseconds
         while !Task.isCancelled {
             guard let node = search.next(among: coordinators) else {
-                if await askSeeds() { reportTroubles() }
+                let waited = clocks.monotonic.milliseconds - began
+                let isStarting = waited < ClusterViewLimits.firstContactMilliseconds
+                if await askSeeds() { reportTroubles(isStarting: isStarting) }
                 var random = Randomness.system
-                let pause = search.roundEnded(using: &random)
-                try? await clocks.sleep(for: .milliseconds(pause))
+                let pause = Duration.milliseconds(search.roundEnded(using: &random))
+                try? await clocks.sleep(
+                    for: isStarting ? ClusterViewLimits.startingPause(after: waited) : pause)
                 continue
             }
             switch await watch(node, isSlow: slow == node && !isFresh) {
@@ -203,10 +207,11 @@ package final class ClusterFollower: Sendable {
     }
 
     /// At the end of a round in which nobody was heard. An operator reads the last line.
-    private func reportTroubles() {
+    private func reportTroubles(isStarting: Bool) {
         guard !isFresh else { return }
         let now = clocks.monotonic
-        guard let text = shared.withLock({ $0.troubles.roundEnded(now: now) }) else { return }
+        guard let text = shared.withLock({ $0.troubles.roundEnded(now: now, isQuiet: isStarting) })
+        else { return }
         logger.warning("no contact with the cluster leader", metadata: ["reason": "\(text)"])
     }
 

@@ -13,8 +13,10 @@ package enum ClusterViewLimits {
     package static let markSaveMilliseconds: UInt64 = 1_500
     static let heartbeatPause = Duration.seconds(1)
     /// A node is not ready before its first heartbeat is accepted, so it retries sooner at first.
-    static let startingHeartbeatPause = Duration.milliseconds(200)
     static let startingMilliseconds: UInt64 = 10_000
+    /// For this long after its start, a node expects the coordinators to be starting too: it
+    /// retries sooner, and does not warn.
+    static let firstContactMilliseconds: UInt64 = 1_000
     static let heartbeatDeadline = TimeAmount.milliseconds(2_000)
     /// How long a node that stops looks for a leader to say goodbye to, and between two tries.
     static let goodbyeMilliseconds: UInt64 = 2_000
@@ -40,6 +42,11 @@ package enum ClusterViewLimits {
     static let troublesMax = 8
     /// Milliseconds between two such lines.
     static let saidPause: UInt64 = 5_000
+
+    /// Between a starting node's attempts to join: a tenth of the time that it has waited.
+    static func startingPause(after milliseconds: UInt64) -> Duration {
+        .milliseconds(min(max(milliseconds / 10, 10), 200))
+    }
 
     /// Run once at start-up and once in a test.
     package static func check() {

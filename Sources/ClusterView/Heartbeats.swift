@@ -9,6 +9,8 @@ import Wire
 package final class Heartbeats: Sendable {
     /// What changes from one heartbeat to the next.
     package struct Report: Sendable {
+        /// Of a storage node.
+        package var capacityBytes: UInt64?
         package var usedBytes: UInt64 = 0
         package var freeBytes: UInt64 = 0
         package var refusesWrites = false
@@ -106,7 +108,8 @@ package final class Heartbeats: Sendable {
                 !isAccepted && uptimeMilliseconds < ClusterViewLimits.startingMilliseconds
             try? await follower.clocks.tick(
                 every: isStarting
-                    ? ClusterViewLimits.startingHeartbeatPause : ClusterViewLimits.heartbeatPause)
+                    ? ClusterViewLimits.startingPause(after: uptimeMilliseconds)
+                    : ClusterViewLimits.heartbeatPause)
         }
     }
 
@@ -129,6 +132,7 @@ package final class Heartbeats: Sendable {
         let report = self.report()
         return .with {
             $0.node = node
+            if let bytes = report.capacityBytes { $0.node.capacityBytes = bytes }
             $0.process = process
             $0.uptimeMs = uptimeMilliseconds
             $0.usedBytes = report.usedBytes

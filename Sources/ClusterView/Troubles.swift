@@ -16,7 +16,7 @@ struct Troubles {
     }
 
     /// - Returns: What is to be said now, if anything.
-    mutating func roundEnded(now: MonotonicTime) -> String? {
+    mutating func roundEnded(now: MonotonicTime, isQuiet: Bool = false) -> String? {
         let text =
             current.isEmpty
             ? "no coordinator is known; check discovery" : current.sorted().joined(separator: "; ")
@@ -25,7 +25,7 @@ struct Troubles {
         if let saidAt, now.milliseconds - saidAt.milliseconds < ClusterViewLimits.saidPause {
             return nil
         }
-        guard text != saidText else { return nil }
+        guard !isQuiet, text != saidText else { return nil }
         saidText = text
         saidAt = now
         return text

@@ -7,15 +7,15 @@ import RaftLog
 ///
 /// It is not deleted while the node runs: whatever is filling the disk would take that space too.
 package struct Ballast: Sendable {
-    /// One segment of the Raft log, and space for SQLite's files.
-    static let bytes = RaftLogLimits.segmentBytes + (16 << 20)
     private static let name = "ballast"
     private static let retryPause = Duration.seconds(2)
 
+    private let bytes: Int
     private let disk: FileDisk
     private let logger: Logger
 
     package init(directory: String, logger: Logger) {
+        bytes = CatalogueBudget(directory: directory).ballastBytes
         disk = FileDisk(directory: directory)
         self.logger = logger
     }
@@ -30,7 +30,7 @@ package struct Ballast: Sendable {
 
     /// To be called before the log and the catalogue are opened. Blocks.
     package func releaseIfFull() throws(DiskError) {
-        guard size != nil, freeBytes < Self.bytes else { return }
+        guard size != nil, freeBytes < bytes else { return }
         try disk.remove(Self.name)
         // A journalling file system reuses the blocks only once the removal is committed.
         try disk.syncDirectory()
@@ -54,11 +54,11 @@ package struct Ballast: Sendable {
     }
 
     private func createIfSpaceAllows() throws(DiskError) -> Bool {
-        if size == Self.bytes { return true }
-        guard freeBytes >= 2 * Self.bytes else { return false }
-        // A shorter file is left from an interrupted allocation.
+        if size == bytes { return true }
+        guard freeBytes >= 2 * bytes else { return false }
+        // Left from an interrupted allocation, or from before the disk was resized.
         if size != nil { try disk.remove(Self.name) }
-        _ = try disk.create(Self.name, bytes: Self.bytes)
+        _ = try disk.create(Self.name, bytes: bytes)
         return true
     }
 }

@@ -36,6 +36,8 @@ package final class Coordinator: Service {
         /// The event loops that serve this node. `nil` turns stall detection off: a simulation runs
         /// all nodes on one thread.
         package var eventLoops: (any EventLoopGroup)?
+        /// Whether a storage node and a gateway run in the same process.
+        package var isAllInOne = false
 
         package init(
             me: FormationProposal.Member, version: String, directory: String,
@@ -65,6 +67,8 @@ package final class Coordinator: Service {
         package var seeds: @Sendable () async -> [String]
         /// What is wrong now with discovery or the certificate: told with every heartbeat.
         package var problems: @Sendable () -> [String] = { [] }
+        /// Called when a one-process cluster has become idle.
+        package var becameIdle: @Sendable () -> Void = {}
         /// Told once the cluster is known, before anything is served: it goes into `node.json`, and
         /// handshakes name it from then on.
         package var clusterIsKnown: @Sendable (ClusterID) throws -> Void
@@ -252,10 +256,10 @@ package final class Coordinator: Service {
         let keeper = NodeKeeper(
             consensus: consensus, mirror: mirror, changed: changed, clocks: base.clocks,
             logger: base.logger)
+        let paced = PacedClocks(base.clocks, mode: configuration.isAllInOne ? .forming : .normal)
         let context = CoordinatorContext(
             me: configuration.me.node, directory: configuration.directory, consensus: consensus,
-            mirror: mirror, follower: follower, pool: base.pool, clocks: base.clocks,
-            logger: base.logger)
+            mirror: mirror, follower: follower, pool: base.pool, clocks: paced, logger: base.logger)
         let services = serveRequests(context, proposal, keeper, changed)
         let heartbeats = Heartbeats(
             node: .of(configuration), pool: base.pool, follower: follower, logger: base.logger,
@@ -279,7 +283,7 @@ package final class Coordinator: Service {
             configuration: configuration, base: base, consensus: consensus, mirror: mirror,
             keeper: keeper, probes: probes, proposal: proposal, changed: changed,
             leadership: leadership, obstacles: obstacles, backlog: backlog, services: services,
-            context: context, lifecycle: lifecycle)
+            context: context, lifecycle: lifecycle, paced: paced)
         let stallChecks = configuration.eventLoops.flatMap {
             services.stalls?.start(duties.stallProbes(eventLoops: $0))
         }

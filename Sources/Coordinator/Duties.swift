@@ -23,16 +23,20 @@ struct Duties: Sendable {
     let services: CoordinatorServices
     let context: CoordinatorContext
     let lifecycle: LifecycleProgress
+    let paced: PacedClocks
 
     static let tickPause = Duration.milliseconds(250)
+    /// Shorter than the gap that ``NodeKeeper`` takes for a pause of the process.
+    private static let idleTickPause = Duration.seconds(1)
 
     func start(in group: inout ThrowingTaskGroup<Void, any Error>) {
         let mover = PartitionMover(
             consensus: consensus, mirror: mirror, nodes: keeper, obstacles: obstacles,
-            backlog: backlog, pool: base.pool, clocks: base.clocks, logger: base.logger)
+            backlog: backlog, pool: base.pool, clocks: paced, logger: base.logger,
+            isStandalone: configuration.isAllInOne && proposal.members.count == 1)
         let voters = VoterKeeper(
             consensus: consensus, mirror: mirror, probes: probes,
-            expectedCount: configuration.policy.expectedCount, clocks: base.clocks,
+            expectedCount: configuration.policy.expectedCount, clocks: paced,
             logger: base.logger)
         let mirrorKeeper = MirrorKeeper(
             mirror: mirror, nodes: keeper, changed: changed, leadership: leadership,
@@ -75,15 +79,32 @@ struct Duties: Sendable {
                 expiryMilliseconds: configuration.staleUploadsExpiryMilliseconds,
                 sweepAgeMilliseconds: configuration.sweepAgeMilliseconds),
             usage: UsageWorker(consensus: consensus, clocks: base.clocks, logger: base.logger),
-            clocks: base.clocks, logger: base.logger)
+            clocks: paced, logger: base.logger)
     }
 
     private func tick() async throws {
+        var pace = Pace(now: base.clocks.monotonic)
         while !Task.isCancelled {
-            try await base.clocks.tick(every: Self.tickPause)
+            if paced.mode == .idle {
+                try await base.clocks.tick(every: Self.idleTickPause)
+            } else {
+                try await paced.tick(every: Self.tickPause)
+            }
             await keeper.tick()
             await initialize()
+            if configuration.isAllInOne { adjust(&pace) }
         }
+    }
+
+    private func adjust(_ pace: inout Pace) {
+        let state = mirror.state
+        let isSoleFounder = proposal.members.map(\.node) == [configuration.me.node]
+        let mode = pace.mode(
+            isAlone: state.cluster == nil ? isSoleFounder : state.isOneProcess,
+            hasMap: state.partitions.first?.nodes.isEmpty == false,
+            changeCount: leadership.appliedCount &+ changed.generation, now: base.clocks.monotonic)
+        if mode == .idle, paced.mode != .idle { base.becameIdle() }
+        paced.update(mode)
     }
 
     /// The first leader of a new cluster writes down what its founders have agreed on. Once: the
@@ -134,6 +155,7 @@ final class LeadershipRelay: ConsensusObserver {
     let wakeUps: AsyncStream<Void>
     private let continuation: AsyncStream<Void>.Continuation
     private let pending = Mutex(Pending())
+    private let batches = Atomic<UInt64>(0)
 
     init() {
         (wakeUps, continuation) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
@@ -156,7 +178,11 @@ final class LeadershipRelay: ConsensusObserver {
         }
     }
 
+    /// Rises whenever any range applies entries.
+    var appliedCount: UInt64 { batches.load(ordering: .relaxed) }
+
     func applied(_ range: RangeID, index: UInt64) {
+        batches.wrappingAdd(1, ordering: .relaxed)
         if range == .system { readAgain() }
     }
 

@@ -2,7 +2,8 @@ extension Setting {
     /// One sentence for `--help` and docs/reference/configuration.md.
     package var summary: String {
         switch self {
-        case .nodeType: "The node's role: coordinator, storage or gateway. Required."
+        case .nodeType:
+            "coordinator, storage, gateway, or all for the three in one process. Required."
         case .nodeID: "The node name, unique among live nodes. Default: the host name."
         case .listenAddress: "Address and port to listen on."
         case .advertiseAddress:
@@ -34,8 +35,9 @@ extension Setting {
             "The heartbeat timeout of the Auto Scaling hook dst-terminating, 30s to 2h. A drain "
                 + "may last 100 times as long, and at most 48 hours."
         case .capacity:
-            "Disk space the node may use: gigabytes (10^9 bytes), or a size such as 500GiB or "
-                + "1.5TB. Required for storage nodes, ignored by other roles."
+            "Disk space the node may use: gigabytes (10^9 bytes), a size such as 500GiB or "
+                + "1.5TB, or auto to follow the disk. Required for storage nodes, auto by default "
+                + "with NODE_TYPE=all, ignored by other roles."
         case .zone:
             "Failure domain; copies are spread across zones. auto: read the zone from the cloud's "
                 + "metadata service at startup."

@@ -5,6 +5,8 @@ import Raft
 package enum RaftLogLimits {
     /// Size of a segment file; a segment is preallocated, so appending to it cannot fill the disk.
     package static let segmentBytes = 64 << 20
+    /// The smallest segment that a node uses: it still holds the largest command.
+    package static let smallDiskSegmentBytes = (4 << 20) + (64 << 10)
     /// A segment cannot be smaller; tests use small ones.
     package static let segmentBytesMin = 16 << 10
     /// A segment cannot be larger: positions in it are 32-bit.
@@ -25,21 +27,24 @@ package enum RaftLogLimits {
         precondition(segmentBytes <= segmentBytesMax, "the usual segment is allowed")
         precondition(segmentBytes % RecordHeader.alignment == 0, "records are aligned")
         precondition(
-            itemBytesMax(segmentBytes: segmentBytes) >= RaftLimits.commandBytesMax + 64,
+            itemBytesMax(segmentBytes: smallDiskSegmentBytes) >= RaftLimits.commandBytesMax + 64,
             "every command fits a segment")
         precondition(
             reserveBytes(segmentBytes: segmentBytesMin) * 2 <= segmentBytesMin,
             "entries have room in any segment")
         precondition(
-            reserveBytes(segmentBytes: segmentBytes) >= groupCountMax * markRecordBytesMax,
+            reserveBytes(segmentBytes: smallDiskSegmentBytes) >= groupCountMax * markRecordBytesMax,
             "every group can say on a full disk what it needs no more")
         precondition(
-            groupCountMax * stateBytesMax < segmentBytes / 2, "the groups' states fit a segment")
+            groupCountMax * stateBytesMax < smallDiskSegmentBytes / 2,
+            "the groups' states fit a segment")
     }
 
     /// The tail of a segment that entries leave free, so that marks, which free other segments, can
     /// be written when the disk has no room for another segment.
-    static func reserveBytes(segmentBytes: Int) -> Int { max(4 << 10, segmentBytes / 256) }
+    static func reserveBytes(segmentBytes: Int) -> Int {
+        max(segmentBytes < smallDiskSegmentBytes ? 4 << 10 : 256 << 10, segmentBytes / 256)
+    }
 
     /// A record with the mark of one group, its membership as large as can be.
     private static var markRecordBytesMax: Int {

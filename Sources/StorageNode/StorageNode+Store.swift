@@ -12,7 +12,8 @@ extension StorageNode {
     func open(after fileDamage: String?) async throws -> ChunkStore {
         let store = try await ChunkStore.open(
             directory: configuration.directory + "/chunks",
-            capacityBytes: configuration.capacityBytes, name: configuration.label,
+            capacityBytes: configuration.capacityBytes, keptFreeBytes: configuration.keptFreeBytes,
+            name: configuration.label,
             clocks: base.clocks, simulated: configuration.simulatedStore)
         if let fileDamage { await store.noteDamage(fileDamage) }
         do {

@@ -19,7 +19,10 @@ package final class StorageNode: Service {
         package var zone: String
         package var version: String
         package var directory: String
-        package var capacityBytes: Int
+        /// `nil`: it follows the disk.
+        package var capacityBytes: Int?
+        /// Free space that chunks leave to a coordinator on the same file system.
+        package var keptFreeBytes = 0
         /// How long chunks stay after their partition has moved away.
         package var strayGraceMilliseconds: UInt64 = 60_000
         /// SWEEP_AGE: how often this node sweeps. How old chunks must be is for the ranges to say.
@@ -35,7 +38,7 @@ package final class StorageNode: Service {
 
         package init(
             node: NodeID, label: String, address: String, zone: String, version: String,
-            directory: String, capacityBytes: Int
+            directory: String, capacityBytes: Int?
         ) {
             self.node = node
             self.label = label
@@ -97,6 +100,7 @@ package final class StorageNode: Service {
     let saveFailure = Mutex<String?>(nil)
     let damageCount = ChunkCount()
     private let heartbeats = Mutex<Heartbeats?>(nil)
+    private let capacity = Mutex(AdvertisedCapacity())
     private let departure = Mutex<String?>(nil)
     private let announcement: DepartureNote
     let swept = ChunkCount()
@@ -218,7 +222,9 @@ package final class StorageNode: Service {
     package func run() async throws {
         do {
             let store = try await open(after: nil)
-            try DiskRoom.check(store.usage, path: configuration.directory)
+            try DiskRoom.check(
+                store.usage, path: configuration.directory,
+                isAutomatic: configuration.capacityBytes == nil, isMember: base.cluster != nil)
             if let problem = DiskRoom.problem(store.usage) { base.logger.warning("\(problem)") }
             try await diskMark.load()
             try await scrubProgress.load()
@@ -310,6 +316,12 @@ package final class StorageNode: Service {
         let usage = store?.usage ?? reopening?.usage
         let isDeparting = departure.withLock { $0 != nil }
         var report = Heartbeats.Report()
+        report.capacityBytes = capacity.withLock { capacity in
+            if let usage {
+                capacity.update(measured: usage.capacityBytes, now: base.clocks.monotonic)
+            }
+            return capacity.bytes.map { UInt64($0) }
+        }
         report.usedBytes = UInt64(usage?.usedBytes ?? 0)
         report.freeBytes = UInt64(usage?.freeBytes ?? 0)
         report.fileSystemFreeBytes = store.map { UInt64(clamping: $0.fileSystemFreeBytes) }
@@ -348,7 +360,6 @@ extension ProtoNode {
             $0.role = .storage
             $0.address = configuration.address
             $0.zone = configuration.zone
-            $0.capacityBytes = UInt64(configuration.capacityBytes)
             $0.membership = .member
             $0.version = configuration.version
             $0.rules = UInt32(configuration.featureVersion)

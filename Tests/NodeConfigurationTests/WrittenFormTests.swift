@@ -80,6 +80,12 @@ private func utf16(_ text: String) -> [UInt8] {
         #expect(try load(["CAPACITY_GB": text]).configuration.capacityBytes == bytes)
     }
 
+    @Test(arguments: ["auto", " AUTO "])
+    func `an automatic capacity has no size`(text: String) throws {
+        #expect(try load(["CAPACITY_GB": text]).configuration.capacityBytes == nil)
+        #expect(try problems(["CAPACITY_GB": "automatic"]).first?.contains("or auto") == true)
+    }
+
     @Test func `every size, duration, level and list setting takes the common forms`() throws {
         let configuration = try load([
             "GATEWAY_MEMORY": "0.5Gi", "REPAIR_DELAY": "1h30m", "GARBAGE_GRACE": "90 min",

@@ -44,7 +44,7 @@ def build(name, directory):
 class Disk:
     """The directory of one process, and what is remembered about it beside it."""
 
-    CONTROLS = ("sync_errors", "full", "sync_delay_ms", "unused")
+    CONTROLS = ("sync_errors", "full", "sync_delay_ms", "kill_at_sync")
     COUNTS = ("failed_syncs", "refused_writes", "slow_syncs", "syncs")
 
     def __init__(self, root, state, lie=""):
@@ -67,7 +67,7 @@ class Disk:
             struct.pack_into("<q", self._control, 8 * self.CONTROLS.index(name), value)
 
     def mend(self):
-        self.set(sync_errors=0, full=0, sync_delay_ms=0)
+        self.set(sync_errors=0, full=0, sync_delay_ms=0, kill_at_sync=0)
 
     def count(self, name):
         return struct.unpack_from("<q", self._control, 32 + 8 * self.COUNTS.index(name))[0]

@@ -24,6 +24,7 @@
 #include <fnmatch.h>
 #include <limits.h>
 #include <pthread.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -44,7 +45,7 @@ struct control {
     int64_t sync_errors;    // so many syncs fail with EIO; -1: all
     int64_t full;           // 1: nothing grows; 2: no byte can be written
     int64_t sync_delay_ms;  // each sync takes so much longer
-    int64_t unused;
+    int64_t kill_at_sync;   // the process is killed before the sync with this number; 0: never
     _Atomic int64_t failed_syncs, refused_writes, slow_syncs, syncs;
 };
 
@@ -466,7 +467,7 @@ static int fails(int64_t *left) {
 static int sync_file(int file, int (*sync)(int)) {
     struct tracked *entry = of_file(file);
     if (!entry) return sync(file);
-    my.control->syncs++;
+    if (++my.control->syncs == my.control->kill_at_sync) raise(SIGKILL);
     if (entry->lies) return 0;
     pthread_mutex_lock(&entry->lock);
     int64_t mark = entry->end, emptied = entry->emptied;

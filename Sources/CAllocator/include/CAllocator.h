@@ -5,3 +5,6 @@
 /// they are freed, and every page of the next buffer then faults. Call before threads start. Does
 /// nothing with another allocator.
 void dst_allocator_configure(void);
+
+/// Returns free pages of the heap to the kernel. Does nothing with another allocator.
+void dst_allocator_trim(void);

@@ -34,7 +34,7 @@ package enum RaftHostError: Error, Equatable, Sendable, CustomStringConvertible 
         case .damaged(let range, let what): "\(range) is damaged: \(what)"
         case .log(.full):
             "the Raft log can't be opened: its disk has no free space for another segment of "
-                + "\(RaftLogLimits.segmentBytes >> 20) MiB: free up space and restart the node"
+                + "up to \(RaftLogLimits.segmentBytes >> 20) MiB: free up space and restart the node"
         case .log(let error): "the Raft log can't be opened: \(error)"
         case .catalogue(let range, .unknownRules(_, let found, let known)):
             "the catalogue of \(range) uses feature version \(found), and this binary "

@@ -37,6 +37,11 @@ final class HostLoop {
     private let tickMilliseconds: UInt64
     private let maintenanceTicks: UInt64
     private let isBalancing: Bool
+    private let hasSmallReserve: Bool
+    private let slowsDownAlone: Bool
+    /// Ticks that the pending timer stands for.
+    private var tickStride: UInt64 = 1
+    private var freeSpaceDueAt: UInt64 = 0
     private var lastTick: MonotonicTime
     private var isEnded = false
     private var pin: RangeID?
@@ -62,10 +67,13 @@ final class HostLoop {
 
     init(
         me: NodeID, groups: [GroupRunner], tickMilliseconds: UInt64,
-        maintenanceMilliseconds: UInt64, isBalancing: Bool, in around: Surroundings
+        maintenanceMilliseconds: UInt64, isBalancing: Bool, hasSmallReserve: Bool,
+        slowsDownAlone: Bool, in around: Surroundings
     ) {
         self.me = me
         self.isBalancing = isBalancing
+        self.hasSmallReserve = hasSmallReserve
+        self.slowsDownAlone = slowsDownAlone
         self.maintenanceTicks = max(1, maintenanceMilliseconds / tickMilliseconds)
         self.groups = groups
         self.tickMilliseconds = tickMilliseconds
@@ -105,8 +113,20 @@ final class HostLoop {
         }
     }
 
+    /// There are no heartbeats to send and no elections to time.
+    private var leadsAlone: Bool {
+        groups.allSatisfy { group in
+            group.look {
+                $0.isLeader && $0.membership.voters.count + $0.membership.learners.count == 1
+            }
+        }
+    }
+
     private func schedule(_ ticker: Ticker) {
-        let deadline = eventLoop.now + .milliseconds(Int64(tickMilliseconds))
+        let untilMaintenance = maintenanceTicks - tickCount % maintenanceTicks
+        let isSlow = slowsDownAlone && !roomWait.isWaiting && leadsAlone
+        tickStride = isSlow ? min(RaftHostLimits.soleMemberTicks, untilMaintenance) : 1
+        let deadline = eventLoop.now + .milliseconds(Int64(tickMilliseconds * tickStride))
         do {
             ticks = try eventLoop.scheduleCallback(at: deadline, handler: ticker)
         } catch {
@@ -133,7 +153,7 @@ final class HostLoop {
         var effects = HostEffects()
         tickGroups(now: now)
         for group in groups { group.releaseProposals() }
-        tickCount += 1
+        tickCount += tickStride
         let deadline = eventLoop.now
         for group in groups { group.expire(now: deadline, &effects) }
         for group in groups { group.applyBacklog() }
@@ -159,9 +179,14 @@ final class HostLoop {
         }
     }
 
+    private func measureFreeSpace(now: MonotonicTime) {
+        freeSpaceDueAt = now.milliseconds + RaftHostLimits.freeSpaceMilliseconds
+        _ = readers.offer { [room, counters] in counters.set(room.left) }
+    }
+
     /// About every second.
     private func maintain(now: MonotonicTime) {
-        _ = readers.offer { [room, counters] in counters.set(room.left) }
+        measureFreeSpace(now: now)
         _ = readers.offer { [inbox, handles = groups.map(\.handle)] in
             for handle in handles where !handle.lane.health.isSuspended {
                 do throws(CatalogueError) { try handle.store.checkFileExists() } catch {
@@ -261,6 +286,13 @@ final class HostLoop {
         // Segments are few; a group pins only when there are more than usual.
         let isPinning = report.isFull || report.metrics.segmentCount > 3
         pin = isPinning ? report.pin?.range : nil
+        if hasSmallReserve {
+            if now.milliseconds >= freeSpaceDueAt { measureFreeSpace(now: now) }
+            // Small segments fill faster than maintenance releases them, one group at a time.
+            if report.metrics.segmentCount > segmentCount {
+                pin.flatMap(group)?.checkpointIfDue(isPinning: true, now: now)
+            }
+        }
         segmentCount = report.metrics.segmentCount
         isShortOfRoom = report.isShortOfRoom
         counters.add(report)

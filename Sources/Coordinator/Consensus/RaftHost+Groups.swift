@@ -11,11 +11,17 @@ extension RaftHost.Configuration {
     ///   - directory: Exists; the stores' own directory is made in it.
     ///   - seed: Of election time-outs.
     ///   - rules: What the program knows: another's, in simulations.
+    ///   - budget: `nil`: that of a large disk.
+    ///   - isAllInOne: The other roles share the disk and the process.
     /// - Throws: Where the directory can't be made.
     package init(
         me: NodeID, directory: String, proposal: FormationProposal, seed: UInt64,
-        rules: CatalogueRules = .current
+        rules: CatalogueRules = .current, budget: CatalogueBudget? = nil, isAllInOne: Bool = false
     ) throws {
+        let budget = budget ?? CatalogueBudget(diskBytes: nil)
+        let space: FileSpace =
+            budget.isReduced || isAllInOne
+            ? .returned(writeAheadBytesMax: budget.writeAheadBytesMax) : .kept
         let path = directory + "/catalogue"
         try FileManager.default.createDirectory(
             atPath: path, withIntermediateDirectories: true)
@@ -32,9 +38,13 @@ extension RaftHost.Configuration {
             let file = path + "/\(range).sqlite"
             groups.append(
                 Group(range: range, firstMembership: first, path: file) {
-                    try RangeStore.open(path: file, range: range, rules: rules)
+                    try RangeStore.open(path: file, range: range, rules: rules, space: space)
                 })
         }
         self.init(me: me, directory: directory, groups: groups, seed: seed)
+        segmentBytes = budget.segmentBytes
+        checkpoints = budget.checkpoints
+        hasSmallReserve = budget.isReduced
+        slowsDownAlone = isAllInOne
     }
 }

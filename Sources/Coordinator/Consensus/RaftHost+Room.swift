@@ -11,13 +11,19 @@ extension RaftHost {
 
     package func setCramped(_ freeBytes: [NodeID: UInt64]) { cramped.withLock { $0 = freeBytes } }
 
+    /// The free bytes of coordinators below their reserve. Heartbeats take a second to report
+    /// that, so a sole voter also uses its own measurement.
+    private func shortDisks(of voters: [NodeID]) -> [NodeID: UInt64] {
+        if voters.count == 1, let room, room.isShort { return [me: UInt64(room.freeBytes)] }
+        return cramped.withLock { $0 }
+    }
+
     /// Whether this node leads the group, and most of its voters have too little room for more
     /// objects.
     func isCramped(_ range: RangeID) -> Bool {
-        let cramped = cramped.withLock { $0 }
-        guard !cramped.isEmpty, let group = handles[range]?.state, group.isServing else {
-            return false
-        }
+        guard let group = handles[range]?.state, group.isServing else { return false }
+        let cramped = shortDisks(of: group.voters)
+        guard !cramped.isEmpty else { return false }
         let roomy = group.voters.count { cramped[$0] == nil }
         return roomy * 2 <= group.voters.count
     }
@@ -28,7 +34,7 @@ extension RaftHost {
     /// must have half of the reserve besides. Blocks.
     func hasRoomWithin(_ range: RangeID) -> Bool {
         guard let voters = handles[range]?.state.voters, let room else { return false }
-        let cramped = cramped.withLock { $0 }
+        let cramped = shortDisks(of: voters)
         let able = voters.count { (cramped[$0] ?? .max) >= UInt64(room.reservedBytes / 2) }
         guard able * 2 > voters.count else { return false }
         // A bucket takes next to nothing, and is of use if any range takes objects.

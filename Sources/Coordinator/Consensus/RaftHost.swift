@@ -63,6 +63,10 @@ package final class RaftHost: Sendable {
         /// For tests: instead of `raft-log/`.
         package var logDisk: (any LogDisk)?
         package var segmentBytes = RaftLogLimits.segmentBytes
+        /// Whether writes could use up the reserve between two rounds of maintenance.
+        var hasSmallReserve = false
+        /// Whether the timer runs less often while no group has another member.
+        var slowsDownAlone = false
         /// Bytes that the disk of `directory` has left; `nil` where it does not say. May block.
         package var freeBytes: @Sendable () -> Int?
 
@@ -348,6 +352,8 @@ extension RaftHost {
                 tickMilliseconds: max(1, settings.heartbeatMilliseconds / 2),
                 maintenanceMilliseconds: configuration.maintenanceMilliseconds,
                 isBalancing: configuration.isBalancing,
+                hasSmallReserve: configuration.hasSmallReserve,
+                slowsDownAlone: configuration.slowsDownAlone,
                 in: HostLoop.Surroundings(
                     eventLoop: parts.eventLoop, inbox: parts.inbox, log: parts.log,
                     room: configuration.room, readers: parts.readers, transport: transport,

@@ -64,6 +64,10 @@ package enum RaftHostLimits {
     /// How often a leader thinks of handing over for balance, and the pause after a failed try.
     package static let balanceMilliseconds: UInt64 = 15_000
     package static let maintenanceMilliseconds: UInt64 = 1_000
+    /// How often free space is measured during writes, where the reserve is small.
+    static let freeSpaceMilliseconds: UInt64 = 20
+    /// Ticks that the only member of all groups takes as one. Shorter than its read lease.
+    static let soleMemberTicks: UInt64 = 5
 
     /// Relations between limits. Run once at start-up and once in a test.
     package static func check() {

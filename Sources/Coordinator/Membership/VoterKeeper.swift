@@ -21,7 +21,12 @@ struct VoterKeeper: Sendable {
     /// Goes on until cancelled.
     func run() async throws {
         while !Task.isCancelled {
-            try await clocks.sleep(for: Self.pause)
+            // Probes count rounds as time, so a round may only vary while there is no peer.
+            if mirror.state.cluster != nil, mirror.state.isOneProcess {
+                try await clocks.tick(every: Self.pause)
+            } else {
+                try await clocks.sleep(for: Self.pause)
+            }
             await probes.probe(mirror.state)
             for range in consensus.ranges where consensus.isLeader(range) {
                 for _ in 0..<Self.stepsMax {

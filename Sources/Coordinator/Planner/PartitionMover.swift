@@ -23,6 +23,8 @@ struct PartitionMover: Sendable {
     let pool: WirePool
     let clocks: any Clocks
     let logger: Logger
+    /// The cluster was formed by one process with all roles, which expects no other storage node.
+    let isStandalone: Bool
 
     /// How long the set of storage nodes must stay the same before the first assignment.
     static let settleMilliseconds: UInt64 = 1_000
@@ -237,12 +239,15 @@ struct PartitionMover: Sendable {
                     return (node.id, DiskUse(entry.report))
                 })
         }
+        // The first map makes the gateway ready, so it follows the key ring and with that the
+        // feature version.
+        let isComplete = isStandalone && state.keyRing.hasCurrent
         return Situation(
             revision: state.revision, up: up,
             down: Set(storage.map(\.id).filter { entries[$0]?.state != .up }),
             full: queue.unable(now: now), disks: memory.disks,
             trials: queue.trials(now: now),
-            isSettled: now - memory.changedAt.milliseconds >= Self.settleMilliseconds)
+            isSettled: isComplete || now - memory.changedAt.milliseconds >= Self.settleMilliseconds)
     }
 
     /// Whether every storage node has told this leader how it does, or had the time to.

@@ -150,7 +150,8 @@ package struct CatalogueRebuild: Sendable {
         // First, because an interrupted run's files take up space.
         try directory.begin()
         // The node needs a log segment to start.
-        let needed = bytes + RaftLogLimits.segmentBytes + DataDirectory.freeBytesMin
+        let logBytes = CatalogueBudget(directory: directory.path).segmentBytes
+        let needed = bytes + logBytes + DataDirectory.freeBytesMin
         if let free = freeBytes(), free < needed {
             throw RebuildError.tooLittleSpace(
                 path: directory.path, neededBytes: needed, freeBytes: free)

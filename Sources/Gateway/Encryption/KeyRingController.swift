@@ -9,7 +9,9 @@ import Synchronization
 /// Proposes the changes of the key ring that ``KeyRingView`` finds due. Every gateway runs one, and
 /// the ring's generation lets only one of several concurrent changes succeed.
 final class KeyRingController: Sendable {
-    private static let startingPause = Duration.milliseconds(50)
+    private static let startingPause = Duration.milliseconds(20)
+    /// How long after the start a missing ring is expected at any moment.
+    private static let startingMilliseconds: UInt64 = 5_000
     private static let pause = Duration.milliseconds(500)
     private static let retryPause = Duration.seconds(1)
 
@@ -36,6 +38,7 @@ final class KeyRingController: Sendable {
 
     /// Goes on until cancelled.
     func run() async throws {
+        let startEnds = follower.clocks.monotonic.milliseconds + Self.startingMilliseconds
         while true {
             do {
                 if try await step() { continue }
@@ -46,7 +49,10 @@ final class KeyRingController: Sendable {
                     metadata: ["error": "\(error)"])
                 try await follower.clocks.sleep(for: Self.retryPause)
             }
-            try await follower.clocks.tick(every: check.isPending ? Self.startingPause : Self.pause)
+            let isStarting =
+                check.isPending
+                || follower.clocks.monotonic.milliseconds < startEnds && !check.loaded.view.exists
+            try await follower.clocks.tick(every: isStarting ? Self.startingPause : Self.pause)
         }
     }
 

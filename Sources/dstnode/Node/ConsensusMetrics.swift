@@ -22,7 +22,11 @@ final class ConsensusMetrics: Sendable {
     /// To be called once, when the node has opened its groups.
     func observe(_ host: RaftHost) {
         base.metrics.add { [self] in
-            Self.samples(of: host.metrics) + host.groupMetrics.flatMap(Self.samples)
+            // NODE_TYPE=all never had the deprecated names, which promtool rejects.
+            let own = Self.samples(of: host.metrics).filter {
+                base.shared == nil || !$0.name.contains("microseconds")
+            }
+            return own + host.groupMetrics.flatMap(Self.samples)
                 + replicas.withLock { $0 }
         }
         opened.continuation.yield(host)
@@ -45,7 +49,7 @@ final class ConsensusMetrics: Sendable {
                 }
             }
             replicas.withLock { $0 = samples }
-        } while (try? await base.clocks.sleep(for: Self.sampleInterval)) != nil
+        } while (try? await base.clocks.tick(every: Self.sampleInterval)) != nil
     }
 
     private static func samples(

@@ -70,8 +70,7 @@ private struct Opened: Equatable {
 
 private func open(_ disk: MemoryChunkDisk) throws -> Opened {
     let recovery = try Recovery(
-        disk: disk, indexPath: indexPath, capacityBytes: 64 << 20,
-        segmentBytes: ChunkImage.segmentBytes, tombstoneFileBytes: ChunkImage.tombstoneBytes,
+        disk: disk, indexPath: indexPath, tombstoneFileBytes: ChunkImage.tombstoneBytes,
         clocks: FuzzClocks())
     defer { try? recovery.index.close() }
     let sums = try recovery.index.count()

@@ -1,0 +1,163 @@
+"""One NODE_TYPE=all node on a small or shared volume: its capacity, and what works when it is full."""
+
+import itertools
+import os
+import shutil
+import subprocess
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from botocore.exceptions import ClientError
+
+from all_in_one import AllInOneCluster
+from cluster import wait_until
+from content import MIB, content
+
+GB = 10**9
+LARGE = content("large", 7 * MIB)
+INLINE = content("inline", 8000)
+BUCKET = "volume"
+
+
+class VolumeCase(unittest.TestCase):
+    """The volume is mounted in a mount namespace that ends with the test."""
+
+    def setUp(self):
+        if subprocess.run(["unshare", "--mount", "true"], check=False).returncode != 0:
+            self.skipTest("needs the right to mount a file system")
+        self.cluster = AllInOneCluster("volume", GARBAGE_GRACE="1s")
+        self.node = self.cluster.nodes[0]
+        self.mount_point = self.node.data.resolve()
+        self.mount_point.mkdir()
+        holder = self.enterContext(
+            subprocess.Popen(
+                ["unshare", "--mount", "sh", "-c", "echo && exec cat"],
+                stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+            )
+        )
+        self.addCleanup(self.cluster.close)
+        holder.stdout.readline()
+        self.inside = ["nsenter", "--mount", "--wd", f"--target={holder.pid}"]
+        self.disk = Path(f"/proc/{holder.pid}/root{self.mount_point}")
+        self.node.command = self.inside + self.node.command
+        self.node.environment["DATA_PATH"] = str(self.mount_point / "data")
+        self.client = self.cluster.s3(attempts=1)
+
+    def mount(self, *arguments):
+        subprocess.run([*self.inside, "mount", *arguments, self.mount_point], check=True)
+
+    def mount_ext4(self):
+        if not (shutil.which("mkfs.ext4") and os.access("/dev/loop-control", os.W_OK)):
+            self.skipTest("needs mkfs.ext4 and loop devices")
+        image = self.cluster.directory / "volume.img"
+        with image.open("wb") as file:
+            file.truncate(GB)
+        subprocess.run(["mkfs.ext4", "-q", image], check=True)
+        self.mount("-o", "loop", image)
+
+    def leave_free(self, free):
+        """Other software takes the rest of the volume."""
+        with (self.disk / "other").open("wb") as file:
+            os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(self.disk).free - free)
+
+    def start(self):
+        self.cluster.start()
+        self.client.create_bucket(Bucket=BUCKET)
+        wait_until("a healthy status", lambda: self.cluster.status_code() == 0)
+
+    def capacity(self):
+        return sum(node["capacityBytes"] for node in self.cluster.status()["nodes"])
+
+    def put(self, key, body):
+        """Whether it was stored. A refusal must say that the cluster is full."""
+        try:
+            self.client.put_object(Bucket=BUCKET, Key=key, Body=body)
+        except ClientError as error:
+            self.assertRegex(str(error), "SlowDown.*The cluster is full")
+            return False
+        return True
+
+    def fill(self, body):
+        """Writes until each of four clients is refused, and returns the stored keys."""
+
+        def write(client):
+            keys = (f"{len(body)}-{client}-{number}" for number in range(GB // len(body)))
+            return list(itertools.takewhile(lambda key: self.put(key, body), keys))
+
+        with ThreadPoolExecutor(4) as pool:
+            return [key for keys in pool.map(write, range(4)) for key in keys]
+
+    def check_full(self, keys, body):
+        """Restarts, reads and deletes work, and the deleted space takes objects of any size."""
+        self.assertGreater(shutil.disk_usage(self.disk).free, 32 * MIB)
+        self.node.kill()
+        self.cluster.start()
+        for key in (keys[0], keys[-1]):
+            self.assertEqual(self.client.get_object(Bucket=BUCKET, Key=key)["Body"].read(), body)
+        for first in range(0, len(keys), 1000):
+            objects = [{"Key": key} for key in keys[first : first + 1000]]
+            deleted = self.client.delete_objects(Bucket=BUCKET, Delete={"Objects": objects})
+            self.assertNotIn("Errors", deleted)
+        wait_until("writes succeed", lambda: self.put("a", LARGE) and self.put("b", INLINE), 120)
+        wait_until("a healthy status", lambda: self.cluster.status_code() == 0, 120)
+
+
+class SmallVolume(VolumeCase):
+    def test_large_objects(self):
+        """objects take most of a 1 GB ext4 volume, and leave the catalogue its reserve"""
+        self.mount_ext4()
+        self.start()
+        keys = self.fill(LARGE)
+        self.assertGreater(len(keys) * len(LARGE), 0.7 * GB)
+        self.assertGreater(shutil.disk_usage(self.disk).free, 65 * MIB)
+        self.assertIn("the cluster is full", self.cluster.dstnode("status").stdout)
+        backup = self.cluster.dstnode("backup", "create", "--to", self.cluster.directory / "backups")
+        self.assertEqual(backup.returncode, 0, backup.stderr)
+        self.check_full(keys, LARGE)
+
+
+class SharedVolume(VolumeCase):
+    def test_inline_objects(self):
+        """a volume that the catalogue has filled gets its space back"""
+        self.mount_ext4()
+        self.leave_free(270 * MIB)
+        self.start()
+        keys = self.fill(INLINE)
+        self.assertGreater(len(keys) * len(INLINE), 50 * MIB)
+        self.check_full(keys, INLINE)
+
+    def test_capacity_follows(self):
+        """the capacity follows other data and a larger volume, without a restart"""
+        self.mount("-t", "tmpfs", "-o", "size=512m", "tmpfs")
+        self.start()
+        self.assertAlmostEqual(self.capacity(), 410 * MIB, delta=40 * MIB)
+        self.leave_free(250 * MIB)
+        wait_until("a lower capacity", lambda: 140 * MIB < self.capacity() < 185 * MIB)
+        self.assertEqual(self.cluster.status_code(), 0)
+        self.mount("-o", "remount,size=4g")
+        wait_until("a higher capacity", lambda: self.capacity() > 3500 * MIB)
+        self.assertTrue(all(self.put(f"k{number}", LARGE) for number in range(40)))
+
+    def test_no_space_at_all(self):
+        """after other software has taken every byte, the node still starts, reads and deletes"""
+        self.mount("-t", "tmpfs", "-o", "size=300m", "tmpfs")
+        self.start()
+        self.assertTrue(self.put("old", LARGE))
+        self.assertEqual(self.node.terminate(), 0)
+        self.leave_free(0)
+        self.cluster.start()
+        self.assertEqual(self.client.get_object(Bucket=BUCKET, Key="old")["Body"].read(), LARGE)
+        wait_until("a refusal", lambda: not self.put("new", INLINE))
+        self.client.delete_object(Bucket=BUCKET, Key="old")
+        (self.disk / "other").unlink()
+        wait_until("writes succeed", lambda: self.put("new", LARGE))
+
+    def test_too_small(self):
+        self.mount("-t", "tmpfs", "-o", "size=100m", "tmpfs")
+        self.assertNotEqual(self.node.start().process.wait(60), 0)
+        self.assertIn("too little to start: free up space", self.node.tail(20))
+
+
+if __name__ == "__main__":
+    unittest.main()
