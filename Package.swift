@@ -176,6 +176,7 @@ let package = Package(
         module("Raft", ["Core", collections]),
         module("Placement", ["Core"]),
         module("S3", ["Core", crypto]),
+        module("Provisioning", ["Core", "S3", "AdminAPI"]),
         module(
             "Wire",
             [
@@ -203,8 +204,8 @@ let package = Package(
             "Gateway",
             [
                 "Core", "Messages", "AdminAPI", "Placement", "S3", "ClusterView", "Wire",
-                "Backup", "ObjectStore", "CConsole", hummingbirdCore, httpTypes, nioCore, nioPosix,
-                nioHTTP1, nioHTTPTypes, nioSSL, logging, metrics, lifecycle,
+                "Backup", "ObjectStore", "Provisioning", "CConsole", hummingbirdCore, httpTypes,
+                nioCore, nioPosix, nioHTTP1, nioHTTPTypes, nioSSL, logging, metrics, lifecycle,
             ]),
         module(
             "Coordinator",
@@ -227,7 +228,8 @@ let package = Package(
             ],
             swiftSettings: settings + (isTested || isFuzzed ? [] : [uncheckedAccess])),
         module(
-            "NodeConfiguration", ["Core", "Backup", "Cloud", "Wire", configuration, yams, logging]),
+            "NodeConfiguration",
+            ["Core", "Backup", "Cloud", "Provisioning", "Wire", configuration, yams, logging]),
 
         // 5: the program.
         .executableTarget(
@@ -280,6 +282,7 @@ let package = Package(
             ]),
         tests("Simulation", ["Simulation", "Core", "Messages", "Wire", grdb, nioCore]),
         tests("NodeConfiguration", ["NodeConfiguration", "Backup", "Core", "Wire", logging]),
+        tests("Provisioning", ["Provisioning", "NodeConfiguration", "AdminAPI", "S3"]),
         tests("Tidy", []),
         tests(
             "Node",
@@ -321,7 +324,7 @@ if isFuzzed {
 if isTested {
     let unoptimized: Set<String> = [
         "AdminAPI", "Backup", "Cloud", "Discovery", "Gateway", "NodeConfiguration",
-        "ObjectStoreModel", "S3", "dstnode",
+        "ObjectStoreModel", "Provisioning", "S3", "dstnode",
     ]
     for target in package.targets where unoptimized.contains(target.name) {
         target.swiftSettings?.append(.unsafeFlags(["-Onone"]))

@@ -91,7 +91,7 @@ struct YAMLDocument {
     }
 
     /// Never quotes the file, which may hold secrets.
-    private static func explain(_ error: any Error) -> (line: Int, text: String) {
+    static func explain(_ error: any Error) -> (line: Int, text: String) {
         switch error as? YamlError {
         case .scanner(let context, let problem, let mark, _):
             // The scanner notices most mistakes late; the context is where the token began.

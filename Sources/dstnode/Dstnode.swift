@@ -1,6 +1,7 @@
 import ArgumentParser
 import CAllocator
 import CSQLite
+import NodeConfiguration
 
 /// The one program: a node in any role, and the tools around a cluster.
 @main
@@ -10,9 +11,10 @@ struct Dstnode: AsyncParsableCommand {
         abstract: "A distributed, S3-compatible object store.",
         version: NodeBase.version,
         subcommands: [
-            StartCommand.self, ConfigCommand.self, StatusCommand.self, UserCommand.self,
+            StartCommand.self, ServerCommand.self,
+            ConfigCommand.self, StatusCommand.self, UserCommand.self,
             KeyCommand.self,
-            BucketCommand.self,
+            BucketCommand.self, ApplyCommand.self,
             PolicyCommand.self,
             TokenCommand.self, NodeCommand.self, DrainCommand.self, UpgradeCommand.self,
             BackupCommand.self, RestoreCommand.self, RecoverCommand.self, HoldCommand.self,
@@ -27,6 +29,7 @@ struct Dstnode: AsyncParsableCommand {
         FirstProcess.prepare()
         let code = dst_sqlite_count_no_memory()
         precondition(code == 0, "nothing has used SQLite yet")
-        await main(ProcessArguments.missedByRuntime)
+        let server = MinIOArguments.words(in: ProcessArguments.current)
+        await main(server.map { ["server"] + $0 } ?? ProcessArguments.missedByRuntime)
     }
 }

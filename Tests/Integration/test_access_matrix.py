@@ -181,7 +181,7 @@ ADMIN_OPERATIONS = """
     GET /users, POST /users, DELETE /users/{id}, POST /users/{id}/enable, POST /users/{id}/disable
     POST /users/{id}/keys
     GET /buckets, GET /buckets/{id}, PUT /buckets/{id}/quota
-    POST /policy/explain
+    POST /policy/explain, POST /provision, POST /provision/plan
     GET /tokens, POST /tokens, DELETE /tokens/{id}
     POST /nodes/{id}/drain, POST /nodes/{id}/undrain, POST /nodes/{id}/remove
     GET /upgrade, POST /upgrade/finalize

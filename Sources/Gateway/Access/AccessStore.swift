@@ -236,7 +236,7 @@ struct DocumentChange: Sendable {
         }
     }
 
-    fileprivate func command(on bucket: BucketAccess) -> ProtoChangeBucketDocuments {
+    func command(on bucket: BucketAccess) -> ProtoChangeBucketDocuments {
         .with {
             $0.bucket = bucket.info.id.rawValue
             $0.put = documents

@@ -7,6 +7,7 @@ import Logging
 import Messages
 import NIOCore
 import ObjectStore
+import Provisioning
 import S3
 
 /// The admin API: see ``AdminPaths``. Signed with the root key, or refused.
@@ -68,8 +69,10 @@ final class AdminApplication: Sendable {
             throw S3Error(.accessDenied, "The admin API takes the root key only.")
         }
         let head = exchange.head
+        let isFile = head.path.hasPrefix(AdminPaths.provision)
         let body = try await exchange.collect(
-            identity.proof, bytesMax: GatewayLimits.adminBodyBytesMax,
+            identity.proof,
+            bytesMax: isFile ? ProvisionSpec.jsonBytesMax : GatewayLimits.adminBodyBytesMax,
             tooLarge: .entityTooLarge)
         for route in routes {
             if let reply = try await route.reply(to: exchange, body: body) { return reply }

@@ -54,7 +54,8 @@ extension S3Error {
 extension AdminApplication {
     convenience init(
         _ context: AdminContext, keys: AccessKeys, backups: AdminBackups,
-        backupStarter: BackupStarter, traffic: TrafficCounters, keyRing: KeyRingController
+        backupStarter: BackupStarter, traffic: TrafficCounters, keyRing: KeyRingController,
+        provisioner: Provisioner
     ) {
         let follower = context.follower
         self.init(
@@ -79,6 +80,7 @@ extension AdminApplication {
                 AdminSettings(context), AdminEncryption(context: context, controller: keyRing),
                 AdminUsers(context: context, keys: keys), backupStarter,
                 AdminTraffic(context: context, counters: traffic),
+                AdminProvision(provisioner: provisioner),
             ])
     }
 }

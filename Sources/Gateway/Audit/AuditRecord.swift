@@ -44,6 +44,8 @@ struct AuditRecord {
     var reason: String?
     /// The key created for the user in ``AuditedRequest/resource``, or by an STS request.
     var createdKey: String?
+    /// What a provisioning step has set.
+    var settings: [String] = []
     var status = 0
     var result = Result(outcome: .success)
     /// The version is a delete marker.
@@ -122,6 +124,7 @@ struct AuditRecord {
         if let number = request.partNumber { line.add("partNumber", number) }
         if let resource = request.resource { line.add("resource", resource.utf8) }
         if let createdKey { line.add("createdAccessKey", createdKey.utf8) }
+        if !settings.isEmpty { line.add("settings", settings.joined(separator: ", ")) }
         if let path = request.path {
             line.add("path", path.utf8, bytesMax: AuditLimits.pathBytesMax)
         }

@@ -13,19 +13,21 @@ final class RefusalReporter: Sendable {
     private let keys: AccessKeys
     private let access: AccessStore
     private let audit: AuditLog?
+    private let provisioning: StartupProvisioning
     private let history = Mutex(RefusalHistory())
     /// The first accepted heartbeat since ``blocker`` was last `nil`.
     private let blockedSince = Mutex<MonotonicTime?>(nil)
 
     init(
         follower: ClusterFollower, keyCheck: EncryptionKeyCheck, keys: AccessKeys,
-        access: AccessStore, audit: AuditLog?
+        access: AccessStore, audit: AuditLog?, provisioning: StartupProvisioning
     ) {
         self.follower = follower
         self.keyCheck = keyCheck
         self.keys = keys
         self.access = access
         self.audit = audit
+        self.provisioning = provisioning
     }
 
     /// Read under the locks, so that recorded times never go back.
@@ -56,7 +58,7 @@ final class RefusalReporter: Sendable {
         {
             report.problems.append(blocker)
         }
-        report.problems += [audit?.problem, keys.problem].compactMap { $0 }
+        report.problems += [audit?.problem, keys.problem, provisioning.problem].compactMap { $0 }
         report.problems += recent.problems + access.unreadableDocuments.problems(in: state)
         report.notes += recent.notes
     }

@@ -1,6 +1,11 @@
 import Foundation
 
 extension SignedClient {
+    /// A body that is JSON already, and is sent as it is.
+    struct EncodedBody: Encodable {
+        let bytes: [UInt8]
+    }
+
     /// As ``json(_:_:body:as:)``, for a route that a gateway of release 0.1.0 does not have.
     func jsonOfNewRoute<Answer: Decodable>(
         _ method: String, _ path: String, body: (any Encodable)? = nil, as type: Answer.Type
@@ -20,7 +25,9 @@ extension SignedClient {
     func sendToNewRoute(
         _ method: String, _ path: String, body: (any Encodable)? = nil
     ) async throws -> Response {
-        let bytes = try body.map { Array(try JSONEncoder().encode($0)) } ?? []
+        let bytes =
+            try (body as? EncodedBody)?.bytes ?? body.map { Array(try JSONEncoder().encode($0)) }
+            ?? []
         let response = try await send(method, path, body: bytes)
         if response.status == 405, response.text.contains("The admin API has no") {
             throw CommandFailure(

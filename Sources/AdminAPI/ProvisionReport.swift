@@ -1,0 +1,37 @@
+extension AdminPaths {
+    /// `POST` takes a provisioning file as JSON, applies it and returns a ``ProvisionReport``.
+    package static let provision = root + "/provision"
+
+    /// As ``provision``, but changes nothing.
+    package static let provisionPlan = root + "/provision/plan"
+}
+
+/// What provisioning has changed, or would change. It never holds a secret.
+package struct ProvisionReport: Codable, Sendable, Equatable {
+    package struct Change: Codable, Sendable, Equatable {
+        package enum Kind: String, Codable, Sendable { case user, bucket, key }
+        package enum Action: String, Codable, Sendable { case create, update }
+
+        package var action: Action
+        package var kind: Kind
+        package var name: String
+        /// Such as `versioning` or `secret`.
+        package var settings: [String]
+
+        package init(_ action: Action, _ kind: Kind, _ name: String, settings: [String] = []) {
+            self.action = action
+            self.kind = kind
+            self.name = name
+            self.settings = settings
+        }
+    }
+
+    package var isDryRun: Bool
+    package var changes: [Change] = []
+    /// Differences that are left as they are.
+    package var warnings: [String] = []
+    /// Differences that prevent all changes.
+    package var conflicts: [String] = []
+
+    package init(isDryRun: Bool) { self.isDryRun = isDryRun }
+}
