@@ -6,6 +6,12 @@ package struct ConfigurationSources: Sendable {
         package var hostName: String
         /// Of the interface that leads outside; `nil` where there is none.
         package var address: String?
+        /// The arguments of the node's `server` command; `nil` if it has another command.
+        package var serverArguments: [String]?
+        /// Whether this is a container of the dstorage image.
+        package var isImage = false
+        /// Whether a path outlasts that container.
+        package var isOnVolume: @Sendable (String) -> Bool = { _ in false }
 
         package init(hostName: String, address: String?) {
             self.hostName = hostName
@@ -28,6 +34,11 @@ package struct ConfigurationSources: Sendable {
         self.yamlPath = yamlPath
         self.machine = machine
     }
+
+    /// The normalized environment, with the settings that MinIO's command and variables stand for.
+    package var translatedEnvironment: [String: String] {
+        MinIOSettings(self, environment: SettingText.normalized(environment), yaml: [:]).environment
+    }
 }
 
 /// Where one value was found.
@@ -37,6 +48,8 @@ package enum Origin: Sendable, Equatable, CustomStringConvertible {
     case yaml(path: String, line: Int)
     /// A file that the service manager handed over.
     case credential(String)
+    /// MinIO's flag or variable, as messages name it.
+    case minio(String)
     case standard
     /// Worked out: from what.
     case derived(String)
@@ -49,16 +62,21 @@ package enum Origin: Sendable, Equatable, CustomStringConvertible {
         case .environment(let name): "environment \(name)"
         case .yaml(let path, let line): "\(path):\(line)"
         case .credential(let path): path
+        case .minio(let place): place
         case .standard: "default"
         case .derived(let from): "default: \(from)"
         }
+    }
+
+    var isMinIO: Bool {
+        if case .minio = self { true } else { false }
     }
 
     /// Stronger sources have the smaller rank.
     var rank: Int {
         switch self {
         case .flag: 0
-        case .environment: 1
+        case .environment, .minio: 1
         case .yaml: 2
         case .credential: 3
         case .standard, .derived: 4

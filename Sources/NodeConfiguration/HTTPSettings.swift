@@ -10,6 +10,8 @@ package struct HTTPSettings: Sendable, Equatable {
     package var trustedProxies: [IPRange] = []
     package var allowsCustomerKeysOverHTTP = false
     package var servesConsole = true
+    /// Only `NODE_TYPE=all` listens there.
+    package var consoleAddress: HostPort?
     package var metricsToken: Redacted<String>?
 
     private static let tokenBytesMax = 1024
@@ -31,6 +33,7 @@ package struct HTTPSettings: Sendable, Equatable {
         requiresTLS = isRequired
         allowsCustomerKeysOverHTTP = allowsCustomerKeys
         servesConsole = hasConsole
+        if hasConsole { consoleAddress = Self.readConsoleAddress(&reader) }
         if let chain, let key {
             certificate = CertificateFiles(chain: chain, key: key)
         } else if chain != nil {
@@ -60,6 +63,23 @@ package struct HTTPSettings: Sendable, Equatable {
         } catch {
             reader.refuse(.tlsCAFile, error.text, error.advice)
         }
+    }
+
+    private static func readConsoleAddress(_ reader: inout SettingReader) -> HostPort? {
+        guard reader.text(.consoleAddress) != nil else { return nil }
+        guard reader.values[.nodeType]?.text?.lowercased() == NodeType.all.rawValue else {
+            reader.warn(
+                .consoleAddress, "is ignored without NODE_TYPE=all",
+                "open /-/console/ at LISTEN_ADDRESS")
+            return nil
+        }
+        guard let address = reader.address(.consoleAddress, defaultPort: nil) else { return nil }
+        if address.port == reader.values[.listenAddress]?.text.flatMap({ HostPort($0) })?.port {
+            reader.refuse(
+                .consoleAddress, "has the same port as the S3 API",
+                "use another port, or remove it and open /-/console/")
+        }
+        return address
     }
 
     private static func readToken(_ reader: inout SettingReader) -> Redacted<String>? {

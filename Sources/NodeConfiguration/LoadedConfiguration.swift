@@ -12,6 +12,11 @@ package struct LoadedConfiguration: Sendable {
         values.contains { $0.setting == .advertiseAddress && $0.origin == .hostName }
     }
 
+    /// Whether the value comes from the command or variables of a MinIO service.
+    package func isFromMinIO(_ setting: Setting) -> Bool {
+        values.contains { $0.setting == setting && $0.origin.isMinIO }
+    }
+
     /// A table for people: name, value, origin. Secrets are redacted.
     package var report: String {
         let rows = values.map {

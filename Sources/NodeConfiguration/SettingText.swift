@@ -8,7 +8,10 @@ package enum SettingText {
     }
 
     /// Quotation marks are legal characters of these secrets.
-    private static let quotesAreLiteral = [Setting.rootSecretKey.name, "AWS_SECRET_ACCESS_KEY"]
+    private static let quotesAreLiteral = [
+        Setting.rootSecretKey.name, "AWS_SECRET_ACCESS_KEY", "MINIO_ROOT_PASSWORD",
+        "MINIO_SECRET_KEY",
+    ]
 
     /// The environment with names and values trimmed, and without empty variables: compose passes
     /// unset variables as empty ones. `docker run --env-file` keeps the quotation marks around a

@@ -26,17 +26,7 @@ enum FirstProcess {
     /// - Throws: ``MissingVolume`` where this is process 1 and the directory, or the nearest one
     ///   above it that exists, is on the root file system.
     static func checkVolume(_ path: String) throws(MissingVolume) {
-        guard isThis, let root = device(of: "/") else { return }
-        var place = path
-        while device(of: place) == nil, place != "/" {
-            place = URL(fileURLWithPath: place).deletingLastPathComponent().path
-        }
-        if device(of: place) == root { throw MissingVolume(path: path) }
-    }
-
-    private static func device(of path: String) -> UInt64? {
-        var status = stat()
-        return stat(path, &status) == 0 ? UInt64(status.st_dev) : nil
+        if isThis, !Container.isOnVolume(path) { throw MissingVolume(path: path) }
     }
 }
 

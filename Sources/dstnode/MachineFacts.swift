@@ -7,7 +7,11 @@ extension ConfigurationSources.Machine {
         var name = [CChar](repeating: 0, count: 256)
         let result = gethostname(&name, name.count - 1)
         let hostName = result == 0 ? text(of: name) : "localhost"
-        return Self(hostName: hostName, address: outwardAddress())
+        var machine = Self(hostName: hostName, address: outwardAddress())
+        machine.serverArguments = Container.serverArguments
+        machine.isImage = Container.isImage
+        machine.isOnVolume = Container.isOnVolume
+        return machine
     }
 
     /// The IPv4 address from which packets leave for other machines: a UDP socket is pointed at a

@@ -14,6 +14,9 @@ enum ProcessArguments {
         return parse(bytes)
     }
 
+    /// Without the name of the binary.
+    static var current: [String] { missedByRuntime ?? Array(CommandLine.arguments.dropFirst()) }
+
     private static let path = "/proc/self/cmdline"
 
     /// Each ends with a zero byte.

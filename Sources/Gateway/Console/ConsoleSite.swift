@@ -84,6 +84,16 @@ enum ConsoleSite {
             && (bytes.dropFirst(path.utf8.count).first ?? UInt8(ascii: "/")) == UInt8(ascii: "/")
     }
 
+    /// Leads a browser from `/`, or from a bookmark of MinIO's console, to this one. The location
+    /// is relative, so it survives remapped ports. `nil` for any other request.
+    static func redirect(onConsolePort head: S3RequestHead) -> Reply? {
+        guard ["/", "/login", "/browser"].contains(head.path), head.query.isEmpty,
+            head.method == "GET" || head.method == "HEAD",
+            head.headers["authorization"]?.hasPrefix("AWS") != true
+        else { return nil }
+        return Reply(302, fields: [.location: path + "/"])
+    }
+
     /// For a request whose path it ``serves(_:)``.
     ///
     /// Nothing below `/-/console/` may redirect: browsers ignore a policy's paths after a redirect.

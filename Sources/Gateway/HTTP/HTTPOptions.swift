@@ -9,6 +9,10 @@ package struct HTTPOptions: Sendable {
     package var trustedProxies: [IPRange] = []
     /// `METRICS_TOKEN`; `nil`: `/metrics` is open.
     package var metricsToken: BearerToken?
+    /// Of `CONSOLE_ADDRESS`.
+    package var consolePort: Int?
+    /// `/minio/health/live` fails until the node has been ready: compose files start clients on it.
+    package var isLiveOnlyOnceReady = false
 
     package init() {}
 }

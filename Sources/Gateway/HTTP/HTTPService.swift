@@ -28,6 +28,7 @@ package final class HTTPService: Sendable {
     }
 
     private let endpoints: NodeEndpoints
+    private let minioProbes: MinIOProbes
     private let application: (any HTTPApplication)?
     private let options: HTTPOptions
     private let clocks: any Clocks
@@ -50,6 +51,7 @@ package final class HTTPService: Sendable {
         clocks: any Clocks
     ) {
         self.endpoints = endpoints
+        minioProbes = MinIOProbes(endpoints, options: options)
         self.application = application
         self.options = options
         self.logger = logger
@@ -93,7 +95,7 @@ package final class HTTPService: Sendable {
         let id = ObjectIdentifier(channel)
         let port = channel.localAddress?.port
         let isAdded = state.withLock { state in
-            state.port = port ?? state.port
+            if port != options.consolePort { state.port = port ?? state.port }
             if !state.isStopping { state.channels[id] = channel }
             return !state.isStopping
         }
@@ -122,6 +124,13 @@ package final class HTTPService: Sendable {
                 await endpoints.reply(to: head, metricsToken: options.metricsToken)
             }
             try await exchange.send(reply)
+        } else if MinIOProbes.serves(head), application?.isBucketHost(head) != true {
+            let reply = await offEventLoop { await minioProbes.reply(to: head) }
+            try await exchange.send(reply)
+        } else if let port = options.consolePort, channel.localAddress?.port == port,
+            let redirect = ConsoleSite.redirect(onConsolePort: head)
+        {
+            try await exchange.send(redirect)
         } else if let application {
             try await application.respond(to: exchange)
         } else {

@@ -1,0 +1,80 @@
+import Foundation
+
+/// The data directory of a MinIO service, and its buckets.
+extension MinIOSettings {
+    private static let ownPath = "/var/lib/dstorage"
+    /// The directories that the image prepares for a volume.
+    private static let usualPaths = [
+        ownPath, "/bitnami/minio/data", "/data", "/export", "/minio_data", "/mnt/data", "/storage",
+    ]
+
+    mutating func translateDataPath(isBitnami: Bool) {
+        guard arguments?.problems.isEmpty != false else { return }
+        let machine = sources.machine
+        let volumes = machine.isImage ? Self.usualPaths.filter(machine.isOnVolume) : []
+        // As in MinIO, the variable wins over the arguments.
+        let variable = take("VOLUMES") ?? (arguments == nil ? take("DATA_DIR") : nil)
+        let paths = variable?.text.listItems ?? arguments?.directories ?? []
+        let place = variable?.place ?? "server"
+        if paths.count > 1 || paths.contains(where: { $0.contains("{") || $0.contains("://") }) {
+            refuse(
+                place, "'\(paths.joined(separator: " "))' names several drives or servers",
+                "give one directory; for redundancy, add nodes as in docs/operate/grow.md")
+        } else if let path = paths.first.map(absolute) {
+            map(.dataPath, (path, place))
+            if let volume = volumes.first, !machine.isOnVolume(path) {
+                refuse(
+                    place, "\(path) is outside the volume at \(volume)",
+                    "name that directory, or mount the volume at \(path)")
+            }
+        } else if isSet(.dataPath) {
+            return
+        } else if arguments != nil {
+            refuse(place, "has no directory", "give one, as in `server /data`")
+        } else if isBitnami, volumes.count > 1, volumes[0] != Self.ownPath {
+            refuse(
+                "DATA_PATH", "is not set, and \(volumes.joined(separator: " and ")) are volumes",
+                "set it to the one for the data")
+        } else if isBitnami {
+            let path = volumes.first ?? "/bitnami/minio/data"
+            set(Setting.dataPath.name, (path, "default of a MinIO service"))
+        }
+    }
+
+    /// MinIO's image works in `/`, so `server data` means `/data` there.
+    func absolute(_ path: String) -> String {
+        var base = path.hasPrefix("/") ? "" : FileManager.default.currentDirectoryPath
+        if sources.machine.isImage, base == Self.ownPath { base = "" }
+        return "/"
+            + "\(base)/\(path)".split(separator: "/").filter { $0 != "." }
+            .joined(separator: "/")
+    }
+
+    /// Adds to `DEFAULT_BUCKETS`.
+    mutating func translateBuckets() {
+        func entries(_ text: String?) -> [String] {
+            text?.replacing(";", with: ",").listItems ?? []
+        }
+        let variable = take("DEFAULT_BUCKETS")
+        let given = entries(own(.defaultBuckets))
+        var added = entries(variable?.text).filter { !given.contains($0) }
+        var places = variable.map { [$0.place] } ?? []
+        if let variable, added.contains(where: { $0.hasSuffix(":public") }) {
+            warn(
+                variable.place, ":public allows anonymous downloads, but no uploads as in MinIO",
+                "write :download, or allow uploads with a bucket policy")
+        }
+        if arguments != nil, origins[Setting.dataPath.name] != nil || isSet(.dataPath),
+            let path = own(.dataPath)
+        {
+            let named = (given + added).map { String($0.prefix { $0 != ":" }) }
+            let directories = BucketDirectories.names(in: path).filter { !named.contains($0) }
+            added += directories
+            if !directories.isEmpty { places.append("the empty directories in \(path)") }
+        }
+        guard !added.isEmpty else { return }
+        set(
+            Setting.defaultBuckets.name,
+            ((given + added).joined(separator: ","), places.joined(separator: " and ")))
+    }
+}

@@ -1,0 +1,172 @@
+import Core
+import Foundation
+
+/// Translates the command and variables of a MinIO service into variables of a node that runs all
+/// roles. A single-role node ignores them: it may share its environment with a MinIO.
+struct MinIOSettings {
+    /// The given environment with the translated variables.
+    private(set) var environment: [String: String]
+    /// Of each translated variable, by name.
+    private(set) var origins: [String: Origin] = [:]
+    private(set) var problems: [ConfigurationProblem] = []
+    private(set) var warnings: [ConfigurationProblem] = []
+
+    /// A value, and its place as messages name it.
+    typealias Given = (text: String, place: String)
+
+    /// `nil` unless the command is `server`.
+    let arguments: MinIOArguments?
+    let sources: ConfigurationSources
+    private let yaml: [String: String]
+    private var unread: [String]
+
+    /// - Parameter environment: That of `sources`, normalized.
+    init(_ sources: ConfigurationSources, environment: [String: String], yaml: [String: String]) {
+        self.sources = sources
+        self.environment = environment
+        self.yaml = yaml
+        arguments = sources.machine.serverArguments.map(MinIOArguments.init)
+        unread = MinIOVariables.names(in: environment)
+        guard arguments != nil || !unread.isEmpty else { return }
+        let type =
+            own(.nodeType) ?? (arguments == nil ? environment[NodeType.defaultVariable] : "all")
+        guard type?.lowercased() == "all" else {
+            if arguments != nil {
+                refuse("server", "runs all roles, but NODE_TYPE differs", "use `dstnode start`")
+            } else {
+                warn(
+                    "environment \(unread.joined(separator: ", "))", "ignored",
+                    "only a node with NODE_TYPE=all reads MinIO's variables")
+            }
+            return
+        }
+        translate()
+    }
+
+    private mutating func translate() {
+        problems += arguments?.problems ?? []
+        let hasRootKey = translateRootKey()
+        // Bitnami's image runs without a command, and has defaults of its own.
+        let isBitnami =
+            hasRootKey && arguments == nil && sources.machine.isImage
+        if arguments != nil { set(Setting.nodeType.name, ("all", "server")) }
+        if let json = flag("json") { set(Setting.logFormat.name, ("json", json.place)) }
+        map(.s3Region, take("SITE_REGION", "REGION", "REGION_NAME"))
+        map(.s3Domain, take("DOMAIN"))
+        map(.console, take("BROWSER"))
+        translateAddresses(isBitnami: isBitnami)
+        translateCertificates()
+        translateDataPath(isBitnami: isBitnami)
+        translateBuckets()
+        for name in unread {
+            let refusal = MinIOVariables.refusal(
+                of: name, in: environment, hasMetricsToken: isSet(.metricsToken))
+            if let refusal {
+                refuse("environment \(name)", refusal.text, refusal.advice)
+            } else {
+                warn("environment \(name)", "is ignored", MinIOVariables.advice(for: name))
+            }
+        }
+    }
+
+    private mutating func translateAddresses(isBitnami: Bool) {
+        translateAddress(
+            .listenAddress, flag: "address", take("ADDRESS", "API_PORT_NUMBER", "PORT_NUMBER"))
+        translateAddress(
+            .consoleAddress, flag: "console-address",
+            take("CONSOLE_ADDRESS", "CONSOLE_PORT_NUMBER"))
+        if isBitnami, !isSet(.nodeType), !isSet(.consoleAddress), !isSet(.listenAddress) {
+            set(Setting.consoleAddress.name, ("0.0.0.0:9001", "default of a MinIO service"))
+        }
+    }
+
+    private mutating func translateAddress(
+        _ setting: Setting, flag name: String, _ variable: Given?
+    ) {
+        guard var address = flag(name) ?? variable else { return }
+        if Int(address.text) != nil { address.text = ":" + address.text }
+        // MinIO picks a free port, which no client can depend on.
+        if setting == .consoleAddress, address.text.hasSuffix(":0") { return }
+        if address.text.hasPrefix(":") { address.text = "0.0.0.0" + address.text }
+        if flag(name) == nil { map(setting, address) } else { set(setting.name, address) }
+    }
+
+    /// With a certificate, MinIO serves only HTTPS.
+    private mutating func translateCertificates() {
+        var directory = flag("certs-dir")
+        if let scheme = take("SCHEME"), scheme.text.lowercased() != "http" {
+            if isSet(.tlsCertFile) { return requireTLS(scheme.place) }
+            directory = directory ?? take("CERTS_DIR") ?? ("/certs", scheme.place)
+        }
+        if directory == nil, arguments != nil, !isSet(.tlsCertFile) {
+            let home = sources.machine.isImage ? "/root" : environment["HOME"]
+            let parent = flag("config-dir")?.text ?? home.map { $0 + "/.minio" }
+            // A mounted directory that this user cannot search may hold a certificate too.
+            if let parent, access(parent, F_OK) == 0,
+                access(parent + "/certs/public.crt", F_OK) == 0 || errno == EACCES
+            {
+                directory = (parent + "/certs", "MinIO's certificate directory")
+            }
+        }
+        guard let directory else { return }
+        map(.tlsCertFile, (absolute(directory.text) + "/public.crt", directory.place))
+        map(.tlsKeyFile, (absolute(directory.text) + "/private.key", directory.place))
+        requireTLS(directory.place)
+    }
+
+    private mutating func requireTLS(_ place: String) {
+        if own(.tlsRequired) == nil { set(Setting.tlsRequired.name, ("true", place)) }
+    }
+
+    // MARK: Reading and recording
+
+    /// The text that the node's own flags, variables or file give for a setting.
+    func own(_ setting: Setting) -> String? { own(key: setting.key) }
+
+    func own(key: String) -> String? {
+        [sources.flags[key], environment[key.uppercased()], yaml[key]]
+            .compactMap { $0?.trimmed }.first { !$0.isEmpty }
+    }
+
+    /// A default value does not count: the image sets some as variables.
+    func isSet(_ setting: Setting) -> Bool {
+        own(setting).map { $0 != setting.defaultText } ?? (own(key: setting.fileKey) != nil)
+    }
+
+    private func flag(_ name: String) -> Given? {
+        arguments?.flags[name].map { ($0, "flag --\(name)") }
+    }
+
+    /// The first of these variables that is set. The names lack the prefix.
+    mutating func take(_ names: String...) -> Given? {
+        for name in names.map({ MinIOVariables.prefix + $0 }) {
+            guard let text = environment[name] else { continue }
+            unread.removeAll { $0 == name }
+            return (text, "environment \(name)")
+        }
+        return nil
+    }
+
+    /// Gives a setting its value, and refuses if it has a different one.
+    mutating func map(_ setting: Setting, _ given: Given?) {
+        guard let given else { return }
+        if !isSet(setting) { return set(setting.name, given) }
+        let areBothOff = MinIOVariables.isOff(given.text) && MinIOVariables.isOff(own(setting))
+        if own(setting) != given.text, !areBothOff {
+            refuse(given.place, "conflicts with \(setting.name)", "keep one of them")
+        }
+    }
+
+    mutating func set(_ name: String, _ given: Given) {
+        environment[name] = given.text
+        origins[name] = .minio(given.place)
+    }
+
+    mutating func refuse(_ place: String, _ text: String, _ advice: String) {
+        problems.append(ConfigurationProblem(place: place, name: "", text: text, advice: advice))
+    }
+
+    mutating func warn(_ place: String, _ text: String, _ advice: String) {
+        warnings.append(ConfigurationProblem(place: place, name: "", text: text, advice: advice))
+    }
+}

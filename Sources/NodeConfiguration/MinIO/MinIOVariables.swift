@@ -1,0 +1,81 @@
+/// Classifies the `MINIO_` variables that have no equivalent setting.
+enum MinIOVariables {
+    static let prefix = "MINIO_"
+
+    private static let encryption =
+        "objects are always encrypted with ENCRYPTION_KEY, so set that to keep the key off the "
+        + "data volume"
+    private static let redundancy = "one node keeps one copy, and docs/operate/grow.md adds more"
+    private static let access = "use `dstnode user` and policies"
+
+    /// By the start of the name after the prefix: what is asked for, and the alternative.
+    private static let protections: [(names: [String], feature: String, advice: String)] = [
+        (["KMS_", "SSE_"], "encryption by MinIO's key management", encryption),
+        (["IDENTITY_", "IAM_JWKS_"], "an external identity provider", access),
+        (["POLICY_PLUGIN_", "POLICY_OPA_", "IAM_OPA_"], "external authorization", access),
+        (["AUDIT_"], "MinIO's audit log", "set AUDIT_LOG"),
+        (["WORM"], "write-once storage", "create buckets with Object Lock"),
+        (["CERT_PASSWD"], "an encrypted TLS key", "decrypt the key with `openssl pkey`"),
+        (
+            ["STORAGE_CLASS_STANDARD", "STORAGE_CLASS_RRS", "ERASURE_", "DISTRIBUTED_"],
+            "MinIO's erasure coding", redundancy
+        ),
+    ]
+
+    /// The sorted names of all `MINIO_` variables but those that Kubernetes and Docker's links set
+    /// for a service whose name starts with "minio".
+    static func names(in environment: [String: String]) -> [String] {
+        environment.filter { name, value in
+            guard name.hasPrefix(prefix) else { return false }
+            let isLink =
+                name.hasSuffix("_SERVICE_HOST") || name.contains("_SERVICE_PORT")
+                || name.contains("_PORT") && (value.hasPrefix("tcp://") || name.contains("_TCP"))
+            return !isLink
+        }.keys.sorted()
+    }
+
+    static func isOff(_ value: String?) -> Bool {
+        ["off", "false", "no", "0", "disabled", "ec:0"].contains(value?.lowercased())
+    }
+
+    /// Why a node must not start while it ignores the variable; `nil` if it may.
+    static func refusal(
+        of name: String, in environment: [String: String], hasMetricsToken: Bool
+    ) -> (text: String, advice: String)? {
+        func refusal(_ feature: String, _ advice: String) -> (String, String) {
+            ("asks for \(feature), which is not supported", "remove it; \(advice)")
+        }
+        let value = environment[name]
+        let bare = name.dropFirst(prefix.count)
+        switch bare {
+        case "API_ROOT_ACCESS" where isOff(value):
+            return refusal("a disabled root key", "give the root key a long random secret")
+        case "PROMETHEUS_AUTH_TYPE" where value?.lowercased() != "public" && !hasMetricsToken:
+            return ("asks for authenticated metrics, but /metrics is open", "set METRICS_TOKEN")
+        case "CONFIG", "CONFIG_ENV_FILE":
+            return refusal("MinIO's settings from a file", "pass them as variables (env_file:)")
+        default:
+            guard !isOff(value), !isSwitchedOff(name, in: environment) else { return nil }
+            return protections.first { $0.names.contains { bare.hasPrefix($0) } }
+                .map { refusal($0.feature, $0.advice) }
+        }
+    }
+
+    /// `MINIO_AUDIT_WEBHOOK_ENABLE_X=off` switches off `MINIO_AUDIT_WEBHOOK_ENDPOINT_X`.
+    private static func isSwitchedOff(_ name: String, in environment: [String: String]) -> Bool {
+        let stem = name.split(separator: "_").prefix(3).joined(separator: "_") + "_ENABLE"
+        let switches = environment.filter {
+            $0.key.hasPrefix(stem) && name.hasSuffix($0.key.dropFirst(stem.count))
+        }
+        return !switches.isEmpty && switches.values.allSatisfy { isOff($0) }
+    }
+
+    /// What to do about a variable that is ignored.
+    static func advice(for name: String) -> String {
+        if name.hasPrefix("MINIO_NOTIFY_") { return "no bucket notifications are sent" }
+        if name == "MINIO_API_CORS_ALLOW_ORIGIN" {
+            return "no origin is allowed until a bucket has CORS rules, as from PROVISION_FILE"
+        }
+        return "docs/deploy/minio.md lists the variables that are read"
+    }
+}

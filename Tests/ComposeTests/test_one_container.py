@@ -1,0 +1,151 @@
+"""The image on its own: `docker run`, and services that were written for MinIO."""
+
+import json
+import os
+import secrets
+import tempfile
+import unittest
+from pathlib import Path
+
+from cluster import http_get, s3_client, wait_until
+from engine import compose_command, docker, inspect, run
+from image import image
+
+USER, PASSWORD = "admin", "minioadmin"
+OWN_KEY = ("-e", f"ROOT_ACCESS_KEY={USER}", "-e", f"ROOT_SECRET_KEY={PASSWORD}")
+MINIO_KEY = ("-e", f"MINIO_ROOT_USER={USER}", "-e", f"MINIO_ROOT_PASSWORD={PASSWORD}")
+MC = os.environ.get("MINIO_CLIENT")
+
+
+class ContainerCase(unittest.TestCase):
+    def setUp(self):
+        self.name = f"dst-minio-{secrets.token_hex(4)}"
+        self.directory = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="dst-minio-")))
+        self.addCleanup(docker, "volume", "rm", "--force", self.name)
+        self.addCleanup(self.remove)
+
+    def remove(self):
+        docker("rm", "--force", self.name, check=False)
+
+    def start(self, *options, command=(), port=9000):
+        """Replaces the container with a new one, which has a new host name."""
+        self.remove()
+        ports = ("-p", f"127.0.0.1::{port}", "-p", "127.0.0.1::9001")
+        docker("run", "--detach", "--name", self.name, *ports, *options, image(), *command)
+
+    def address(self, port):
+        return docker("port", self.name, port)
+
+    def client(self, port=9000):
+        """Waits as MinIO's health check does."""
+        ready = run("docker", "exec", self.name, "mc", "ready", "local", check=False)
+        self.assertEqual(ready.returncode, 0, ready.stdout + self.log())
+        return s3_client(f"http://{self.address(port)}", USER, PASSWORD)
+
+    def log(self):
+        done = run("docker", "logs", self.name)
+        return done.stdout + done.stderr
+
+    def assert_refused(self, text):
+        self.assertEqual(docker("wait", self.name, seconds=60), "78")
+        self.assertIn(text, self.log())
+
+    def assert_kept(self):
+        self.assertEqual(self.client().get_object(Bucket="files", Key="key")["Body"].read(), b"x" * 100_000)
+
+    def write(self, port=9000):
+        self.client(port).put_object(Bucket="files", Key="key", Body=b"x" * 100_000)
+
+
+class OneContainer(ContainerCase):
+    def test_minio_service_then_plain_run(self):
+        """any user, a read-only root and a new volume, whose data the next container serves"""
+        restricted = ("--user", "4321:4321", "--read-only", "--cap-drop", "ALL")
+        script = 'mkdir -p /data/files && minio server --address ":9100" --console-address ":9001" /data'
+        self.start(*restricted, *MINIO_KEY, "-v", f"{self.name}:/data", "--entrypoint", "sh", command=("-c", script), port=9100)
+        self.write(port=9100)
+        docker("exec", self.name, "curl", "-f", "http://localhost:9100/minio/health/live")
+        docker("exec", self.name, *inspect(self.name)["Config"]["Healthcheck"]["Test"][1:])
+        wait_until("status is healthy", lambda: docker("exec", self.name, "dstnode", "status"))
+        self.assertIn("<html", http_get(self.address(9001), "/")[1])
+        docker("stop", "-t", "30", self.name)
+        self.assertEqual(inspect(self.name)["State"]["ExitCode"], 0, "SIGTERM reaches the node through sh -c")
+        self.start(*restricted, *OWN_KEY, "-v", f"{self.name}:/var/lib/dstorage")
+        self.assert_kept()
+
+
+class Variants(ContainerCase):
+    def test_new_host_name_and_address(self):
+        options = ("--user", "4321", "--read-only", *OWN_KEY, "-v", f"{self.name}:/var/lib/dstorage")
+        self.start(*options, "-e", "DEFAULT_BUCKETS=files")
+        self.write()
+        docker("network", "create", self.name)
+        self.addCleanup(docker, "network", "rm", self.name)
+        self.addCleanup(self.remove)
+        self.start(*options, "--network", self.name)
+        self.assert_kept()
+        wait_until("status is healthy", lambda: docker("exec", self.name, "dstnode", "status"))
+
+    def test_bitnami_service_uses_its_volume(self):
+        self.start(*MINIO_KEY, "-e", "MINIO_DEFAULT_BUCKETS=files", "-v", f"{self.name}:/bitnami/minio/data")
+        self.write()
+        self.assertIn("<html", http_get(self.address(9001), "/")[1])
+        self.start(*MINIO_KEY, "-v", f"{self.name}:/data")
+        self.assert_kept()
+        self.start(*MINIO_KEY, "-v", f"{self.name}:/data", command=("minio", "server", "data"))
+        self.assert_kept()
+
+    def test_no_volume(self):
+        self.start(*MINIO_KEY, "--init", command=("server", "/data", "--address=:9100"), port=9100)
+        self.client(9100).create_bucket(Bucket="files")
+        self.assertIn("all objects are lost", self.log())
+        self.assertIn("only 'mc ready local'", run("docker", "exec", self.name, "mc", "mb", "x", check=False).stderr)
+        self.start(*OWN_KEY)
+        self.assert_refused("no volume is mounted")
+
+    def test_bind_mount_of_root(self):
+        self.directory.chmod(0o755)
+        options = (*MINIO_KEY, "-e", "MINIO_DEFAULT_BUCKETS=files", "-v", f"{self.directory}:/data")
+        (self.directory / ".minio.sys").mkdir()
+        self.start(*options, command=("server", "/data"))
+        self.assert_refused("holds MinIO's data")
+        (self.directory / ".minio.sys").rmdir()
+        self.start(*options, command=("server", "/data"))
+        self.assert_refused("chown -R 10001:10001")
+        self.start(*options, "--user", "0", command=("server", "/data"))
+        self.write()
+        self.remove()
+        run("chown", "-R", "10001:10001", self.directory)
+        self.start(*options, command=("server", "/data"))
+        self.assert_kept()
+
+    def test_unreadable_certificates_are_not_passed_over(self):
+        self.start(*MINIO_KEY, "-v", f"{self.directory}:/root/.minio/certs", command=("server", "/data"))
+        self.assert_refused("/root/.minio/certs/public.crt")
+
+    @unittest.skipUnless(MC or os.environ.get("CI") == "true", "mc is not installed: it needs micromamba")
+    def test_compose_with_secret_and_init_container(self):
+        (self.directory / "password").write_text(PASSWORD + "\n")
+        (self.directory / "password").chmod(0o644)
+        script = f"mc alias set s http://127.0.0.1:9000 {USER} {PASSWORD}; mc mb s/files; mc anonymous set download s/files"
+        services = {
+            "minio": {
+                "image": image(), "container_name": self.name, "command": 'server /data --console-address ":9001"',
+                "environment": {"MINIO_ROOT_USER": USER, "MINIO_ROOT_PASSWORD_FILE": "password", "MINIO_REGION": "eu-west-1"},
+                "secrets": ["password"], "volumes": ["data:/data"], "ports": ["127.0.0.1::9000"],
+                "healthcheck": {"test": "curl -f http://localhost:9000/minio/health/live", "interval": "1s", "retries": 60},
+            },
+            "init": {
+                "image": image(), "entrypoint": ["sh", "-ec", script], "network_mode": "service:minio",
+                "environment": {"MC_UPDATE": "off"}, "volumes": [f"{MC}:/usr/local/bin/mc:ro"],
+                "depends_on": {"minio": {"condition": "service_healthy"}}, "container_name": f"{self.name}-init",
+            },
+        }
+        file = self.directory / "compose.yaml"
+        file.write_text(json.dumps({"services": services, "volumes": {"data": {}}, "secrets": {"password": {"file": "password"}}}))
+        compose = (*compose_command(), "-p", self.name, "-f", file)
+        self.addCleanup(run, *compose, "down", "--volumes")
+        run(*compose, "up", "--detach")
+        self.assertEqual(docker("wait", f"{self.name}-init"), "0", run(*compose, "logs", "init").stdout)
+        self.assertEqual(http_get(self.address(9000), "/files")[0], 200)
+        wait_until("status is healthy", lambda: docker("exec", self.name, "dstnode", "status"))

@@ -1,0 +1,145 @@
+import Foundation
+import Testing
+
+@testable import NodeConfiguration
+
+struct MinIOSettingTests {
+    private static let password = "u7Qw2-xk9Lr4-Zt8b"
+
+    /// In the image. `variables` are `NAME=value` words; an empty value unsets.
+    private func load(
+        _ command: String? = "server /data", _ variables: String = "", volumes: [String] = []
+    ) throws -> LoadedConfiguration {
+        var environment = [
+            "DEFAULT_NODE_TYPE": "all", "DATA_PATH": "/var/lib/dstorage",
+            "LISTEN_ADDRESS": "0.0.0.0:9000", "MINIO_ROOT_USER": "admin",
+            "MINIO_ROOT_PASSWORD": Self.password,
+        ]
+        for word in variables.split(separator: " ") {
+            let name = word.prefix { $0 != "=" }
+            environment[String(name)] = String(word.dropFirst(name.count + 1))
+        }
+        var machine = ConfigurationSources.Machine(hostName: "host", address: "127.0.0.1")
+        machine.serverArguments = command.flatMap { MinIOArguments.words(in: $0.listItems) }
+        machine.isImage = true
+        machine.isOnVolume = { path in volumes.contains { path.hasPrefix($0) } }
+        return try NodeConfiguration.load(
+            ConfigurationSources(
+                flags: [:], environment: environment, yamlPath: nil, machine: machine))
+    }
+
+    private func refusal(_ body: () throws -> LoadedConfiguration) -> String {
+        #expect(throws: ConfigurationProblems.self) { try body() }?.description ?? ""
+    }
+
+    @Test(arguments: [
+        ("server /data --address :9100 --console-address :9101", ""),
+        ("server --console-address=\":9101\" --address=0.0.0.0:9100 /data/", ""),
+        ("--quiet server -address :9100 /data -console-address ':9101' --json", ""),
+        ("server /data --address :9100", "LISTEN_ADDRESS=0.0.0.0:1 MINIO_CONSOLE_ADDRESS=:9101"),
+        ("server --console-address :9101", "MINIO_VOLUMES=/data MINIO_ADDRESS=:9100"),
+        ("start", "MINIO_DATA_DIR=/data MINIO_API_PORT_NUMBER=9100 MINIO_CONSOLE_PORT_NUMBER=9101"),
+    ]) func `the usual spellings mean the same`(command: String, variables: String) throws {
+        let loaded = try load(command, variables)
+        let node = loaded.configuration
+        #expect(node.isStandalone && node.dataPath == "/data")
+        #expect(node.listenAddress.description == "0.0.0.0:9100")
+        #expect(node.http.consoleAddress?.description == "0.0.0.0:9101")
+        #expect(node.rootKey?.secretKey.value == Self.password)
+        #expect(loaded.warnings.isEmpty)
+        #expect(!loaded.report.contains(Self.password))
+    }
+
+    @Test(arguments: [
+        ("server", "has no directory"), ("server /a /b", "several drives"),
+        ("server /data{1...4}", "several drives"), ("server http://a/data", "several drives"),
+        ("server /data --sftp=address=:22", "--sftp: is not supported"),
+        ("server /data --address", "--address: has no value"),
+        ("server /data --address :70000", "is not an address"),
+        ("server /data --console-address :9000", "the same port"),
+        ("server /data -S /absent", "/absent/public.crt"),
+    ]) func `a command that cannot work is refused`(command: String, reason: String) {
+        #expect(refusal { try load(command) }.contains(reason))
+    }
+
+    @Test(arguments: [
+        "MINIO_KMS_SECRET_KEY=hidden", "MINIO_KMS_AUTO_ENCRYPTION=on", "MINIO_WORM=on",
+        "MINIO_IDENTITY_LDAP_SERVER_ADDR=hidden", "MINIO_AUDIT_WEBHOOK_ENABLE_A=on",
+        "MINIO_POLICY_PLUGIN_URL=hidden", "MINIO_API_ROOT_ACCESS=off", "MINIO_SCHEME=https",
+        "MINIO_STORAGE_CLASS_STANDARD=EC:2", "MINIO_DISTRIBUTED_MODE_ENABLED=yes",
+        "MINIO_PROMETHEUS_AUTH_TYPE=jwt", "MINIO_CONFIG_ENV_FILE=/a", "MINIO_ROOT_PASSWORD=hidden",
+        "MINIO_ROOT_USER= MINIO_ROOT_PASSWORD=", "MINIO_ROOT_USER_FILE=/absent MINIO_ROOT_USER=",
+        "ROOT_SECRET_KEY=hidden-too", "DATA_PATH=/other", "NODE_TYPE=storage",
+        "S3_REGION=a MINIO_REGION=b", "MINIO_DEFAULT_BUCKETS=Bad_Name",
+    ]) func `protection and conflicts are refused by name`(variables: String) {
+        let text = refusal { try load("server /data", variables) }
+        #expect(text.contains(variables.prefix { $0 != "=" }))
+        #expect(!text.contains("hidden") && !text.contains(Self.password))
+    }
+
+    @Test(arguments: [
+        "MINIO_UPDATE=off", "MINIO_KMS_AUTO_ENCRYPTION=off", "MINIO_PROMETHEUS_AUTH_TYPE=public",
+        "MINIO_AUDIT_WEBHOOK_ENDPOINT_A=a MINIO_AUDIT_WEBHOOK_ENABLE_A=off", "MINIO_ACCESS_KEY=app",
+        "MINIO_ROOT_PASSWORD=minioadmin", "MINIO_DEFAULT_BUCKETS=site:public",
+    ]) func `other variables get a warning`(variables: String) throws {
+        let place = "environment \(variables.prefix { $0 != "=" })"
+        #expect(try load("server /data", variables).warnings.map(\.place).contains(place))
+    }
+
+    @Test func `service links are passed over`() throws {
+        let links =
+            "MINIO_PORT=tcp://127.0.0.1:1 MINIO_SERVICE_HOST=127.0.0.1 MINIO_KMS_SERVICE_PORT=1 "
+            + "MINIO_KMS_PORT_1_TCP_PROTO=tcp"
+        #expect(try load(nil, links).warnings.isEmpty)
+    }
+
+    @Test func `a single role neither reads nor refuses them`() throws {
+        let key = "00112233445566778899aabbccddeeff0123456789abcdeffedcba9876543210"
+        let node = try load(
+            nil,
+            "NODE_TYPE=gateway SEED_NODES=a CLUSTER_SECRET=\(key) ENCRYPTION_KEY=\(key) "
+                + "MINIO_KMS_SECRET_KEY=a MINIO_REGION=b", volumes: ["/data"]
+        ).configuration
+        #expect(node.rootKey == nil && node.region == nil && node.dataPath == "/var/lib/dstorage")
+    }
+
+    @Test func `old names, files and equivalents are read`() throws {
+        let directory = try TemporaryDirectory()
+        defer { withExtendedLifetime(directory) {} }
+        let node = try load(
+            "server /data --console-address :9001",
+            "MINIO_ROOT_USER= MINIO_ROOT_PASSWORD= MINIO_ACCESS_KEY=old MINIO_BROWSER=off "
+                + "MINIO_SECRET_KEY_FILE=\(directory.file("key", "from a file\n")) "
+                + "MINIO_REGION_NAME=eu-1 MINIO_DOMAIN=s3.test"
+        ).configuration
+        #expect(node.rootKey == .init(accessKey: "old", secretKey: Redacted("from a file")))
+        #expect(node.region == "eu-1" && node.domain == "s3.test")
+        #expect(!node.http.servesConsole && node.http.consoleAddress == nil)
+    }
+
+    @Test(arguments: [
+        ("/data", "/data"), ("/bitnami", "/bitnami/minio/data"),
+        ("/var/lib/dstorage", "/var/lib/dstorage"),
+    ]) func `without a command the data goes to the volume`(volume: String, path: String) throws {
+        #expect(try load(nil, volumes: [volume]).configuration.dataPath == path)
+    }
+
+    @Test func `a volume is never guessed or bypassed`() {
+        #expect(refusal { try load(nil, volumes: ["/data", "/bitnami"]) }.contains("are volumes"))
+        #expect(refusal { try load(volumes: ["/bitnami"]) }.contains("outside the volume"))
+    }
+
+    @Test func `empty directories join the default buckets`() throws {
+        let directory = try TemporaryDirectory()
+        defer { withExtendedLifetime(directory) {} }
+        for name in ["one", "nested/prefix", "storage", "lost+found", ".hidden", "full"] {
+            try FileManager.default.createDirectory(
+                atPath: "\(directory.path)/\(name)", withIntermediateDirectories: true)
+        }
+        _ = try directory.file("full/file", "")
+        let loaded = try load(
+            "server \(directory.path)", "DEFAULT_BUCKETS=own MINIO_DEFAULT_BUCKETS=one:none;own")
+        let buckets = loaded.values.first { $0.setting == .defaultBuckets }
+        #expect(buckets?.text == "own,one:none,nested,storage")
+    }
+}
