@@ -7,6 +7,7 @@ import Metrics
 import NIOCore
 import ObjectStore
 import Placement
+import Provisioning
 import ServiceLifecycle
 import Synchronization
 import Wire
@@ -46,6 +47,8 @@ package final class Gateway: Service {
         package var audit: AuditLog?
         /// `CONSOLE`.
         package var servesConsole = true
+        /// `DEFAULT_BUCKETS` and `PROVISION_FILE`.
+        package var provisioning = ProvisionSpec()
 
         package init(node: ProtoNode, encryptionKeys: [[UInt8]]) {
             self.node = node
@@ -73,6 +76,10 @@ package final class Gateway: Service {
         package var metrics: any MetricsFactory
         /// For `/metrics`.
         package var metricsText: @Sendable () -> String
+        /// Where roles share the process: its checks, which include this gateway's own.
+        package var processChecks: (health: Check, ready: Check, redundant: Check)?
+        /// Returns the problem, if there is one.
+        package typealias Check = @Sendable () async -> String?
 
         package init(
             directory: String, pool: WirePool, addresses: AddressBook, clocks: any Clocks,
@@ -104,9 +111,10 @@ package final class Gateway: Service {
     private let status: GatewayStatus
     private let backups: AdminBackups
     private let backupStarter: BackupStarter
-    private let traffic: TrafficCounters
+    let traffic: TrafficCounters
     private let keyRing: KeyRingController
     private let keyUses: AccessKeyUseReporter
+    private let provisioner: Provisioner
 
     package init(_ configuration: Configuration, on base: Foundation) {
         GatewayLimits.check()
@@ -131,9 +139,10 @@ package final class Gateway: Service {
             zone: configuration.node.zone, inlineBytesMax: configuration.inlineBytesMax)
         let keys = AccessKeys(root: configuration.rootKey, sealKeys: configuration.sealKeys)
         let access = AccessStore(follower: follower, catalogue: catalogue, logger: base.logger)
+        let startup = StartupProvisioning(configuration.provisioning, directory: base.directory)
         let refusals = RefusalReporter(
             follower: follower, keyCheck: keyCheck, keys: keys, access: access,
-            audit: configuration.audit)
+            audit: configuration.audit, provisioning: startup)
         heartbeats = Self.heartbeats(configuration.node, base, follower, ring, keyRing, refusals)
         follower.observe { state in
             cluster.update(state)
@@ -145,8 +154,8 @@ package final class Gateway: Service {
             cluster: cluster, catalogue: catalogue, chunks: chunks,
             keys: ring, clocks: base.clocks, memoryBytesMax: configuration.memoryBytesMax)
         self.objects = objects
-        let status = GatewayStatus(follower: follower, heartbeats: heartbeats, keyCheck: keyCheck)
-        self.status = status
+        status = GatewayStatus(
+            follower: follower, heartbeats: heartbeats, keyCheck: keyCheck, provisioning: startup)
         let context = AdminContext(
             pool: base.pool, follower: follower, catalogue: catalogue, chunks: chunks,
             objects: objects, access: access, ring: ring, clocks: base.clocks, logger: base.logger,
@@ -157,9 +166,10 @@ package final class Gateway: Service {
         backupStarter = BackupStarter(backups: backups)
         traffic = TrafficCounters(node: configuration.node, clocks: base.clocks)
         keyUses = AccessKeyUseReporter(keys: keys, context: context)
+        provisioner = Provisioner(context, keys: keys, configuration)
         let admin = AdminApplication(
             context, keys: keys, backups: backups, backupStarter: backupStarter, traffic: traffic,
-            keyRing: keyRing)
+            keyRing: keyRing, provisioner: provisioner)
         let application = S3Application(
             configuration: Self.settings(configuration, traffic, refusals), objects: objects,
             authenticator: Authenticator(
@@ -168,11 +178,22 @@ package final class Gateway: Service {
             logger: base.logger, clocks: base.clocks,
             isFresh: { follower.isFresh }, keyRefusal: { keyCheck.refusal })
         service = HTTPService(
-            endpoints: NodeEndpoints(
-                health: { status.health }, readiness: { status.readiness },
-                metrics: base.metricsText),
+            endpoints: Self.endpoints(status, base),
             application: application, options: configuration.http, logger: base.logger,
             clocks: base.clocks)
+    }
+
+    private static func endpoints(_ status: GatewayStatus, _ base: Foundation) -> NodeEndpoints {
+        guard let checks = base.processChecks else {
+            return NodeEndpoints(
+                health: { status.health }, readiness: { status.readiness },
+                metrics: base.metricsText)
+        }
+        return NodeEndpoints(
+            health: { NodeEndpoints.Verdict(problem: await checks.health()) },
+            readiness: { NodeEndpoints.Verdict(problem: await checks.ready()) },
+            redundancy: { NodeEndpoints.Verdict(problem: await checks.redundant()) },
+            metrics: base.metricsText)
     }
 
     private static func settings(
@@ -280,6 +301,9 @@ package final class Gateway: Service {
             }
             group.addTask { try await self.keyRing.run() }
             group.addTask { try await self.keyUses.run() }
+            group.addTask {
+                try await self.status.provisioning.run(self.provisioner) { self.status.hasJoined }
+            }
             if configuration.monitorsBackups { group.addTask { try await self.backups.monitor() } }
             if let schedule = configuration.backupSchedule {
                 let scheduler = BackupScheduler(

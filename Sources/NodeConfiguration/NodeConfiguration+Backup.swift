@@ -21,9 +21,12 @@ extension NodeConfiguration {
     /// - Throws: ``ConfigurationProblems`` of these settings alone.
     package static func loadBackupAccess(_ sources: ConfigurationSources) throws -> BackupAccess {
         var reader = SettingReader(sources)
-        let access = BackupAccess(
-            s3: readS3Target(&reader, sources),
-            encryptionKeys: reader.hexKeys(.encryptionKey, countMax: 8))
+        var keys = reader.hexKeys(.encryptionKey, countMax: 8)
+        let layout = AllInOneLayout(path: reader.text(.dataPath) ?? "")
+        if reader.values[.encryptionKey] == nil, layout.stores(.encryptionKey) {
+            keys = reader.hexKeys(.encryptionKey, inFile: layout.path(of: .encryptionKey))
+        }
+        let access = BackupAccess(s3: readS3Target(&reader, sources), encryptionKeys: keys)
         guard reader.problems.isEmpty else {
             throw ConfigurationProblems(problems: reader.problems, warnings: reader.warnings)
         }

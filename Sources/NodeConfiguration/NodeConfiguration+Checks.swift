@@ -17,22 +17,28 @@ extension NodeConfiguration {
 
     /// What the role needs, and what can't go together.
     func check(_ role: NodeRole, _ reader: inout SettingReader) {
-        checkTrust(role, &reader)
-        checkDiscovery(role, &reader)
+        checkTrust(isAllInOne ? .coordinator : role, &reader)
+        checkDiscovery(isAllInOne ? .coordinator : role, &reader)
+        checkDirectoryLayout(&reader)
         if hooks.launchHook != nil, lifecycle != .aws {
             reader.refuse(.launchHook, "needs LIFECYCLE=aws", "set that, or remove the hook")
         }
         if role == .storage {
             reader.miss(
                 .capacity, "is not set, but a storage node needs it",
-                "set it to the gigabytes that this node may use")
+                "set it to the gigabytes that this node may use, or to auto")
         }
         if role == .gateway {
             reader.miss(
                 .encryptionKey, "is not set, but a gateway needs it",
                 "use 64 hex digits, the same on all gateways; `openssl rand -hex 32` generates them"
             )
-            if reader.values[.rootAccessKey] == nil, reader.values[.rootSecretKey] == nil {
+            let hasRootKey = (reader.values[.rootAccessKey] ?? reader.values[.rootSecretKey]) != nil
+            if !hasRootKey, isStandalone {
+                reader.miss(
+                    .rootAccessKey, "is not set, so no client could use this node",
+                    "set ROOT_ACCESS_KEY and ROOT_SECRET_KEY")
+            } else if !hasRootKey {
                 reader.warn(
                     .rootAccessKey,
                     "is not set, so this gateway has no root key: it refuses the admin API and "
@@ -40,7 +46,7 @@ extension NodeConfiguration {
                     "set ROOT_ACCESS_KEY and ROOT_SECRET_KEY")
             }
         }
-        if replicationFactor == 1, reader.values[.replicationFactor]?.origin != .standard {
+        if replicationFactor == 1, !isStandalone {
             reader.warn(
                 .replicationFactor, "with one copy, a failed disk loses data",
                 "use 3 unless the data can be recreated")

@@ -22,16 +22,13 @@ extension NodeConfiguration {
     private static func read(
         _ reader: inout SettingReader, _ sources: ConfigurationSources
     ) -> NodeConfiguration? {
-        let role = reader.choice(.nodeType, of: NodeRole.self)
-        if role == nil {
-            reader.miss(
-                .nodeType, "is not set", "use coordinator, storage or gateway")
-        }
+        let type = NodeType(&reader, environment: sources.environment)
+        let role = type?.role
         checkBackend(&reader)
         let listenAddress = reader.address(.listenAddress, defaultPort: nil)
         let domains = readDomains(&reader)
-        let configuration = NodeConfiguration(
-            role: role ?? .gateway,
+        var configuration = NodeConfiguration(
+            role: role ?? .gateway, isAllInOne: type == .all,
             label: readLabel(&reader) ?? "",
             listenAddress: listenAddress ?? standIn,
             advertiseAddress: readAdvertiseAddress(&reader, listen: listenAddress) ?? standIn,
@@ -39,7 +36,7 @@ extension NodeConfiguration {
             replicationFactor: reader.whole(.replicationFactor, in: 1...Limits.replicationFactorMax)
                 ?? 3,
             seeds: reader.addresses(.seedNodes),
-            capacityBytes: readCapacity(&reader, role) ?? 0,
+            capacityBytes: readCapacity(&reader, type),
             zone: reader.label(.zone) ?? "",
             clusterName: reader.label(.clusterName) ?? "",
             clusterSecrets: reader.hexKeys(.clusterSecret, countMax: 2),
@@ -62,14 +59,19 @@ extension NodeConfiguration {
             upgradeFinalizeAfter: readFinalizeAfter(&reader),
             backup: readBackup(&reader, role, sources), maintenance: MaintenanceSettings(&reader),
             http: HTTPSettings(&reader, role), audit: AuditSettings(&reader, role),
+            provisioning: readProvisioning(&reader, role, sources),
             inlineBytesMax: readInlineLimit(&reader),
             logLevel: reader.choice(.logLevel, of: Logger.Level.self, aliases: levelAliases)
                 ?? .info,
             logFormat: reader.choice(.logFormat, of: LogFormat.self) ?? .auto,
             discovery: readDiscovery(&reader),
             lifecycle: reader.choice(.lifecycle, of: Lifecycle.self) ?? .none,
-            hooks: LifecycleHookSettings(&reader), tokenStore: TokenStoreSettings(&reader, role))
-        if let role, !reader.isFileUnreadable { configuration.check(role, &reader) }
+            hooks: LifecycleHookSettings(&reader),
+            tokenStore: TokenStoreSettings(&reader, type == .all ? .coordinator : role))
+        if let role, !reader.isFileUnreadable {
+            if type == .all { configuration.completeAllInOne(&reader) }
+            configuration.check(role, &reader)
+        }
         return role == nil ? nil : configuration
     }
 
@@ -141,11 +143,16 @@ extension NodeConfiguration {
     }
 
     /// Other roles ignore the setting, so that one unit file can pass it to all.
-    private static func readCapacity(_ reader: inout SettingReader, _ role: NodeRole?) -> Int? {
-        switch role {
-        case .storage: reader.gigabytes(.capacity, min: capacityBytesMin)
+    private static func readCapacity(_ reader: inout SettingReader, _ type: NodeType?) -> Int? {
+        if type == .all, reader.text(.capacity) == nil {
+            reader.derive(.capacity, "auto", from: .derived("NODE_TYPE=all"))
+            return nil
+        }
+        if reader.text(.capacity)?.lowercased() == "auto" { return nil }
+        return switch type {
+        case .all, .storage: reader.gigabytes(.capacity, min: capacityBytesMin)
         case nil: reader.gigabytes(.capacity, min: 0)
-        case .coordinator, .gateway: reader.text(.capacity).map { _ in 0 }
+        case .coordinator, .gateway: 0
         }
     }
 
@@ -212,7 +219,12 @@ extension NodeConfiguration {
     private static func readRootKey(_ reader: inout SettingReader) -> RootKey? {
         let accessKey = reader.text(.rootAccessKey)
         let secretKey = reader.text(.rootSecretKey)
-        if let accessKey, accessKey.utf8.count < 3 || !reader.isLabel(accessKey) {
+        // MinIO also takes an e-mail address and a passphrase.
+        let isMinIO = reader.values[.rootSecretKey]?.origin.isMinIO == true
+        if let accessKey,
+            accessKey.utf8.count < 3
+                || !reader.isLabel(isMinIO ? accessKey.replacing("@", with: ".") : accessKey)
+        {
             reader.refuse(
                 .rootAccessKey, "'\(accessKey)' is not a valid access key",
                 "use 3 to 64 letters, digits, dots, hyphens or underscores")
@@ -223,7 +235,9 @@ extension NodeConfiguration {
                     .rootSecretKey, "is in quotation marks, which count as part of the key",
                     "remove them unless clients use them too")
             }
-            let isPrintable = secretKey.utf8.allSatisfy { (0x21...0x7E).contains($0) }
+            let isPrintable = secretKey.utf8.allSatisfy {
+                isMinIO ? $0 >= 0x20 : (0x21...0x7E).contains($0)
+            }
             if !isPrintable || !(8...256).contains(secretKey.utf8.count) {
                 reader.refuse(
                     .rootSecretKey, "is not a valid secret key",

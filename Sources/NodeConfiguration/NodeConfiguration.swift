@@ -1,5 +1,6 @@
 import Core
 import Logging
+import Provisioning
 
 /// What one node was told: read once, checked as a whole, handed down as a value.
 package struct NodeConfiguration: Sendable, Equatable {
@@ -13,7 +14,10 @@ package struct NodeConfiguration: Sendable, Equatable {
         case auto, text, json
     }
 
+    /// For `NODE_TYPE=all` this is the gateway, until ``configuration(of:)`` selects a role.
     package var role: NodeRole
+    /// `NODE_TYPE=all`: this process runs all three roles.
+    package var isAllInOne: Bool
     /// `NODE_ID`: for people. The identity is the UUID in the data directory.
     package var label: String
     package var listenAddress: HostPort
@@ -22,7 +26,8 @@ package struct NodeConfiguration: Sendable, Equatable {
     package var replicationFactor: Int
     package var seeds: [HostPort]
     /// Storage nodes: bytes the node may fill. 0 for other roles.
-    package var capacityBytes: Int
+    /// `nil`: it follows the disk.
+    package var capacityBytes: Int?
     package var zone: String
     package var clusterName: String
     /// One or two of 32 bytes; the first is used, both are accepted.
@@ -57,6 +62,8 @@ package struct NodeConfiguration: Sendable, Equatable {
     package var maintenance: MaintenanceSettings
     package var http: HTTPSettings
     package var audit: AuditSettings
+    /// `DEFAULT_BUCKETS` and `PROVISION_FILE`.
+    package var provisioning: Redacted<ProvisionSpec>
     /// Objects up to this size are stored in the catalogue.
     package var inlineBytesMax: Int
     package var logLevel: Logger.Level

@@ -45,7 +45,7 @@ extension SettingReader {
         guard let bytes = ByteSize.parse(isPlainNumber ? text + "GB" : text) else {
             refuse(
                 setting, "'\(text)' is not a size",
-                "use a number of gigabytes such as 100, or a size such as 500GiB or 1.5TB")
+                "use a number of gigabytes such as 100, a size such as 500GiB or 1.5TB, or auto")
             return nil
         }
         return atLeast(min, bytes, text, setting)
@@ -135,6 +135,20 @@ extension SettingReader {
     /// was written.
     mutating func hexKeys(_ setting: Setting, countMax: Int) -> [Redacted<[UInt8]>] {
         guard let text = text(setting) else { return [] }
+        return hexKeys(setting, in: text, countMax: countMax)
+    }
+
+    /// The same from a file in the data directory, which holds two keys during a rotation.
+    mutating func hexKeys(_ setting: Setting, inFile path: String) -> [Redacted<[UInt8]>] {
+        guard let text = text(of: setting, inFile: path, origin: .credential(path)) else {
+            return []
+        }
+        return hexKeys(setting, in: text, countMax: 2)
+    }
+
+    private mutating func hexKeys(
+        _ setting: Setting, in text: String, countMax: Int
+    ) -> [Redacted<[UInt8]>] {
         var keys: [Redacted<[UInt8]>] = []
         // An empty entry is refused: it is what remains of `$NEW,$OLD` when one is not set.
         let entries = text.split(separator: ",", omittingEmptySubsequences: false).map(\.listItems)

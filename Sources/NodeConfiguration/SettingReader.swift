@@ -30,6 +30,8 @@ struct SettingReader {
     /// Where the service manager keeps what it hands over.
     private let credentials: String?
     private let sources: ConfigurationSources
+    /// Of the variables that stand for MinIO's, by name.
+    private let translated: [String: Origin]
     /// The YAML file could not be parsed, so it is unknown which settings are missing.
     let isFileUnreadable: Bool
     var machine: ConfigurationSources.Machine { sources.machine }
@@ -48,13 +50,17 @@ struct SettingReader {
         document = yamlPath.flatMap { YAMLDocument.read(path: $0, problems: &problems) }
         isFileUnreadable = yamlPath != nil && document == nil
         self.sources = sources
+        let minio = MinIOSettings(sources, environment: environment, yaml: document?.texts ?? [:])
+        translated = minio.origins
+        problems += minio.problems
+        warnings += minio.warnings
         credentials = environment["CREDENTIALS_DIRECTORY"]
         let defaults = Setting.allCases.compactMap { setting in
             setting.defaultText.map { (setting.key, $0) }
         }
         let providers: [any ConfigProvider] = [
             Self.provider(Self.flagsName, sources.flags),
-            EnvironmentVariablesProvider(environmentVariables: environment),
+            EnvironmentVariablesProvider(environmentVariables: minio.environment),
             Self.provider("file", document?.texts ?? [:]),
             Self.provider(Self.defaultsName, Dictionary(uniqueKeysWithValues: defaults)),
         ]
@@ -86,7 +92,7 @@ struct SettingReader {
         case .flag: sources.flags[setting.key]
         case .environment: sources.environment[setting.name]
         case .yaml: document?.texts[setting.key]
-        case .credential, .standard, .derived, nil: nil
+        case .credential, .minio, .standard, .derived, nil: nil
         }
     }
 
@@ -111,7 +117,7 @@ struct SettingReader {
             setting: setting, text: setting.isSecret ? nil : text, origin: origin)
     }
 
-    private mutating func text(
+    mutating func text(
         of setting: Setting, inFile path: String, origin: Origin
     ) -> String? {
         note(setting, "", origin)
@@ -158,7 +164,9 @@ struct SettingReader {
             return .flag(
                 setting.isSecret ? setting.flag : setting.shortFlag ?? setting.flag)
         }
-        if provider == Self.environmentName { return .environment(key.uppercased()) }
+        if provider == Self.environmentName {
+            return translated[key.uppercased()] ?? .environment(key.uppercased())
+        }
         if provider == "InMemoryProvider[\(Self.defaultsName)]" { return .standard }
         return .yaml(path: document?.path ?? "", line: document?.lines[key] ?? 0)
     }
@@ -207,8 +215,8 @@ struct SettingReader {
             ConfigurationProblem(place: "flag --\(name)", name: "", text: text, advice: advice)
         case .environment(let name):
             ConfigurationProblem(place: "environment \(name)", name: "", text: text, advice: advice)
-        case .credential(let path):
-            ConfigurationProblem(place: path, name: setting.name, text: text, advice: advice)
+        case .credential(let place), .minio(let place):
+            ConfigurationProblem(place: place, name: setting.name, text: text, advice: advice)
         case .standard, .derived, nil:
             ConfigurationProblem(place: "", name: setting.name, text: text, advice: advice)
         }

@@ -22,7 +22,7 @@ enum LocalNode {
         ClientTLSSettings(
             ConfigurationSources(
                 flags: [:], environment: environment, yamlPath: nil,
-                machine: .init(hostName: "localhost", address: nil)))
+                machine: .current()))
     }
 
     /// Whether the settings in `environment` are a coordinator's.
@@ -38,9 +38,13 @@ enum LocalNode {
     static func clientEnvironment(_ environment: [String: String], prefersTLS: Bool) throws
         -> [String: String]
     {
-        guard environment[Setting.nodeType.name]?.lowercased() == NodeRole.gateway.rawValue else {
-            return [:]
-        }
+        let environment = ConfigurationSources(
+            flags: [:], environment: environment, yamlPath: nil, machine: .current()
+        ).translatedEnvironment
+        let type =
+            (environment[Setting.nodeType.name] ?? environment[NodeType.defaultVariable])
+            .flatMap { NodeType(rawValue: $0.lowercased()) }
+        guard type == .gateway || type == .all else { return [:] }
         var variables: [String: String] = [:]
         let listen = environment[Setting.listenAddress.name].flatMap { HostPort($0) }
         let port = listen?.port ?? HostPort.defaultPort

@@ -63,13 +63,9 @@ struct OfflineRebuild {
     ) async throws {
         let loaded = try flags.load()
         for warning in loaded.warnings { Terminal.complain("warning: \(warning)") }
-        let configuration = loaded.configuration
         do {
-            guard configuration.role == .coordinator else {
-                throw CommandFailure(
-                    "`dstnode \(kind)` runs on a coordinator, but NODE_TYPE is "
-                        + configuration.role.rawValue)
-            }
+            try DataPathCheck.refuseMinIOData(loaded.configuration.dataPath)
+            let configuration = try coordinator(of: loaded.configuration, for: kind)
             try FirstProcess.checkVolume(configuration.dataPath)
             let lock = try OfflineLock(path: configuration.dataPath)
             defer { lock.release() }
@@ -85,6 +81,24 @@ struct OfflineRebuild {
         } catch {
             throw CommandFailure(describe(error))
         }
+    }
+
+    private static func coordinator(
+        of node: NodeConfiguration, for kind: CatalogueRebuild.Origin.Kind
+    ) throws -> NodeConfiguration {
+        if node.role == .coordinator { return node }
+        guard node.isAllInOne else {
+            throw CommandFailure(
+                "`dstnode \(kind)` runs on a coordinator, but NODE_TYPE is \(node.role.rawValue)")
+        }
+        let layout = AllInOneLayout(path: node.dataPath)
+        try AllInOneDirectory.checkContents(of: layout)
+        guard !node.clusterSecrets.isEmpty, !node.encryptionKeys.isEmpty else {
+            throw CommandFailure(
+                "`dstnode \(kind)` needs the cluster's original secrets: set CLUSTER_SECRET and "
+                    + "ENCRYPTION_KEY, or put their files back into \(layout.secretsPath)")
+        }
+        return node.configuration(of: .coordinator)
     }
 
     /// Tells the operator something before the result. With `--json` it goes to standard error.

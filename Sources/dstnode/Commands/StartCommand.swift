@@ -6,7 +6,7 @@ import NIOPosix
 import NodeConfiguration
 import UnixSignals
 
-/// `dstnode start`: one node in one role.
+/// `dstnode start`: one node, in one role or in all three.
 struct StartCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "start", abstract: "Run a node.",
@@ -25,17 +25,22 @@ struct StartCommand: AsyncParsableCommand {
         let loaded = try flags.load()
         let configuration = loaded.configuration
         LoggingSetup.bootstrap(level: configuration.logLevel, format: configuration.logFormat)
+        let logger = Logger(label: configuration.isAllInOne ? "all" : configuration.role.rawValue)
+        let group = MultiThreadedEventLoopGroup.singleton
         var base: NodeBase
+        var allInOne: AllInOneNode?
         #if DST_MUTATIONS
-            try BuiltInBug.announce(
-                ProcessInfo.processInfo.environment, Logger(label: configuration.role.rawValue))
+            try BuiltInBug.announce(ProcessInfo.processInfo.environment, logger)
         #endif
         do {
-            try FirstProcess.checkVolume(configuration.dataPath)
+            try DataPathCheck.run(loaded, logger: logger)
             try MissingNetwork.check(loaded)
-            base = try NodeBase(configuration, group: MultiThreadedEventLoopGroup.singleton)
+            if configuration.isAllInOne {
+                allInOne = try AllInOneNode(configuration, group: group, logger: logger)
+            }
+            base = try allInOne?.gateway ?? NodeBase(configuration, group: group)
         } catch {
-            throw end(error, Logger(label: configuration.role.rawValue))
+            throw end(error, logger)
         }
         OpenFiles.raiseLimit(base.logger)
         SQLiteFiles.waitForDescriptors()
@@ -62,6 +67,7 @@ struct StartCommand: AsyncParsableCommand {
             if configuration.isZoneAutomatic {
                 base.configuration.zone = try await AutomaticZone.find(base)
             }
+            if let allInOne { return try await allInOne.run(with: base) }
             try await NodeService.run([base], logger: base.logger)
         } catch {
             throw end(error, base.logger)

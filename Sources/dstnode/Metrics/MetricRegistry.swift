@@ -54,8 +54,11 @@ final class MetricRegistry: MetricsFactory {
     func add(_ provider: @escaping Provider) { providers.withLock { $0.append(provider) } }
 
     /// The text format, sorted. Providers must not block: a scrape waits for no disk and no peer.
-    var text: String {
-        var families: [String: [(labels: String, value: MetricValue)]] = [:]
+    var text: String { Self.text(of: [self]) }
+
+    private typealias Families = [String: [(labels: String, value: MetricValue)]]
+
+    private func collect(into families: inout Families) {
         for (key, series) in series.withLock({ $0 }) {
             families[key.name, default: []].append((key.labels, series.current))
         }
@@ -65,6 +68,12 @@ final class MetricRegistry: MetricsFactory {
             let labels = dimensions.isEmpty ? commonLabels : MetricName.labels(common + dimensions)
             families[sample.name, default: []].append((labels, sample.value))
         }
+    }
+
+    /// One exposition for several nodes, which the label `node` tells apart.
+    static func text(of registries: [MetricRegistry]) -> String {
+        var families: Families = [:]
+        for registry in registries { registry.collect(into: &families) }
         var text = ""
         for (name, family) in families.sorted(by: { $0.key < $1.key }) {
             if let help = MetricDescriptions.byName[name]?.help {

@@ -1,3 +1,4 @@
+import CAllocator
 import Coordinator
 import Core
 import Foundation
@@ -29,6 +30,7 @@ enum CoordinatorAssembly {
             $0.nanoseconds / 1_000_000
         }
         settings.sealKeys = base.sealKeys()
+        settings.isAllInOne = configuration.isAllInOne
         settings.eventLoops = base.group
         let consensusMetrics = ConsensusMetrics(base)
         var foundation = Coordinator.Foundation(
@@ -42,14 +44,17 @@ enum CoordinatorAssembly {
                 return host
             })
         let publishers = TokenPublisher.all(of: base)
+        foundation.becameIdle = { dst_allocator_trim() }
         foundation.problems = { base.problems() + publishers.compactMap(\.problem) }
         let coordinator = try Coordinator(settings, on: foundation)
+        base.shared?.follow { coordinator.clusterState }
         CoordinatorMetrics.register(coordinator, on: base)
         try await base.serve(
             NodeChecks(
                 isOpen: { await coordinator.isOpen() },
                 disk: DiskProbe(directory, clocks: base.clocks), problem: { nil },
                 unreadiness: { await coordinator.unreadiness() },
+                redundancy: { coordinator.redundancyObstacle },
                 departing: Departing(
                     depart: { _ in await coordinator.depart() },
                     keepsIt: { await coordinator.keepsIt() },
@@ -95,7 +100,9 @@ enum CoordinatorAssembly {
         try await RaftHost.open(
             RaftHost.Configuration(
                 me: base.directory.identity.node, directory: base.directory.path,
-                proposal: proposal, seed: UInt64.random(in: .min ... .max)),
+                proposal: proposal, seed: UInt64.random(in: .min ... .max),
+                budget: CatalogueBudget(directory: base.directory.path),
+                isAllInOne: base.configuration.isAllInOne),
             transport: WireRaftTransport(base.pool), clocks: base.clocks,
             eventLoop: base.group.next(), observer: observer, logger: base.logger)
     }

@@ -22,6 +22,7 @@ enum GatewayAssembly {
         settings.inlineBytesMax = configuration.inlineBytesMax
         settings.rootKey = configuration.rootKey.map { ($0.accessKey, $0.secretKey.value) }
         settings.sealKeys = base.sealKeys
+        settings.provisioning = configuration.provisioning.value
         settings.monitorsBackups = true
         settings.http = base.httpOptions
         let backup = configuration.backup
@@ -37,7 +38,8 @@ enum GatewayAssembly {
             logger: base.logger, seeds: base.seeds,
             cluster: { directory.identity.cluster },
             clusterIsKnown: { try directory.join($0) },
-            metrics: metrics, metricsText: { metrics.text })
+            metrics: metrics, metricsText: { base.shared?.metricsText ?? metrics.text })
+        foundation.processChecks = (base.shared?.checks).map { ($0.health, $0.ready, $0.redundant) }
         foundation.problems = base.problems
         let gateway = Gateway(settings, on: foundation)
         gateway.servePeers(on: base.server)

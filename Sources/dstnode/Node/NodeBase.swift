@@ -45,6 +45,8 @@ struct NodeBase: Sendable {
     var serviceManager: ServiceManager?
     /// Where that does not look after it; `nil` as well where other nodes are in the process.
     var watchdog: OwnWatchdog?
+    /// Of `NODE_TYPE=all`; `nil` for a node with a port of its own.
+    let shared: SharedProcess?
 
     /// Takes the data directory; touches nothing else of the machine.
     ///
@@ -52,8 +54,9 @@ struct NodeBase: Sendable {
     ///   `CloudError.badEndpoint`.
     init(
         _ configuration: NodeConfiguration, group: any EventLoopGroup,
-        environment: [String: String] = SettingText.environment
+        environment: [String: String] = SettingText.environment, shared: SharedProcess? = nil
     ) throws {
+        self.shared = shared
         self.configuration = configuration
         self.group = group
         var logger = Logger(label: configuration.role.rawValue)
@@ -62,21 +65,24 @@ struct NodeBase: Sendable {
         let clocks = SystemClocks()
         self.clocks = clocks
         var random = SystemRandomNumberGenerator()
-        let directory = try DataDirectory.open(
-            path: configuration.dataPath, role: configuration.role, using: &random)
+        let directory =
+            try shared?.directories[configuration.role]
+            ?? DataDirectory.open(
+                path: configuration.dataPath, role: configuration.role, using: &random)
         self.directory = directory
         let certificates = try Self.certificates(
             of: PeerIdentity(node: directory.identity.node, role: configuration.role),
             configuration, clocks)
         self.certificates = certificates
         enrolment = EnrolmentServer(certificates: certificates, logger: logger)
-        let addresses = AddressBook()
+        let addresses = Self.addressBook(configuration, directory, logger)
         self.addresses = addresses
         let cluster: @Sendable () -> ClusterID? = { directory.identity.cluster }
-        pool = WirePool(
-            WirePool.Configuration(
-                certificates: certificates, group: group, logger: logger, cluster: cluster,
-                addressOf: { addresses.address(of: $0) }))
+        var dialling = WirePool.Configuration(
+            certificates: certificates, group: group, logger: logger, cluster: cluster,
+            addressOf: { shared?.address(of: $0) ?? addresses.address(of: $0) })
+        dialling.shortcuts = shared?.shortcuts ?? [:]
+        pool = WirePool(dialling)
         server = WireServer(certificates: certificates, logger: logger, cluster: cluster)
         metrics = MetricRegistry(node: configuration.label)
         https = try configuration.http.certificate.map {
@@ -85,9 +91,13 @@ struct NodeBase: Sendable {
         if let https { metrics.add { Self.samples(of: https) } }
         clouds = try DiscoveryAssembly.clouds(
             configuration.discovery, environment: environment)
+        // In a shared process, the coordinator discovers for all roles.
+        let discovers =
+            shared == nil || configuration.role == .coordinator && !configuration.isStandalone
+        let plugins = DiscoveryAssembly.plugins(
+            configuration.discoveryPlan, clouds: clouds, group: group, clocks: clocks)
         let candidates = Candidates(
-            plugins: DiscoveryAssembly.plugins(
-                configuration.discoveryPlan, clouds: clouds, group: group, clocks: clocks),
+            plugins: discovers ? plugins : [],
             path: directory.path(of: "candidates.json"), logger: logger, clocks: clocks)
         self.candidates = candidates
         metrics.add { DiscoveryAssembly.samples(candidates.report) }
@@ -101,6 +111,19 @@ struct NodeBase: Sendable {
                 certificates: certificates, client: EnrolmentClient(group: group, clocks: clocks),
                 addresses: addresses, clocks: clocks, logger: logger,
                 seeds: { [candidates] in await candidates.find() }) : nil
+    }
+
+    /// A process with a coordinator finds the others in its catalogue.
+    private static func addressBook(
+        _ configuration: NodeConfiguration, _ directory: DataDirectory, _ logger: Logger
+    ) -> AddressBook {
+        guard configuration.role != .coordinator, !configuration.isAllInOne,
+            !configuration.seeds.isEmpty
+        else { return AddressBook() }
+        return AddressBook(
+            known: KnownCoordinators(
+                path: directory.path(of: "coordinators.json"),
+                seeds: configuration.seeds.map { "\($0)" }, logger: logger))
     }
 
     private static func certificates(
@@ -134,13 +157,15 @@ struct NodeBase: Sendable {
         _ checks: NodeChecks, http: PortListener.Initializer? = nil,
         _ body: @escaping @Sendable () async throws -> Void
     ) async throws {
-        guard let http else { return try await serveOwnEndpoints(checks, body) }
-        let listener = try await listen(http)
+        if http == nil, shared == nil { return try await serveOwnEndpoints(checks, body) }
+        let listener = shared == nil ? try await listen(ownPort(http)) : nil
+        shared?.add(self, checks: checks, http: http)
+        let supervised = shared?.checks ?? checks
         try await withThrowingTaskGroup(of: Void.self) { tasks in
             if let serviceManager {
-                tasks.addTask { await serviceManager.run { await facts(checks) } }
+                tasks.addTask { await serviceManager.run { await facts(supervised) } }
             }
-            if let watchdog { tasks.addTask { await watchdog.run(checks.health) } }
+            if let watchdog { tasks.addTask { await watchdog.run(supervised.health) } }
             if let disk = checks.disk { tasks.addTask { await disk.run() } }
             if let certificateKeeper { tasks.addTask { await certificateKeeper.run() } }
             if let https { tasks.addTask { await https.run() } }
@@ -154,7 +179,8 @@ struct NodeBase: Sendable {
                 tasks.addTask {
                     try? await gracefulShutdown()
                     try? await Task.sleep(for: GatewayLimits.noticeTime)
-                    await listener.stopAccepting()
+                    await listener?.stopAccepting()
+                    shared?.stopAcceptingClients()
                 }
             }
             defer { tasks.cancelAll() }
@@ -170,6 +196,7 @@ struct NodeBase: Sendable {
             endpoints: NodeEndpoints(
                 health: { NodeEndpoints.Verdict(problem: await checks.health()) },
                 readiness: { NodeEndpoints.Verdict(problem: await checks.ready()) },
+                redundancy: { NodeEndpoints.Verdict(problem: await checks.redundant()) },
                 metrics: { metrics.text }),
             options: httpOptions, logger: logger, clocks: clocks)
         try await serve(checks, http: service.initializer) {
@@ -189,14 +216,24 @@ struct NodeBase: Sendable {
             unreadiness: await checks.ready())
     }
 
-    private func listen(_ http: @escaping PortListener.Initializer) async throws -> PortListener {
+    /// The port's limits and its HTTP side.
+    func port(http: PortListener.Initializer?) -> PortListener.Configuration {
         var listening = PortListener.Configuration(
             address: "\(configuration.listenAddress)", group: group, logger: logger)
         listening.connectionsMax = min(listening.connectionsMax, OpenFiles.clientConnectionsMax)
-        listening.wire = server
         listening.http = http
         if let https { listening.https = { https.context } }
+        return listening
+    }
+
+    private func ownPort(_ http: PortListener.Initializer?) -> PortListener.Configuration {
+        var listening = port(http: http)
+        listening.wire = server
         if configuration.role == .coordinator { listening.enrolment = enrolment }
+        return listening
+    }
+
+    func listen(_ listening: PortListener.Configuration) async throws -> PortListener {
         let listener = try await PortListener.bind(listening)
         logger.info(
             "listening",
@@ -209,14 +246,14 @@ struct NodeBase: Sendable {
     }
 
     private func serve(
-        _ listener: PortListener, _ body: @Sendable () async throws -> Void
+        _ listener: PortListener?, _ body: @Sendable () async throws -> Void
     ) async throws {
         let result: Result<Void, any Error>
         do { result = .success(try await body()) } catch { result = .failure(error) }
         logger.info("stopping")
-        await listener.stopAccepting()
+        await listener?.stopAccepting()
         await server.shutdown(deadline: .now() + Self.drainTime)
-        await listener.close()
+        await listener?.close()
         await pool.shutdown()
         logger.info("stopped")
         try result.get()
@@ -227,12 +264,20 @@ struct NodeBase: Sendable {
         options.requiresTLS = configuration.http.requiresTLS
         options.trustedProxies = configuration.http.trustedProxies
         options.metricsToken = configuration.http.metricsToken.map { BearerToken($0.value) }
+        options.consolePort = configuration.http.consoleAddress?.port
+        options.isLiveOnlyOnceReady = configuration.isStandalone
         return options
     }
 
     /// Candidates of discovery, as the roles ask for them.
     var seeds: @Sendable () async -> [String] {
-        { [candidates] in await candidates.find() }
+        guard let shared, configuration.role != .coordinator else {
+            return { [candidates, addresses] in
+                let found = await candidates.find()
+                return addresses.known?.adding(to: found) ?? found
+            }
+        }
+        return { [directory] in await shared.seeds(hasJoined: directory.identity.cluster != nil) }
     }
 
     /// What discovery complains of, and what is wrong with the certificates, for the node's

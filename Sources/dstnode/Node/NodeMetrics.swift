@@ -10,9 +10,13 @@ enum NodeMetrics {
             ("version", NodeBase.version), ("commit", NodeBase.commit),
             ("role", base.configuration.role.rawValue),
         ]
-        base.metrics.add { [Sample("build.info", build, 1)] + ProcessMetrics.samples() }
-        base.metrics.add {
-            [Sample("log.dropped.lines", [], LoggingSetup.droppedLineCount, isCounter: true)]
+        base.metrics.add { [Sample("build.info", build, 1)] }
+        // A process that runs all roles counts once.
+        if base.shared == nil || base.configuration.role == .gateway {
+            base.metrics.add { ProcessMetrics.samples() }
+            base.metrics.add {
+                [Sample("log.dropped.lines", [], LoggingSetup.droppedLineCount, isCounter: true)]
+            }
         }
         base.metrics.add { [server = base.server, counters = base.pool.counters] in
             let opened = counters.connectionsMade.load(ordering: .relaxed)

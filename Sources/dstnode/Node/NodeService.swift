@@ -1,3 +1,4 @@
+import ClusterView
 import Core
 import Logging
 import NIOCore
@@ -14,12 +15,27 @@ struct NodeService: Service {
     let base: NodeBase
 
     func run() async throws {
-        try await CloneCheck(base: base).guarding {
-            switch base.configuration.role {
-            case .coordinator: try await CoordinatorAssembly.run(base)
-            case .storage: try await StorageAssembly.run(base)
-            case .gateway: try await GatewayAssembly.run(base)
-            }
+        guard let shared = base.shared else {
+            return try await CloneCheck(base: base).guarding(runRole)
+        }
+        do {
+            try await runRole()
+        } catch let error as HeartbeatRefused
+            where error.isFinal && base.configuration.role == .storage
+        {
+            base.logger.warning(
+                "the storage role was removed from the cluster: the other roles continue",
+                metadata: ["path": "\(base.directory.path)"])
+            shared.remove(.storage)
+            try await gracefulShutdown()
+        }
+    }
+
+    private func runRole() async throws {
+        switch base.configuration.role {
+        case .coordinator: try await CoordinatorAssembly.run(base)
+        case .storage: try await StorageAssembly.run(base)
+        case .gateway: try await GatewayAssembly.run(base)
         }
     }
 

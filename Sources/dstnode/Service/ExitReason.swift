@@ -40,6 +40,9 @@ struct ExitReason: Sendable, Equatable, CustomStringConvertible {
         case let error as DataDirectoryError: (kind, description) = (.setUp, "\(error)")
         case let error as PortListenerError:
             (kind, description) = (error.mayPass ? .passing : .setUp, "\(error)")
+        case let error as AllInOneDirectory.Refusal: (kind, description) = (.setUp, "\(error)")
+        case is DataPathCheck.Refusal, is ConsolePort.Failure:
+            (kind, description) = (.setUp, "\(error)")
         case let error as MissingVolume: (kind, description) = (.setUp, "\(error)")
         case let error as TooLittleRoom: (kind, description) = (.setUp, "\(error)")
         case let error as CertificateFileError: (kind, description) = (.setUp, "\(error)")

@@ -1,0 +1,145 @@
+import Core
+import Foundation
+
+/// `NODE_TYPE=all`: its defaults, its stored secrets, and the settings of each of its roles.
+extension NodeConfiguration {
+    /// A node name has at most 64 characters, and `-coordinator` takes 12.
+    private static let sharedNameLengthMax: Int = 52
+
+    /// An `all` node without seeds or discovery. Only it forms a cluster alone and generates
+    /// secrets.
+    package var isStandalone: Bool { isAllInOne && bootstrapExpect == 1 && !hasPeers }
+
+    private var hasPeers: Bool {
+        !seeds.isEmpty || discovery.methods != [.static] || !discovery.dnsNames.isEmpty
+    }
+
+    /// The settings of one role of an `all` node.
+    package func configuration(of role: NodeRole) -> NodeConfiguration {
+        precondition(isAllInOne)
+        var own = self
+        own.role = role
+        own.label = "\(sharedName)-\(role.rawValue)"
+        own.dataPath = AllInOneLayout(path: dataPath).path(of: role)
+        if role != .gateway { own.http.certificate = nil }
+        return own
+    }
+
+    /// A long name ends in its checksum, so that it stays unique.
+    private var sharedName: String {
+        guard label.count > Self.sharedNameLengthMax else { return label }
+        let checksum = Hex.encode(CRC32C.of(Array(label.utf8)).bigEndianBytes)
+        return "\(label.prefix(Self.sharedNameLengthMax - checksum.count - 1))-\(checksum)"
+    }
+
+    mutating func completeAllInOne(_ reader: inout SettingReader) {
+        let layout = AllInOneLayout(path: dataPath)
+        if reader.namesPeers() {
+            completeClustered(&reader)
+        } else {
+            completeStandalone(&reader, isBlank: !layout.holdsData)
+        }
+        clusterSecrets = secret(.clusterSecret, given: clusterSecrets, layout, &reader)
+        encryptionKeys = secret(.encryptionKey, given: encryptionKeys, layout, &reader)
+        if lifecycle != .none {
+            reader.refuse(
+                .lifecycle, "is not supported with NODE_TYPE=all",
+                "remove it, or run one role per machine in instance groups")
+        }
+    }
+
+    /// Refuses the directory of an `all` node for a single role.
+    func checkDirectoryLayout(_ reader: inout SettingReader) {
+        let layout = AllInOneLayout(path: dataPath)
+        guard !isAllInOne, !dataPath.isEmpty, layout.exists,
+            !FileManager.default.fileExists(atPath: dataPath + "/node.json")
+        else { return }
+        reader.refuse(
+            .dataPath, "'\(dataPath)' belongs to a node with NODE_TYPE=all",
+            "set that type, or use \(layout.path(of: role)) to run only this role")
+    }
+
+    private mutating func completeStandalone(_ reader: inout SettingReader, isBlank: Bool) {
+        let origin = Origin.derived("a single node")
+        if reader.values[.bootstrapExpect]?.origin == .standard {
+            bootstrapExpect = 1
+            reader.derive(.bootstrapExpect, "1", from: origin)
+        }
+        if reader.values[.replicationFactor]?.origin == .standard {
+            replicationFactor = 1
+            reader.derive(.replicationFactor, "1", from: origin)
+        } else if replicationFactor > 1, isBlank {
+            reader.refuse(
+                .replicationFactor,
+                "\(replicationFactor) copies need \(replicationFactor) nodes, and this node is alone",
+                "remove it and raise it once more nodes have joined, or set SEED_NODES")
+        }
+        if formation == .never, isBlank {
+            reader.refuse(
+                .formCluster, "is never, but \(dataPath) holds no cluster",
+                "mount the node's volume, or set SEED_NODES to join a cluster")
+        }
+    }
+
+    private mutating func completeClustered(_ reader: inout SettingReader) {
+        if reader.values[.bootstrapExpect]?.text == "1", formation != .never {
+            reader.refuse(
+                .bootstrapExpect, "is 1, so this node could form a second cluster beside its peers",
+                "remove it to join them, or remove the seeds and discovery to run alone")
+        }
+        let isDefault = [Setting.bootstrapExpect, .formCluster].allSatisfy {
+            reader.values[$0]?.origin == .standard
+        }
+        if isDefault, discovery.methods == [.static], seeds.count == 1 {
+            formation = .never
+            reader.derive(.formCluster, "never", from: .derived("a single seed"))
+        }
+    }
+
+    /// - Returns: The setting's keys, else the stored ones; empty if they are to be generated.
+    private func secret(
+        _ setting: Setting, given: [Redacted<[UInt8]>], _ layout: AllInOneLayout,
+        _ reader: inout SettingReader
+    ) -> [Redacted<[UInt8]>] {
+        let path = layout.path(of: setting)
+        let isGiven = reader.values[setting] != nil
+        guard access(path, F_OK) == 0 || errno == EACCES && layout.hasSecretsDirectory else {
+            if !isGiven { noteAbsence(of: setting, layout, &reader) }
+            return given
+        }
+        var fileReader = reader
+        let stored = fileReader.hexKeys(setting, inFile: path)
+        guard isGiven else {
+            reader = fileReader
+            return stored
+        }
+        if !given.isEmpty, let current = stored.first, !given.contains(current) {
+            reader.refuse(
+                setting, "differs from \(path), with which this node's data was written",
+                "use that file's value. To rotate, list the new value and then the old one, and "
+                    + "delete the file")
+        } else {
+            reader.warn(setting, "is also stored beside the data", "delete \(path)")
+        }
+        return given
+    }
+
+    private func noteAbsence(
+        of setting: Setting, _ layout: AllInOneLayout, _ reader: inout SettingReader
+    ) {
+        if layout.holdsData {
+            reader.miss(
+                setting,
+                "is not set and \(layout.path(of: setting)) is missing, but \(layout.path) holds "
+                    + "data that was written with it",
+                "put the file back, or set \(setting.name) or \(setting.fileName) to the original")
+        } else if reader.namesPeers() {
+            reader.miss(
+                setting, "is not set, and a node with seeds or discovery never generates it",
+                "use the cluster's value. A node that started alone has it in "
+                    + "secrets/\(setting.credentialName) under its DATA_PATH; for a new cluster, "
+                    + "`openssl rand -hex 32` generates one")
+        }
+        reader.derive(setting, "<generated>", from: .derived("at the first start"))
+    }
+}

@@ -1,0 +1,41 @@
+import Core
+
+/// `NODE_TYPE`: one role, or all three in one process.
+package enum NodeType: String, Sendable, CaseIterable {
+    case all, coordinator, storage, gateway
+
+    /// The image sets this variable. It applies to a node without a type, seeds or discovery.
+    package static let defaultVariable: String = "DEFAULT_NODE_TYPE"
+
+    /// The role whose HTTP settings apply.
+    var role: NodeRole { NodeRole(rawValue: rawValue) ?? .gateway }
+
+    /// The type alone, for tools that run beside a node; `nil` if it is missing or invalid.
+    package init?(_ sources: ConfigurationSources) {
+        var reader = SettingReader(sources)
+        self.init(&reader, environment: sources.environment)
+    }
+
+    init?(_ reader: inout SettingReader, environment: [String: String]) {
+        if let type = reader.choice(.nodeType, of: Self.self) {
+            self = type
+            return
+        }
+        guard reader.values[.nodeType] == nil, !reader.namesPeers(),
+            let type = environment[Self.defaultVariable].flatMap(Self.init(rawValue:))
+        else {
+            reader.miss(.nodeType, "is not set", "use all, coordinator, storage or gateway")
+            return nil
+        }
+        reader.derive(.nodeType, type.rawValue, from: .environment(Self.defaultVariable))
+        self = type
+    }
+}
+
+extension SettingReader {
+    /// Whether any setting, valid or not, points to other nodes.
+    mutating func namesPeers() -> Bool {
+        text(.seedNodes) != nil || text(.discoveryDNSNames) != nil
+            || text(.discoveryMethod)?.lowercased() != Setting.discoveryMethod.defaultText
+    }
+}

@@ -1,0 +1,57 @@
+import Core
+import Foundation
+import Logging
+import NodeConfiguration
+
+/// The secrets that a single node generates into its data directory at its first start.
+enum GeneratedSecrets {
+    private static let secretBytes: Int = 32
+
+    /// Fills in the missing secrets, which are durable when it returns. The caller holds the
+    /// directory's locks.
+    static func completing(
+        _ configuration: NodeConfiguration, logger: Logger
+    ) throws -> NodeConfiguration {
+        let layout = AllInOneLayout(path: configuration.dataPath)
+        var complete = configuration
+        if complete.clusterSecrets.isEmpty {
+            complete.clusterSecrets = [try generate(.clusterSecret, in: layout, logger: logger)]
+        }
+        if complete.encryptionKeys.isEmpty {
+            complete.encryptionKeys = [try generate(.encryptionKey, in: layout, logger: logger)]
+        }
+        guard layout.stores(.clusterSecret) || layout.stores(.encryptionKey) else {
+            return complete
+        }
+        // Also if an earlier start wrote the files and was killed before it synced their names.
+        try DurableFile.syncDirectory(layout.secretsPath)
+        try DurableFile.syncDirectory(layout.path)
+        logger.notice(
+            """
+            secrets are stored beside the data: a copy of this volume can be decrypted, and a \
+            backup cannot be restored without them. Keep a copy elsewhere. To move them out, set \
+            CLUSTER_SECRET_FILE and ENCRYPTION_KEY_FILE to the copies and delete the originals
+            """, metadata: ["path": "\(layout.secretsPath)"])
+        return complete
+    }
+
+    private static func generate(
+        _ setting: Setting, in layout: AllInOneLayout, logger: Logger
+    ) throws -> Redacted<[UInt8]> {
+        let path = layout.path(of: setting)
+        // Another process ran here between reading the settings and taking the locks.
+        guard !layout.holdsData, !layout.stores(setting) else {
+            throw DataDirectoryError.locked(path: layout.path)
+        }
+        guard mkdir(layout.secretsPath, 0o700) == 0 || errno == EEXIST else {
+            throw DataDirectoryError.failed(
+                path: layout.secretsPath, operation: "mkdir",
+                reason: String(cString: strerror(errno)))
+        }
+        let secret = (0..<secretBytes).map { _ in UInt8.random(in: .min ... .max) }
+        try DurableFile.replace(path, with: Array((Hex.encode(secret) + "\n").utf8))
+        logger.notice(
+            "secret generated", metadata: ["setting": "\(setting.name)", "path": "\(path)"])
+        return Redacted(secret)
+    }
+}
