@@ -32,7 +32,7 @@ set_up() {
 
 build_and_set_up() { beside_release_build "set_up $*"; }
 
-MORE_SUITES=(integration terraform cloud monitoring compose release)
+MORE_SUITES=(integration terraform cloud monitoring compose helm release)
 
 # The Swift tests that wait for no real time.
 build_and_simulate() {
@@ -42,7 +42,8 @@ build_and_simulate() {
 }
 
 deployment_suites() {
-    together 'compose_suite quick slow; monitoring_suite' upgrade_suite 'JOBS=2 cloud_suite quick slow'
+    together 'compose_suite quick slow; monitoring_suite quick slow' 'upgrade_suite; helm_suite quick' \
+        'JOBS=2 cloud_suite quick slow'
 }
 
 quick_tier() {
@@ -84,6 +85,7 @@ extended_tier() {
     together 'JOBS=2 integration_suite extended' 'upgrade_suite 0.1.0'
     together 'JOBS=2 cloud_suite extended' console_suite
     together 'compose_suite extended' packaging_suite
+    together 'helm_suite extended' 'monitoring_suite extended'
     templates_suite
     FULL_PROOF=1 proof_suite
 }
