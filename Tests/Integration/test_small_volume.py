@@ -88,6 +88,10 @@ class VolumeCase(unittest.TestCase):
         with ThreadPoolExecutor(4) as pool:
             return [key for keys in pool.map(write, range(4)) for key in keys]
 
+    def back_up(self):
+        backup = self.cluster.dstnode("backup", "create", "--to", self.cluster.directory / "backups")
+        self.assertEqual(backup.returncode, 0, backup.stderr)
+
     def check_full(self, keys, body):
         """Restarts, reads and deletes work, and the deleted space takes objects of any size."""
         self.assertGreater(shutil.disk_usage(self.disk).free, 32 * MIB)
@@ -100,6 +104,8 @@ class VolumeCase(unittest.TestCase):
             deleted = self.client.delete_objects(Bucket=BUCKET, Delete={"Objects": objects})
             self.assertNotIn("Errors", deleted)
         wait_until("writes succeed", lambda: self.put("a", LARGE) and self.put("b", INLINE), 120)
+        # The status reports a backup whose pin was released for space until there is a newer one.
+        self.back_up()
         wait_until("a healthy status", lambda: self.cluster.status_code() == 0, 120)
 
 
@@ -112,8 +118,7 @@ class SmallVolume(VolumeCase):
         self.assertGreater(len(keys) * len(LARGE), 0.7 * GB)
         self.assertGreater(shutil.disk_usage(self.disk).free, 65 * MIB)
         self.assertIn("the cluster is full", self.cluster.dstnode("status").stdout)
-        backup = self.cluster.dstnode("backup", "create", "--to", self.cluster.directory / "backups")
-        self.assertEqual(backup.returncode, 0, backup.stderr)
+        self.back_up()
         self.check_full(keys, LARGE)
 
 
