@@ -95,11 +95,13 @@ struct MinIOSettingTests {
 
     @Test func `a single role neither reads nor refuses them`() throws {
         let key = "00112233445566778899aabbccddeeff0123456789abcdeffedcba9876543210"
-        let node = try load(
+        let loaded = try load(
             nil,
             "NODE_TYPE=gateway SEED_NODES=a CLUSTER_SECRET=\(key) ENCRYPTION_KEY=\(key) "
                 + "MINIO_KMS_SECRET_KEY=a MINIO_REGION=b", volumes: ["/data"]
-        ).configuration
+        )
+        let node = loaded.configuration
+        #expect(loaded.warnings.contains { "\($0)".contains("only a node with NODE_TYPE=all") })
         #expect(node.rootKey == nil && node.region == nil && node.dataPath == "/var/lib/dstorage")
     }
 

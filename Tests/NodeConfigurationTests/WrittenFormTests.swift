@@ -219,7 +219,7 @@ private func utf16(_ text: String) -> [UInt8] {
             NODE_UID NODE_PID NODE_NAME NODE_PATH NODE_VERSION CODE_TYPE GLOG_LEVEL LOG_FILE \
             LOG_DIR LISTEN_FDS LISTEN_PID XDG_DATA_DIRS MANPATH AWS_REGION AWS_ACCESS_KEY_ID \
             S3_BUCKET CLUSTER_ID CLUSTER_SIZE KUBERNETES_SERVICE_HOST GATEWAY_PORT INVOCATION_ID \
-            STATE_DIRECTORY DSTORAGE_IMAGE DISCOVERY_URL MINIO_ROOT_USER npm_lifecycle_event _
+            STATE_DIRECTORY DSTORAGE_IMAGE DISCOVERY_URL MYSQL_ROOT_USER npm_lifecycle_event _
             """.listItems
         let loaded = try load(Dictionary(uniqueKeysWithValues: names.map { ($0, "x") }))
         #expect(loaded.warnings.isEmpty, "\(loaded.warnings)")
