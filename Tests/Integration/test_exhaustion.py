@@ -140,7 +140,7 @@ class FullCoordinator(ClusterCase):
         cluster = Cluster("ballast", coordinators=1, storage=1, gateways=1, REPLICATION_FACTOR=1)
         node = cluster.node("c1")
         node.data.mkdir()
-        script = 'mount -t tmpfs -o size=4g tmpfs "$0" && echo mounted && exec cat'
+        script = 'mount -t tmpfs -o size=512m tmpfs "$0" && echo mounted && exec cat'
         holder = cls.enterClassContext(
             subprocess.Popen(
                 ["unshare", "--mount", "sh", "-c", script, node.data],
@@ -152,10 +152,6 @@ class FullCoordinator(ClusterCase):
         cls.disk = Path(f"/proc/{holder.pid}/root{node.data.resolve()}")
         node.command = cls.inside + node.command
         return cluster
-
-    def resize(self, size):
-        data = self.cluster.node("c1").data
-        subprocess.run([*self.inside, "mount", "-o", f"remount,size={size}", data], check=True)
 
     def put_error(self, bucket):
         try:
@@ -170,7 +166,8 @@ class FullCoordinator(ClusterCase):
         wait_until("the ballast file", (self.disk / "ballast").exists)
         self.assertEqual(node.terminate(), 0)
         (self.disk / "lock").write_bytes(b"")
-        self.resize(shutil.disk_usage(self.disk).used)
+        with (self.disk / "other").open("wb") as file:
+            os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(self.disk).free)
         with self.assertRaises(OSError) as refused:
             (self.disk / "filler").write_bytes(b"x")
         self.assertEqual(refused.exception.errno, errno.ENOSPC)
@@ -183,6 +180,6 @@ class FullCoordinator(ClusterCase):
         client.delete_object(Bucket=bucket, Key="old")
         self.assertFalse((self.disk / "ballast").exists())
 
-        self.resize("4g")
+        (self.disk / "other").unlink()
         wait_until("a PUT succeeds", lambda: not self.put_error(bucket))
         wait_until("a new ballast file", (self.disk / "ballast").exists)
