@@ -237,9 +237,11 @@ class FsckSingleCopy(FsckCase):
 
     def test_the_schedule_names_the_objects_of_a_lost_node_and_clears_them(self):
         put_many(self.cluster, self.bucket(), [f"single{n}" for n in range(20)])
-        self.wait_healthy()
-        node, audit = self.cluster.node("s2"), Audit(self.cluster)
+        # The audit reads the indexes on disk, which lag behind running nodes.
+        node, audit = self.cluster.node("s2"), self.stop_storage()
+        self.start_storage()
         expected = {key for key, (chunk,) in audit.objects().items() if chunk in audit.held["s2"]}
+        self.assertTrue(expected)
 
         def damage():
             found = self.fsck("--damaged", code=None)["damagedObjects"]
