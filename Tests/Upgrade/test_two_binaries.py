@@ -334,3 +334,21 @@ class AutomaticFinalization(UpgradeCase):
         rotate_encryption_key(self.cluster)
         self.verify_all()
         self.has_passed = True
+
+
+class JoinWithAllRoles(UpgradeCase):
+    def test_waits_for_version_4(self):
+        """the previous release cannot reach roles that share a port, so they join after the upgrade"""
+        cluster = self.cluster = Cluster("join-all", 1, 1, 1, REPLICATION_FACTOR=1, METADATA_RANGES=1)
+        self.addCleanup(cluster.close)
+        old = list(cluster.nodes)
+        for node in old:
+            node.command = [OLD, "start"]
+        cluster.start()
+        joining = cluster.add("all", "n2", FORM_CLUSTER="never").start()
+        wait_until("the reason", lambda: "needs feature version 4" in http_get(joining.address, "/ready")[1])
+        self.assertFalse({"n2-storage", "n2-gateway"} & {node["label"] for node in cluster.status()["nodes"]})
+        for node in old:
+            self.restart(node, NEW)
+        wait_until("the upgrade is finalized", lambda: cluster.dstnode("upgrade", "finalize").returncode == 0)
+        cluster.wait_ready([joining])
