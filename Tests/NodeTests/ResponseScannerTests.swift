@@ -62,6 +62,7 @@ import Testing
         #expect(BenchResult.fixed(12.3, 2) == "12.30")
         #expect(BenchResult.fixed(0.0456, 3) == "0.046")
         #expect(BenchResult.fixed(1999.6, 0) == "2000")
+        #expect(BenchResult.fixed(-0.456, 3) == "-0.456")
         #expect(BenchResult.fixed(.infinity, 1) == "?")
     }
 }

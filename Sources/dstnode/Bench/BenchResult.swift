@@ -21,7 +21,7 @@ struct BenchResult: Codable, Sendable {
     var latencyMilliseconds: Latency
     /// By status; 0: the connection broke.
     var failures: [String: Int]
-    /// `nil` where the server's processes are not known.
+    /// `nil` where the server's processes are not known, or one exited during the phase.
     var serverCPUMillisecondsPerOperation: Double?
     var serverResidentBytes: Int?
     var clientCPUMillisecondsPerOperation: Double
@@ -87,8 +87,8 @@ struct BenchResult: Codable, Sendable {
         guard number.isFinite, abs(number) < 1e12 else { return "?" }
         let scaled = Int((number * scale).rounded())
         guard digits > 0 else { return "\(scaled)" }
-        let fraction = String(scaled % Int(scale))
-        return "\(scaled / Int(scale))."
+        let fraction = String(abs(scaled) % Int(scale))
+        return "\(scaled < 0 ? "-" : "")\(abs(scaled) / Int(scale))."
             + String(repeating: "0", count: digits - fraction.count) + fraction
     }
 }

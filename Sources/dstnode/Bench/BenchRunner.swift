@@ -1,4 +1,5 @@
 import Core
+import Foundation
 import NIOCore
 import NIOPosix
 import NIOSSL
@@ -69,7 +70,7 @@ struct BenchRunner: Sendable {
         let clock = ContinuousClock()
         let began = clock.now
         let serverBefore = ProcessUsage.cpuMilliseconds(of: serverPIDs)
-        let clientBefore = ProcessUsage.ownCPUMilliseconds()
+        let clientBefore = ProcessUsage.cpuMilliseconds(of: [getpid()])
         var tallies: [BenchTally] = []
         for future in futures { tallies.append(try await future.get()) }
         let elapsed = began.duration(to: clock.now)
@@ -80,11 +81,10 @@ struct BenchRunner: Sendable {
         return BenchResult(
             phase: phase, tallies: tallies,
             seconds: max(0.001, Double(elapsed.nanoseconds) / 1e9),
-            serverCPU: serverPIDs.isEmpty
-                ? nil : ProcessUsage.cpuMilliseconds(of: serverPIDs) - serverBefore,
+            serverCPU: ProcessUsage.cpuMilliseconds(since: serverBefore),
             serverResidentBytes: serverPIDs.isEmpty
                 ? nil : ProcessUsage.residentBytes(of: serverPIDs),
-            clientCPU: ProcessUsage.ownCPUMilliseconds() - clientBefore)
+            clientCPU: ProcessUsage.cpuMilliseconds(since: clientBefore) ?? 0)
     }
 
     private func watch(_ phase: BenchPhase, name: String) async throws {
