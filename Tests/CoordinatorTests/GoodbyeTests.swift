@@ -98,7 +98,9 @@ private struct Listener {
         while told.isLeaving.withLock({ $0.count }) < 2 {
             try await Task.sleep(for: .milliseconds(10))
         }
-        #expect(told.isLeaving.withLock { $0 } == [true, true])
+        // Periodic heartbeats follow the held one at any moment, and must say the same.
+        let received = told.isLeaving.withLock { $0 }
+        #expect(received.starts(with: [true, true]) && !received.contains(false))
 
         beating.cancel()
         following.cancel()
