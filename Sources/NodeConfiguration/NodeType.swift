@@ -10,12 +10,6 @@ package enum NodeType: String, Sendable, CaseIterable {
     /// The role whose HTTP settings apply.
     var role: NodeRole { NodeRole(rawValue: rawValue) ?? .gateway }
 
-    /// The type alone, for tools that run beside a node; `nil` if it is missing or invalid.
-    package init?(_ sources: ConfigurationSources) {
-        var reader = SettingReader(sources)
-        self.init(&reader, environment: sources.environment)
-    }
-
     init?(_ reader: inout SettingReader, environment: [String: String]) {
         if let type = reader.choice(.nodeType, of: Self.self) {
             self = type
