@@ -167,8 +167,9 @@ class SingleRolesJoin(GrowthCase):
         cluster.start()
         self.assertRegex(self.command(*RAISE, 2), "(?s)every chunk has 2 copies.*metadata has one voter")
         cluster.join("s3", "storage", CAPACITY_GB="4GiB")
-        for name, role in (("g2", "gateway"), ("c2", "coordinator"), ("c3", "coordinator")):
-            cluster.join(name, role)
+        cluster.join("g2", "gateway")
+        for name in ("c2", "c3"):
+            cluster.join(name, "coordinator", FORM_CLUSTER="never")
         cluster.start()
         self.wait_for_members(voters=3)
         self.command(*RAISE, 3)
@@ -232,7 +233,10 @@ class OlderBackup(GrowthCase):
         cluster.start()
         wait_until("all nodes are known", lambda: "any of the 3 storage nodes" in cluster.dstnode("status").stdout)
         self.read_all()
-        self.assertIn("would copy: grow/later~", self.command("salvage", "--dry-run"))
+        salvage = cluster.dstnode("salvage", "--dry-run", seconds=600)
+        self.assertEqual(salvage.returncode, 2, salvage.stderr)
+        self.assertIn("s1 was not scanned", salvage.stderr)
+        self.assertIn("would copy: grow/later~", salvage.stdout)
         self.command("node", "remove", "--force", "s1")
         self.command(*RAISE, 2)
         self.destroy("s2")
