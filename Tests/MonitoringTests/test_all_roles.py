@@ -18,6 +18,9 @@ class ThreeNodes(test_live.Live):
 
 
 class OneNode(test_live.Live):
+    # A node without seeds has no discovery source.
+    inapplicable_rules = ("DstorageDiscoveryFailing",)
+
     @classmethod
     def make_nodes(cls):
         return AllInOneCluster("monitoring", METRICS_TOKEN=cls.token)

@@ -23,6 +23,8 @@ MACHINE_DEPENDENT = {
 
 class Live(ClusterCase):
     token = secrets.token_hex(16)
+    # Rules whose series must not exist in this layout.
+    inapplicable_rules = ()
 
     @classmethod
     def make_nodes(cls):
@@ -140,13 +142,15 @@ class Live(ClusterCase):
         """every rule reads series that exist and whose labels match, and none fires on a healthy cluster"""
         rules = [rule for group in servers.api(self.prometheus, "rules")["groups"] for rule in group["rules"]]
         self.assertEqual(len(rules), len(alerts()))
-        wanted = set()
+        wanted, absent = set(), set()
         for rule in rules:
-            wanted.update(re.findall(r"\b(?:dst|process)_\w+(?:\{.*?\})?", rule["query"]))
+            expected = absent if rule["name"] in self.inapplicable_rules else wanted
+            expected.update(re.findall(r"\b(?:dst|process)_\w+(?:\{.*?\})?", rule["query"]))
             if " unless " not in rule["query"]:
                 # With `bool`, a comparison keeps the series that it would filter out.
-                wanted.add(re.sub(r" (<|>|==) ", r" \1 bool ", rule["query"]))
+                expected.add(re.sub(r" (<|>|==) ", r" \1 bool ", rule["query"]))
         self.wait_for_data({query: lambda query=query: self.series(query) for query in wanted})
+        self.assertEqual([query for query in absent if self.series(query)], [])
         self.wait_quiet()
 
     def test_killed_node(self):
