@@ -25,7 +25,7 @@ LOGS = Path(os.environ.get("DST_TEST_LOGS", Path(tempfile.gettempdir()) / "dst-l
 
 def plain_environment():
     """The environment without what would lead clients elsewhere: proxies, certificates, profiles."""
-    unwanted = ("AWS_", "HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY")
+    unwanted = ("AWS_", "MINIO_", "HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY")
     return {
         name: value for name, value in os.environ.items() if not name.upper().startswith(unwanted)
     }
