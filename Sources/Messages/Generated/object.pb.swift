@@ -342,7 +342,8 @@ package nonisolated struct ProtoInlineBody: Sendable {
   fileprivate var _key: ProtoWrappedKey? = nil
 }
 
-/// Chunks in order, all sealed with one key; block i of the body has the nonce i.
+/// Chunks in order, all sealed with one key. The nonce of block i of chunk j is 128 * j + i, as 12
+/// big-endian bytes, even if earlier chunks have fewer than 128 blocks.
 package nonisolated struct ProtoChunkedBody: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
