@@ -67,7 +67,7 @@ package struct HealthReport: Codable, Sendable, Equatable {
                 add(
                     "\(node.label): \(problem)",
                     remedy: "Read the node's log, and look the message up in "
-                        + "docs/operate/troubleshooting.md or storage-problems.md.")
+                        + "docs/operate/troubleshooting.md.")
             }
         }
         return problems

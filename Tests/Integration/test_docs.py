@@ -12,10 +12,7 @@ from swift_strings import VALUE, literals
 ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
 # In a table whose first heading is "message", each code span of that column is a quotation.
-TROUBLESHOOTING = [
-    DOCS / "operate/troubleshooting.md",
-    DOCS / "operate/storage-problems.md",
-]
+TROUBLESHOOTING = [DOCS / "operate/troubleshooting.md"]
 FENCE = re.compile(r"^ *```.*?^ *```$", re.MULTILINE | re.DOTALL)
 CODE = re.compile(r"(`+)(.+?)\1", re.DOTALL)
 
