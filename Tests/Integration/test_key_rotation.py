@@ -1,4 +1,4 @@
-"""ENCRYPTION_KEY is rotated and the old value discarded, as in docs/operate/encryption-key.md."""
+"""ENCRYPTION_KEY is rotated and the old value discarded, as in docs/operate/secrets.md."""
 
 import itertools
 import json
