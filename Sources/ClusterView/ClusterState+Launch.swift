@@ -1,4 +1,5 @@
 import Core
+import Placement
 
 /// When a new node may report its launch as complete, which lets its group terminate an old one.
 extension ClusterState {
@@ -6,7 +7,7 @@ extension ClusterState {
     ///   cluster has its full redundancy.
     package func storageLaunchObstacle(of node: NodeID) -> String? {
         let degraded = partitions.count { partition in
-            partition.nodes.count { liveness[$0]?.state == .up } < targetReplicationFactor
+            partition.redundancy { liveness[$0]?.state == .up }.isShort(of: targetReplicationFactor)
         }
         if degraded > 0 { return "\(degraded) partitions are under-replicated" }
         let counts = partitionCounts

@@ -1,4 +1,5 @@
 import Core
+import Placement
 
 /// What the cluster map says about `/ready?redundancy`. Unlike the launch obstacles, these concern
 /// one node: a failure elsewhere must not keep every restarted node unready.
@@ -20,8 +21,8 @@ extension ClusterState {
             guard !partition.nodes.contains(node),
                 startedBlank || partition.nodes.contains(where: { nodes[$0]?.label == me.label })
             else { return false }
-            let copies = partition.nodes.count(where: mayRespond)
-            return copies > 0 && copies < requiredCopies(on: partition.nodes)
+            let live = partition.redundancy(counting: mayRespond)
+            return live.isReadable && live.isShort(of: requiredCopies(on: partition.nodes))
         }
         return count == 0 ? nil : "\(count) partitions have yet to be rebuilt"
     }

@@ -1,4 +1,5 @@
 import Core
+import Placement
 
 /// Raising the replication factor (decision 47).
 extension ClusterState {
@@ -15,7 +16,7 @@ extension ClusterState {
         let counted = Set(
             nodes(of: .storage).filter { $0.isMember || $0.membership == .draining }.map(\.id))
         return partitions.count {
-            $0.nodes.count(where: counted.contains) >= targetReplicationFactor
+            !$0.redundancy(counting: counted.contains).isShort(of: targetReplicationFactor)
                 && ($0.next.isEmpty || $0.next.count >= targetReplicationFactor)
         }
     }

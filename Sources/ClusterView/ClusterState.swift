@@ -1,10 +1,11 @@
 import Core
 import Foundation
 import Messages
+import Placement
 
 /// What a node knows of the system range: nodes, the cluster map, buckets, users, access keys,
 /// ranges. A value; copying it costs a few references.
-package struct ClusterState: Sendable {
+package struct ClusterState: PartitionMap, Sendable {
     package struct Node: Hashable, Sendable {
         package let id: NodeID
         package let label: String
@@ -27,17 +28,7 @@ package struct ClusterState: Sendable {
         package var isMember: Bool { membership == .member }
     }
 
-    package struct Partition: Hashable, Sendable {
-        /// In order of preference.
-        package var nodes: [NodeID] = []
-        /// While it moves: the nodes it will have. No new chunks until that is done.
-        package var next: [NodeID] = []
-
-        package init(nodes: [NodeID] = [], next: [NodeID] = []) {
-            self.nodes = nodes
-            self.next = next
-        }
-    }
+    package typealias Partition = PartitionPlace
 
     package struct Liveness: Hashable, Sendable {
         package let state: ProtoNodeState
@@ -88,8 +79,8 @@ package struct ClusterState: Sendable {
     package private(set) var nodes: [NodeID: Node] = [:]
     package private(set) var liveness: [NodeID: Liveness] = [:]
     /// ``PartitionID/count`` of them, by number.
-    package private(set) var partitions = [Partition](
-        repeating: Partition(), count: PartitionID.count)
+    package private(set) var partitions = [PartitionPlace](
+        repeating: PartitionPlace(), count: PartitionID.count)
     /// By partition: the map's epoch when its last change was heard of.
     private var partitionEpochs = [Epoch](
         repeating: Epoch(rawValue: 0), count: PartitionID.count)
@@ -107,7 +98,10 @@ package struct ClusterState: Sendable {
 
     package init() {}
 
-    package subscript(partition: PartitionID) -> Partition { partitions[Int(partition.rawValue)] }
+    /// For work on a whole partition. For one chunk, use `place(of:)`.
+    package subscript(partition: PartitionID) -> PartitionPlace {
+        partitions[Int(partition.rawValue)]
+    }
 
     /// Greater after every change of the partition, also where several lead back to the same nodes;
     /// not less than the epoch of the change itself.
@@ -165,7 +159,7 @@ package struct ClusterState: Sendable {
         }
         for partition in changes.partitions {
             guard partition.partition < PartitionID.count else { return false }
-            partitions[Int(partition.partition)] = Partition(
+            partitions[Int(partition.partition)] = PartitionPlace(
                 nodes: partition.nodes.compactMap { NodeID(bytes: $0) },
                 next: partition.next.compactMap { NodeID(bytes: $0) })
             partitionEpochs[Int(partition.partition)] = Epoch(rawValue: changes.epoch)

@@ -1,6 +1,7 @@
 import Core
 import Messages
 import NIOCore
+import Placement
 
 /// What reading chunks needs of the service.
 struct ChunkReading: Sendable {
@@ -133,7 +134,7 @@ final class BodyReader {
         let now = reading.clocks.monotonic
         let snapshot = reading.cluster.snapshot
         var all = ReadOrder.candidates(
-            snapshot, chunk.partition, avoiding: reading.avoided.current(now: now),
+            snapshot, snapshot.place(of: chunk), avoiding: reading.avoided.current(now: now),
             spread: chunk.low, roundTrips: reading.chunks.roundTripMilliseconds)
         // Each replaced node could cost a timeout before the nodes that have the chunk are asked.
         if snapshot.wasRestored, isFirstRound {
@@ -222,10 +223,7 @@ final class BodyReader {
             if !Task.isCancelled { reading.avoided.note(node, now: reading.clocks.monotonic) }
         case .deleted: break
         case .notFound, .corrupt:
-            let snapshot = reading.cluster.snapshot
-            let partition = Int(chunk.partition.rawValue)
-            guard partition < snapshot.partitions.count else { return }
-            let nodes = snapshot.partitions[partition].nodes
+            let nodes = reading.cluster.snapshot.place(of: chunk).nodes
             // A node that the partition moves to, or has moved from, need not have the chunk.
             guard nodes.contains(node) else { return }
             reading.chunks.report(

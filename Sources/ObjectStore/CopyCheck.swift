@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import Placement
 
 /// The result of reading and decrypting every copy of one chunk, or one inline body. Pure.
 package struct CopyCheck: Sendable {
@@ -35,14 +36,15 @@ package struct CopyCheck: Sendable {
 
     /// - Parameter elsewhere: The best copy on the other storage nodes, if they were asked.
     init(
-        _ entry: ProtoWalkEntry, _ chunk: ProtoChunkRef, replicas: [(node: NodeID, copy: Copy)],
-        elsewhere: Copy
+        _ entry: ProtoWalkEntry, _ chunk: ChunkID, bytes: Int,
+        replicas: [(node: NodeID, copy: Copy)], elsewhere: Copy
     ) {
         func count(_ copy: Copy) -> Int { replicas.count { $0.copy == copy } }
-        verifiedBytes = count(.good) * Int(chunk.bytes)
+        verifiedBytes = count(.good) * bytes
         corruptCopies = count(.corrupt) + count(.undecryptable)
         unknownCopies = count(.unknown)
-        let hasCopy = count(.good) > 0 || elsewhere == .good
+        let good = count(.good) + (elsewhere == .good ? 1 : 0)
+        let hasCopy = Redundancy(of: chunk, available: good).isReadable
         var damage = ProtoDamage.none
         if hasCopy, count(.undecryptable) > 0 {
             damage = .badCopy
@@ -51,7 +53,7 @@ package struct CopyCheck: Sendable {
         }
         let isVerified = hasCopy && (unknownCopies == 0 || entry.damage.damage != .badCopy)
         note(
-            entry, chunk.id, damage: damage, isVerified: isVerified,
+            entry, Data(chunk.bytes), damage: damage, isVerified: isVerified,
             lacking: replicas.filter { $0.copy == .corrupt }.map(\.node))
     }
 

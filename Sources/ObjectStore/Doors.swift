@@ -1,6 +1,7 @@
 import Core
 import Messages
 import NIOCore
+import Placement
 
 // The narrow doors to the outside. Implemented over Wire by the gateway, in memory by tests.
 
@@ -37,17 +38,8 @@ package protocol ClusterDoor: Sendable {
 }
 
 /// One state of the cluster map and of the nodes' health. Copying costs three references.
-package struct ClusterSnapshot: Sendable {
-    package struct Partition: Hashable, Sendable {
-        /// In order of preference. More than `replicationFactor` while that is being raised.
-        package var nodes: [NodeID]
-        /// While it moves: the nodes it will have. No new chunks until that is done.
-        package var next: [NodeID]
-        package init(nodes: [NodeID], next: [NodeID] = []) {
-            self.nodes = nodes
-            self.next = next
-        }
-    }
+package struct ClusterSnapshot: PartitionMap, Sendable {
+    package typealias Partition = PartitionPlace
     package struct Health: Hashable, Sendable {
         package enum State: Int, Sendable, Comparable {
             case up, suspect, down
@@ -77,7 +69,7 @@ package struct ClusterSnapshot: Sendable {
     package var epoch: Epoch
     package var replicationFactor: Int
     /// ``PartitionID/count`` of them, by number; none before the map exists.
-    package var partitions: [Partition]
+    package var partitions: [PartitionPlace]
     package var health: [NodeID: Health]
     /// The catalogue went on from an older state, and so did the map: partitions may have moved
     /// since, to nodes that it does not name for them.
@@ -91,7 +83,7 @@ package struct ClusterSnapshot: Sendable {
     package var hasVersions = false
 
     package init(
-        epoch: Epoch, replicationFactor: Int, partitions: [Partition],
+        epoch: Epoch, replicationFactor: Int, partitions: [PartitionPlace],
         health: [NodeID: Health]
     ) {
         precondition(partitions.isEmpty || partitions.count == PartitionID.count)

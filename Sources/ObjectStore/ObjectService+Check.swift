@@ -2,6 +2,7 @@ import Core
 import Foundation
 import Messages
 import NIOCore
+import Placement
 import Synchronization
 
 extension ObjectService {
@@ -110,10 +111,10 @@ private final class CopyReader: Sendable {
             blocks: 0..<(size + Limits.blockBytes - 1) / Limits.blockBytes, skippedBytes: 0,
             takenBytes: size)
         var replicas: [(node: NodeID, copy: CopyCheck.Copy)] = []
-        let nodes = snapshot.partitions[Int(id.partition.rawValue)].nodes
+        let nodes = snapshot.place(of: id).nodes
         for node in nodes { replicas.append((node, await read(span, key, on: node))) }
         var elsewhere = CopyCheck.Copy.absent
-        if !replicas.contains(where: { $0.copy == .good }) {
+        if !Redundancy(of: id, available: replicas.count { $0.copy == .good }).isReadable {
             for node in snapshot.health.keys.sorted()
             where !nodes.contains(node) && elsewhere != .good {
                 let copy = await read(span, key, on: node)
@@ -122,7 +123,7 @@ private final class CopyReader: Sendable {
                 }
             }
         }
-        return CopyCheck(entry, chunks[position], replicas: replicas, elsewhere: elsewhere)
+        return CopyCheck(entry, id, bytes: size, replicas: replicas, elsewhere: elsewhere)
     }
 
     private func read(_ span: BlockSpan, _ key: [UInt8], on node: NodeID) async -> CopyCheck.Copy {

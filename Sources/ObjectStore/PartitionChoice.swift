@@ -1,4 +1,5 @@
 import Core
+import Placement
 
 /// Where one chunk goes. Pure.
 struct PartitionChoice: Hashable, Sendable {
@@ -40,7 +41,8 @@ struct PartitionChoice: Hashable, Sendable {
         let up = snapshot.health.values.filter {
             $0.state == .up && ($0.acceptsWrites || $0.isFull)
         }
-        return up.count > snapshot.replicationFactor / 2 && up.contains(where: \.isFull)
+        return up.count >= Redundancy.writeQuorum(of: snapshot.replicationFactor)
+            && up.contains(where: \.isFull)
     }
 
     private enum Tier: CaseIterable {
@@ -53,7 +55,8 @@ struct PartitionChoice: Hashable, Sendable {
                 health.state == .up && health.acceptsWrites
                     && !(self == .all && avoiding.contains(node))
             }
-            return factor > 0 && count >= (self == .quorum ? factor / 2 + 1 : factor)
+            return factor > 0
+                && count >= (self == .quorum ? Redundancy.writeQuorum(of: factor) : factor)
         }
 
         func choice(
@@ -71,7 +74,8 @@ struct PartitionChoice: Hashable, Sendable {
                 return health.state != .up || !health.acceptsWrites
             }
             let ackedCountMin =
-                Mutation.isOn(.quorumOfHalf) ? max(1, factor / 2) : factor / 2 + 1
+                Mutation.isOn(.quorumOfHalf)
+                ? max(1, factor / 2) : Redundancy.writeQuorum(of: factor)
             if self == .quorum {
                 guard replicas.count - absent.count >= ackedCountMin else { return nil }
             } else {
@@ -95,12 +99,10 @@ enum ReadOrder {
     /// - Parameter roundTrips: In milliseconds. A node without one counts as near, so that it is
     ///   tried and thereby measured.
     static func candidates(
-        _ snapshot: ClusterSnapshot, _ partition: PartitionID, avoiding: Set<NodeID>,
+        _ snapshot: ClusterSnapshot, _ entry: PartitionPlace, avoiding: Set<NodeID>,
         spread: UInt64, roundTrips: [NodeID: Int] = [:]
     ) -> [NodeID] {
-        guard !snapshot.partitions.isEmpty else { return [] }
-        let entry = snapshot.partitions[Int(partition.rawValue)]
-        let nodes = entry.nodes + entry.next.filter { !entry.nodes.contains($0) }
+        let nodes = entry.nodes + entry.destinations
         guard !nodes.isEmpty else { return [] }
         let turn = Int(spread % UInt64(nodes.count))
         let turned = nodes[turn...] + nodes[..<turn]

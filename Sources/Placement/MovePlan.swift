@@ -1,18 +1,5 @@
 import Core
 
-/// Where a partition is, and where it is going.
-package struct PartitionPlace: Hashable, Sendable {
-    /// Holders in order of preference; empty where nothing is assigned yet.
-    package var nodes: [NodeID]
-    /// The holders it will have; empty while it does not move.
-    package var next: [NodeID]
-
-    package init(nodes: [NodeID], next: [NodeID] = []) {
-        self.nodes = nodes
-        self.next = next
-    }
-}
-
 /// The next step from the map as it is to the map as it should be: one `ChangePartitions`.
 ///
 /// A partition with too few living copies goes before one that is merely in the wrong place. A move
@@ -51,17 +38,16 @@ package struct MovePlan: Equatable, Sendable {
 
     private struct Candidate {
         let step: Step
-        /// Living copies.
-        let copies: Int
+        let lossesTolerated: Int
         let isLastCopy: Bool
         let takers: [NodeID]
         let isPutOff: Bool
 
-        /// Those that were put off last, then by copies, then by partition.
+        /// Those that were put off last, then by redundancy, then by partition.
         func comes(before other: Self) -> Bool {
             if isPutOff != other.isPutOff { return other.isPutOff }
-            return copies != other.copies
-                ? copies < other.copies : step.partition < other.step.partition
+            return lossesTolerated != other.lossesTolerated
+                ? lossesTolerated < other.lossesTolerated : step.partition < other.step.partition
         }
     }
 
@@ -93,20 +79,20 @@ package struct MovePlan: Equatable, Sendable {
                 if Self.isPointless(place, living, lost, full), !Mutation.isOn(.moveWaitsForGone) {
                     cancel.append(partition)
                 } else {
-                    let takers = place.next.filter { !place.nodes.contains($0) }
+                    let takers = place.destinations
                     room.take(for: takers)
                     if trials.failing.contains(partition) { failing.append((partition, takers)) }
                 }
             } else if place.nodes.isEmpty {
                 if !step.nodes.isEmpty { assign.append(step) }
             } else if place.nodes != step.nodes {
-                let copies = place.nodes.count { living.contains($0) }
-                if copies == 0 {
+                let redundancy = place.redundancy(counting: living.contains)
+                if !redundancy.isReadable {
                     add(step, withoutCopiesOn: place.nodes, lost)
                 } else if Set(place.nodes) == Set(step.nodes) {
                     reorder.append(step)
                 } else if step.nodes.count(where: { !lost.contains($0) })
-                    < (Mutation.isOn(.drainGivesUpCopy) ? 1 : min(replicas, copies))
+                    < (Mutation.isOn(.drainGivesUpCopy) ? 1 : min(replicas, redundancy.available))
                 {
                     // Never give up a living copy for want of nodes: a drain waits.
                     waitingCount += 1
@@ -115,7 +101,8 @@ package struct MovePlan: Equatable, Sendable {
                     let step = partial ?? step
                     candidates.append(
                         Candidate(
-                            step: step, copies: copies, isLastCopy: copies == 1 && replicas > 1,
+                            step: step, lossesTolerated: redundancy.lossesTolerated,
+                            isLastCopy: redundancy.isLastCopy(of: replicas),
                             takers: step.nodes.filter { !place.nodes.contains($0) },
                             isPutOff: trials.putOff.contains(partition)))
                 }
@@ -197,7 +184,7 @@ package struct MovePlan: Equatable, Sendable {
     private static func isPointless(
         _ place: PartitionPlace, _ living: Set<NodeID>, _ lost: Set<NodeID>, _ full: Set<NodeID>
     ) -> Bool {
-        !place.nodes.contains(where: living.contains)
+        !place.redundancy(counting: living.contains).isReadable
             || place.next.contains {
                 isGone($0, from: place, living, lost)
                     || full.contains($0) && !Mutation.isOn(.moveWaitsForFull)

@@ -4,6 +4,7 @@ import Core
 import Logging
 import Messages
 import NIOCore
+import Placement
 import Wire
 
 /// Copies chunks here from other nodes: single ones for repair, whole partitions for moves.
@@ -57,10 +58,12 @@ package struct ChunkPuller: Sendable {
         else { throw WireFailure(.badRequest, "at most 100 chunks, of sixteen bytes each") }
         let sources = request.sources.compactMap { NodeID(bytes: $0) }
         let map = gate.map
-        let kind = request.isLastCopy ? .lastCopy : Self.kind(ofCopyFrom: sources, map)
         // The caller is gone, or sends the request again: the slots are for others.
         try Task.checkCancellation()
-        let outcomes = await forEach(Set(chunks).sorted()) { await pull($0, from: sources, kind) }
+        let outcomes = await forEach(Set(chunks).sorted()) { chunk in
+            let kind = request.isLastCopy ? .lastCopy : Self.kind(of: chunk, from: sources, map)
+            return await pull(chunk, from: sources, kind)
+        }
         try Task.checkCancellation()
         var reply = ProtoPullChunksReply.with { $0.status = .done }
         for chunk in chunks {
@@ -82,21 +85,23 @@ package struct ChunkPuller: Sendable {
     func repair(_ holders: [ChunkID: [NodeID]]) async -> [ChunkID: Outcome] {
         await forEach(Self.fewestSourcesFirst(holders)) { chunk in
             let sources = holders[chunk] ?? []
-            return await pull(chunk, from: sources, Self.kind(ofCopyFrom: sources, gate.map))
+            return await pull(chunk, from: sources, Self.kind(of: chunk, from: sources, gate.map))
         }
     }
 
     private static func fewestSourcesFirst(_ holders: [ChunkID: [NodeID]]) -> [ChunkID] {
-        holders.map { ($0.value.count, $0.key) }.sorted { $0 < $1 }.map(\.1)
+        holders.map { (Redundancy(of: $0, available: $1.count).lossesTolerated, $0) }
+            .sorted { $0 < $1 }.map(\.1)
     }
 
     /// A chunk is a last copy if at most one of its sources is up. With a replication factor of 1
     /// that is the normal state, and no reason to hurry.
     static func kind(
-        ofCopyFrom sources: some Collection<NodeID>, _ map: ClusterState
+        of chunk: ChunkID, from sources: some Collection<NodeID>, _ map: ClusterState
     ) -> RepairPacer.Class {
         let upCount = sources.count { map.liveness[$0].map { $0.state == .up } ?? true }
-        return map.replicationFactor > 1 && upCount <= 1 ? .lastCopy : .other
+        let redundancy = Redundancy(of: chunk, available: upCount)
+        return redundancy.isExhausted(of: map.replicationFactor) ? .lastCopy : .other
     }
 
     /// Runs `body` for the chunks in order, several at a time, until this node refuses one.
@@ -147,10 +152,10 @@ package struct ChunkPuller: Sendable {
         }
         var unasked: NodeID?
         for (index, source) in sources.enumerated() {
-            let isLast = index > 0 && index == sources.count - 1
+            let untried = Redundancy(of: chunk, available: sources.count - index)
             let transfer = ChunkTransfer(
                 store: store, pool: pool, budget: budget, logger: logger, chunk: chunk,
-                kind: isLast ? .lastCopy : kind, replacing: replaces)
+                kind: untried.isLastCopy(of: sources.count) ? .lastCopy : kind, replacing: replaces)
             switch await transfer.run(from: source) {
             case .settled, .present: return .settled
             case .failed where Mutation.isOn(.firstBadSourceEnds): return .failed
@@ -282,7 +287,7 @@ package struct ChunkPuller: Sendable {
 
     private func pullForMove(_ chunk: ChunkID, from sources: [NodeID]) async -> Outcome {
         let isKnownGood = readBack.contains(chunk)
-        let kind = Self.kind(ofCopyFrom: sources, gate.map)
+        let kind = Self.kind(of: chunk, from: sources, gate.map)
         var outcome = await pull(chunk, from: sources, kind, isKnownGood: isKnownGood)
         if outcome == .present { outcome = .settled }
         if outcome != .settled {

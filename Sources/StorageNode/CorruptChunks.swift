@@ -3,6 +3,7 @@ import ClusterView
 import Core
 import Logging
 import Messages
+import Placement
 
 /// Replaces copies that were found corrupt here by good ones of the other replica nodes, whoever
 /// found them, and keeps their list across restarts. A copy that no node can replace is handed over
@@ -75,7 +76,7 @@ struct CorruptChunks: Sendable {
     }
 
     func replace(_ chunk: ChunkID) async -> Outcome {
-        let place = gate.map[chunk.partition]
+        let place = gate.map.place(of: chunk)
         // A partition that moves is read anyway; afterwards it may be held elsewhere.
         guard !place.nodes.isEmpty, place.next.isEmpty else { return .postponed }
         guard place.nodes.contains(me) else { return .replaced }

@@ -3,6 +3,7 @@ import Core
 import Logging
 import Messages
 import NIOCore
+import Placement
 import Wire
 
 /// The request to other storage nodes for their tombstones.
@@ -55,7 +56,7 @@ struct ReplicaTombstones {
     mutating func count(among chunks: [ChunkID], in cluster: ClusterState) async -> Int {
         var byNode: [NodeID: [ChunkID]] = [:]
         for chunk in chunks {
-            for node in cluster[chunk.partition].nodes { byNode[node, default: []].append(chunk) }
+            for node in cluster.place(of: chunk).nodes { byNode[node, default: []].append(chunk) }
         }
         var deleted: Set<ChunkID> = []
         for (node, held) in byNode.sorted(by: { $0.key < $1.key }) where !skipped.contains(node) {

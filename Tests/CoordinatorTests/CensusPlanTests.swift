@@ -16,7 +16,8 @@ struct CensusPlanTests {
     ) -> ChunkVerdict {
         let byNode = Dictionary(uniqueKeysWithValues: zip(nodes, responses))
         return ChunkVerdict(
-            replicas: Array(nodes.prefix(3)), responses: byNode.compactMapValues { $0 },
+            of: ChunkID(high: 0, low: 1), replicas: Array(nodes.prefix(3)),
+            responses: byNode.compactMapValues { $0 },
             storage: byNode.mapValues { $0 == nil ? unresponsive : .member })
     }
 

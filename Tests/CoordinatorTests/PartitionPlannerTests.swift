@@ -36,24 +36,24 @@ import Testing
             $0.revision = state.revision + 1
             $0.epoch = state.epoch.rawValue + 1
         }
-        var touched: [UInt32: ClusterState.Partition] = [:]
-        func place(_ number: UInt32) -> ClusterState.Partition {
+        var touched: [UInt32: PartitionPlace] = [:]
+        func place(_ number: UInt32) -> PartitionPlace {
             touched[number] ?? state.partitions[Int(number)]
         }
         for step in change.assign {
-            touched[step.partition] = ClusterState.Partition(
+            touched[step.partition] = PartitionPlace(
                 nodes: step.nodes.compactMap { NodeID(bytes: $0) })
         }
         for step in change.begin {
-            touched[step.partition] = ClusterState.Partition(
+            touched[step.partition] = PartitionPlace(
                 nodes: place(step.partition).nodes,
                 next: step.next.compactMap { NodeID(bytes: $0) })
         }
         for number in change.commit {
-            touched[number] = ClusterState.Partition(nodes: place(number).next)
+            touched[number] = PartitionPlace(nodes: place(number).next)
         }
         for number in change.cancel {
-            touched[number] = ClusterState.Partition(nodes: place(number).nodes)
+            touched[number] = PartitionPlace(nodes: place(number).nodes)
         }
         changes.partitions = touched.map { number, place in
             .with {

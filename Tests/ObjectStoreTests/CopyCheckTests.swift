@@ -10,9 +10,10 @@ struct CopyCheckTests {
         _ copies: [CopyCheck.Copy], elsewhere: CopyCheck.Copy = .absent, was: ProtoDamage = .none
     ) -> ProtoFinding? {
         var random = SeededRandom(seed: 1)
-        let chunk = ProtoChunkRef.with { $0.id = Data(count: 16) }
+        let chunk = ChunkID(high: 0, low: 0)
         return CopyCheck(
-            .with { ($0.damage.damage, $0.damage.witness) = (was, chunk.id) }, chunk,
+            .with { ($0.damage.damage, $0.damage.witness) = (was, Data(chunk.bytes)) }, chunk,
+            bytes: 0,
             replicas: copies.map { (NodeID.random(using: &random), $0) }, elsewhere: elsewhere
         ).finding
     }

@@ -137,9 +137,9 @@ import Testing
         #expect(choice?.partition.rawValue == 77)
     }
 
-    @Test func `healthy copies are read first, then those that are near`() throws {
+    @Test func `healthy copies are read first, then those that are near`() {
         var snapshot = snapshot()
-        let partition = try #require(PartitionID(rawValue: 9))
+        let partition = snapshot.partitions[9]
         let nodes = snapshot.partitions[9].nodes
         snapshot.health[nodes[0]]?.state = .down
         snapshot.health[nodes[2]]?.isSameZone = true
@@ -153,8 +153,8 @@ import Testing
         }
     }
 
-    @Test func `the shortest round trip is read first, and similar ones share the load`() throws {
-        let partition = try #require(PartitionID(rawValue: 9))
+    @Test func `the shortest round trip is read first, and similar ones share the load`() {
+        let partition = snapshot().partitions[9]
         let nodes = snapshot().partitions[9].nodes
         func firsts(_ roundTrips: Int?...) -> Set<NodeID> {
             let known = Dictionary(uniqueKeysWithValues: zip(nodes, roundTrips))

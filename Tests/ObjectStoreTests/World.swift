@@ -1,6 +1,7 @@
 import Core
 import Messages
 import NIOCore
+import Placement
 import Synchronization
 
 @testable import ObjectStore
@@ -45,7 +46,7 @@ struct World {
         let nodes = (0..<nodeCount).map { NodeID(high: 0xA0, low: UInt64($0)) }
         self.nodes = nodes
         let partitions = (0..<PartitionID.count).map { _ in
-            ClusterSnapshot.Partition(
+            PartitionPlace(
                 nodes: Array(nodes.shuffled(using: &random).prefix(replication)))
         }
         let health = Dictionary(

@@ -3,6 +3,7 @@ import ClusterView
 import Core
 import Foundation
 import Messages
+import Placement
 
 /// One census of one range, by its leader.
 ///
@@ -106,7 +107,7 @@ struct CensusRun {
         let (map, chunks) = (map, items.map(\.chunk))
         let storage = map.nodes.filter { $1.role == .storage }.mapValues(\.membership)
         let reachable = storage.filter { $1 != .left }
-        let replicas = chunks.map { map[$0.partition].nodes }
+        let replicas = chunks.map { map.place(of: $0).nodes }
         // The replica nodes come last: another node drops its copy once they have theirs.
         let others = await prober.probe(asksAll ? chunks : []) { position in
             items[position].hasCopy
@@ -115,8 +116,9 @@ struct CensusRun {
         var responses = await prober.probe(chunks) { replicas[$0].filter { reachable[$0] != nil } }
         try Task.checkCancellation()
         for (position, more) in others.enumerated() { responses[position].merge(more) { $1 } }
-        return zip(replicas, responses).map {
-            ChunkVerdict(replicas: $0, responses: $1, storage: storage)
+        return chunks.indices.map {
+            ChunkVerdict(
+                of: chunks[$0], replicas: replicas[$0], responses: responses[$0], storage: storage)
         }
     }
 
@@ -134,16 +136,16 @@ struct CensusRun {
         let recent = context.clocks.wall.milliseconds - CensusLimits.inFlight
         var again: [Item] = []
         for (var item, var verdict) in zip(items, verdicts) {
-            let partition = item.chunk.partition
-            guard before.epoch(of: partition) == map.epoch(of: partition),
-                before[partition] == map[partition], verdict.hasCopy || !item.hasCopy
+            let chunk = item.chunk
+            guard before.epoch(of: chunk.partition) == map.epoch(of: chunk.partition),
+                before.place(of: chunk) == map.place(of: chunk), verdict.hasCopy || !item.hasCopy
             else {
-                item.hasCopy = verdict.present > 0
+                item.hasCopy = verdict.isReadableFromReplicas
                 again.append(item)
                 continue
             }
             let written = max(entries[item.entry].modifiedMs, Int64(item.chunk.born) * 1000)
-            if verdict.present > 0, verdict.damage == .none, written > recent,
+            if verdict.isReadableFromReplicas, verdict.damage == .none, written > recent,
                 queued.contains(item.chunk.data)
             {
                 record.inFlight += UInt64(verdict.missing.count)

@@ -1,5 +1,6 @@
 import Core
 import Messages
+import Placement
 
 /// What the storage nodes' responses mean for one chunk. Pure.
 struct ChunkVerdict: Equatable {
@@ -11,6 +12,7 @@ struct ChunkVerdict: Equatable {
     var repairable: [NodeID] = []
     /// Replica nodes that did not respond.
     var unknown: [NodeID] = []
+    var isReadableFromReplicas = false
     /// On any node.
     var hasCopy = false
     var damage = ProtoDamage.none
@@ -20,7 +22,7 @@ struct ChunkVerdict: Equatable {
     ///     all storage nodes must have been asked for ``damage`` to be right.
     ///   - storage: All storage nodes.
     init(
-        replicas: [NodeID], responses: [NodeID: ProtoChunkPresence],
+        of chunk: ChunkID, replicas: [NodeID], responses: [NodeID: ProtoChunkPresence],
         storage: [NodeID: ProtoMembership]
     ) {
         var hasTombstone = false
@@ -41,7 +43,8 @@ struct ChunkVerdict: Equatable {
                 }
             }
         }
-        hasCopy = present > 0 || responses.values.contains(.present)
+        isReadableFromReplicas = Redundancy(of: chunk, available: present).isReadable
+        hasCopy = Redundancy(of: chunk, available: responses.count { $1 == .present }).isReadable
         if hasCopy {
             if hasTombstone { damage = .tombstone }
         } else {

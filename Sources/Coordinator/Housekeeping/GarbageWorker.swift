@@ -3,6 +3,7 @@ import Core
 import Logging
 import Messages
 import NIOCore
+import Placement
 import Wire
 
 /// Removes the chunks that nobody names any more, so that space comes back: of the ranges that this
@@ -90,7 +91,7 @@ struct GarbageWorker: Sendable {
         let before = mirror.state
         var chunksByNode: [NodeID: [ChunkID]] = [:]
         for chunk in rows.flatMap(\.chunks).compactMap({ ChunkID(bytes: $0) }) {
-            for node in holders(of: chunk.partition, in: before) where !silent.contains(node) {
+            for node in holders(of: chunk, in: before) where !silent.contains(node) {
                 chunksByNode[node, default: []].append(chunk)
             }
         }
@@ -99,8 +100,8 @@ struct GarbageWorker: Sendable {
         let after = try await newest.state(since: before)
         let done = rows.filter { row in
             row.chunks.compactMap { ChunkID(bytes: $0) }.allSatisfy { chunk in
-                let now = holders(of: chunk.partition, in: after)
-                return now == holders(of: chunk.partition, in: before)
+                let now = holders(of: chunk, in: after)
+                return now == holders(of: chunk, in: before)
                     && (now.isDisjoint(with: failed) || Mutation.isOn(.garbageForgetsAbsent))
             }
         }
@@ -148,8 +149,8 @@ struct GarbageWorker: Sendable {
         return true
     }
 
-    private func holders(of partition: PartitionID, in state: ClusterState) -> Set<NodeID> {
-        let place = state[partition]
+    private func holders(of chunk: ChunkID, in state: ClusterState) -> Set<NodeID> {
+        let place = state.place(of: chunk)
         let arriving = Mutation.isOn(.garbagePassesArriving) ? [] : place.next
         return Set(place.nodes + arriving).filter {
             let membership = state.nodes[$0]?.membership

@@ -1,6 +1,7 @@
 import ClusterView
 import Core
 import Messages
+import Placement
 
 /// One row of a range's repair queue.
 struct RepairJob: Sendable, Equatable {
@@ -10,8 +11,8 @@ struct RepairJob: Sendable, Equatable {
     let node: NodeID
     /// Nothing references the chunk any more, so the row needs no copy.
     var isUnnamed = false
-    /// Replica nodes that are up and have no row for this chunk.
-    var liveCopies = 0
+    /// Counts the replica nodes that are up and have no row for this chunk.
+    var redundancy = Redundancy(available: 0)
     /// One more failure would lose the chunk.
     var isLastCopy = false
 }
@@ -40,17 +41,18 @@ struct RepairPass {
             map.nodes.values.filter { $0.membership == .lost || $0.membership == .left }.map(\.id))
         let jobs = rows.map { row in
             var job = row
-            job.liveCopies = map[row.chunk.partition].nodes.count {
+            let liveCopies = map.place(of: row.chunk).nodes.count {
                 !gone.contains($0) && lacking[row.chunk]?.contains($0) != true
             }
+            job.redundancy = Redundancy(of: row.chunk, available: liveCopies)
             job.isLastCopy =
-                job.liveCopies == 1 && !job.isUnnamed && map.targetReplicationFactor > 1
+                !job.isUnnamed && job.redundancy.isLastCopy(of: map.targetReplicationFactor)
             return job
         }
         lastCopyRows = Set(jobs.filter(\.isLastCopy).map(\.row))
         // A chunk without any live copy can hardly be repaired now.
         func rank(_ job: RepairJob) -> (Int, UInt64) {
-            (job.liveCopies == 0 ? .max : job.liveCopies, job.row)
+            (job.redundancy.isReadable ? job.redundancy.lossesTolerated : .max, job.row)
         }
         waiting = jobs.filter { !tried.contains($0.row) }.sorted { rank($0) > rank($1) }
     }
@@ -87,7 +89,7 @@ struct RepairPass {
         var open: [Key: Int] = [:]
         for job in jobs {
             let key = Key(
-                node: job.node, holders: map[job.chunk.partition].nodes.sorted(),
+                node: job.node, holders: map.place(of: job.chunk).nodes.sorted(),
                 isLastCopy: job.isLastCopy)
             if let index = open[key], batches[index].count < CoordinatorLimits.repairsPerPull {
                 batches[index].append(job)

@@ -3,6 +3,7 @@ import Core
 import Logging
 import Messages
 import NIOCore
+import Placement
 import Wire
 
 /// Where the repair of a range has got to. Times are milliseconds of the monotonic clock.
@@ -133,7 +134,7 @@ struct RepairWorker: Sendable {
         var good: [RepairJob] = []
         let wanted = jobs.filter { job in
             guard !job.isUnnamed else { return false }
-            let partition = before[job.chunk.partition]
+            let partition = before.place(of: job.chunk)
             // While it moves, the mover copies what is there; then it is looked at again.
             guard partition.next.isEmpty, !partition.nodes.isEmpty else {
                 if Mutation.isOn(.moveCountsAsRepair) { good.append(job) }
@@ -160,7 +161,7 @@ struct RepairWorker: Sendable {
     {
         guard !jobs.isEmpty else { return [] }
         let after = try await newest.state(since: before)
-        return jobs.filter { before[$0.chunk.partition] == after[$0.chunk.partition] }
+        return jobs.filter { before.place(of: $0.chunk) == after.place(of: $0.chunk) }
     }
 
     /// Runs the batches in order, several for each node at a time. None begins after `end`.
@@ -206,7 +207,7 @@ struct RepairWorker: Sendable {
         without unable: Set<NodeID>
     ) async -> Outcome {
         var outcome = Outcome()
-        let (node, holders) = (jobs[0].node, map[jobs[0].chunk.partition].nodes)
+        let (node, holders) = (jobs[0].node, map.place(of: jobs[0].chunk).nodes)
         // A writer by an old map names a node that is no holder any more, and knows nothing of the
         // one that took its place.
         let isHolder = holders.contains(node)

@@ -1,6 +1,7 @@
 import ClusterView
 import Core
 import Messages
+import Placement
 
 extension ProtoMoveStatus {
     /// Counts the copies of partitions that are still to be made. Pure.
@@ -22,11 +23,12 @@ extension ProtoMoveStatus {
         for (partition, place) in zip(PartitionID.all, state.partitions) where !place.nodes.isEmpty
         {
             let holders = place.nodes.filter(living.contains)
-            guard !holders.isEmpty else {
+            guard Redundancy(available: holders.count).isReadable else {
                 noSource += 1
                 continue
             }
-            if factor > 1, holders.count(where: { !down.contains($0) }) == 1 { lastCopies += 1 }
+            let live = Redundancy(available: holders.count { !down.contains($0) })
+            if live.isLastCopy(of: factor) { lastCopies += 1 }
             let isMoving = !place.next.isEmpty
             let planned = target.isEmpty ? place.nodes : target[Int(partition.rawValue)]
             let wanted = (isMoving ? place.next : planned).filter(living.contains)

@@ -19,6 +19,8 @@ package struct PartitionPlanner: Sendable {
         /// Of the map, when the move was there already.
         package let epoch: Epoch
 
+        var lossesTolerated: Int { Redundancy(available: sources.count).lossesTolerated }
+
         package var arrival: Arrival {
             Arrival(partition: partition, taker: taker, epoch: epoch)
         }
@@ -62,7 +64,7 @@ package struct PartitionPlanner: Sendable {
         self.full = full
         self.disks = disks
         self.trials = trials
-        places = state.partitions.map { PartitionPlace(nodes: $0.nodes, next: $0.next) }
+        places = state.partitions
         living = Set(
             state.nodes(of: .storage)
                 .filter {
@@ -90,7 +92,7 @@ package struct PartitionPlanner: Sendable {
         if isAssigned { return plan(with: candidates) }
         let ready = candidates.filter { up.contains($0.id) }
         let factor = state.targetReplicationFactor
-        let least = Mutation.isOn(.assignedTooEarly) ? factor / 2 + 1 : factor
+        let least = Mutation.isOn(.assignedTooEarly) ? Redundancy.writeQuorum(of: factor) : factor
         guard isSettled, ready.count >= least else { return (nil, []) }
         return plan(with: ready)
     }
@@ -134,8 +136,8 @@ package struct PartitionPlanner: Sendable {
     package var pulls: [Pull] {
         zip(PartitionID.all, places).flatMap { partition, place -> [Pull] in
             let sources = place.nodes.filter { living.contains($0) }
-            guard !sources.isEmpty else { return [] }
-            return place.next.filter { !place.nodes.contains($0) && up.contains($0) }.map {
+            guard Redundancy(available: sources.count).isReadable else { return [] }
+            return place.destinations.filter(up.contains).map {
                 Pull(
                     partition: partition, taker: $0, sources: sources,
                     epoch: state.epoch(of: partition))
@@ -147,7 +149,7 @@ package struct PartitionPlanner: Sendable {
     package var arrivals: Set<Arrival> {
         Set(
             zip(PartitionID.all, places).flatMap { partition, place in
-                place.next.filter { !place.nodes.contains($0) }.map {
+                place.destinations.map {
                     Arrival(partition: partition, taker: $0, epoch: state.epoch(of: partition))
                 }
             })
@@ -182,8 +184,8 @@ package struct PartitionPlanner: Sendable {
     /// Partitions with fewer copies on nodes that answer than the cluster promises.
     package var underReplicatedCount: Int {
         places.count { place in
-            !place.nodes.isEmpty
-                && place.nodes.count { up.contains($0) } < state.requiredCopies(on: place.nodes)
+            let live = place.redundancy(counting: up.contains)
+            return !place.nodes.isEmpty && live.isShort(of: state.requiredCopies(on: place.nodes))
         }
     }
 

@@ -70,15 +70,13 @@ struct PullQueue {
     mutating func next(now: UInt64) -> Pull? {
         let isByNeed = beginCount % 2 == 0
         func rank(_ index: Int) -> (Int, Int) {
-            let (copies, turn) = (
-                waiting[index].sources.count, turns[waiting[index].arrival] ?? 0
-            )
-            return isByNeed ? (copies, turn) : (turn, copies)
+            let (spare, turn) = (waiting[index].lossesTolerated, turns[waiting[index].arrival] ?? 0)
+            return isByNeed ? (spare, turn) : (turn, spare)
         }
         var busy: [NodeID: Int] = [:]
         for arrival in underWay.keys { busy[arrival.taker, default: 0] += 1 }
         let free = waiting.indices.filter { index in
-            let isLastCopy = waiting[index].sources.count == 1
+            let isLastCopy = waiting[index].lossesTolerated == 0
             guard isLastCopy || underWay.count < CoordinatorLimits.movesMax else { return false }
             return busy[waiting[index].taker, default: 0] < CoordinatorLimits.pullsPerTakerMax
                 + (isLastCopy ? CoordinatorLimits.lastCopyPullsPerTakerMax : 0)
