@@ -1,0 +1,157 @@
+"""Measures dstorage, MinIO, SeaweedFS and Garage in turn on this machine, and prints Markdown.
+
+The peers come from PATH (minio, weed, garage), or else micromamba installs them in .build/peers.
+A failed measurement ends the run. docs/performance.md lists what is not like for like.
+"""
+
+import argparse
+import os
+import re
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+from contextlib import closing
+from dataclasses import dataclass
+from pathlib import Path
+from statistics import geometric_mean, median
+
+from s3_connection import MIB, BenchError
+from stores import DSTORAGE, PEERS, Processes, Store, is_on_root_disk
+from workloads import READS, WRITES, Bucket, Sample, Workload
+
+
+@dataclass(frozen=True)
+class Result:
+    name: str
+    version: str
+    samples: dict[Workload, list[Sample]]
+    costs: dict[str, str]
+
+    def rate(self, workload: Workload) -> float:
+        return median(sample.rate for sample in self.samples[workload])
+
+
+def measure(store: Store, nodes: Processes, rounds: int, seconds: float) -> Result:
+    print(f"{store.name}: starting", file=sys.stderr)
+    bucket = Bucket(store.start(nodes))
+    # A new cluster can pass its health checks before it accepts writes.
+    nodes.wait_for(bucket.create)
+    nodes.wait_for(bucket.fill)
+    idle_seconds = 2 * seconds
+    time.sleep(idle_seconds)
+    cpu_before_idle, _ = nodes.usage()
+    time.sleep(idle_seconds)
+    cpu_before_load, resident = nodes.usage()
+    client_before_load = time.process_time()
+    samples: dict[Workload, list[Sample]] = {}
+    # Reads go first, because writes leave background work behind that would slow them.
+    for name, workloads in (("reads", READS), ("writes", WRITES)):
+        for number in range(1, rounds + 1):
+            print(f"{store.name}: {name}, round {number} of {rounds}", file=sys.stderr)
+            for workload in workloads:
+                samples.setdefault(workload, []).append(workload.measure(bucket, seconds))
+    bucket.verify_last_writes()
+    nodes.check_running()
+    idle = (cpu_before_load - cpu_before_idle) / idle_seconds
+    client, servers = time.process_time() - client_before_load, nodes.usage()[0] - cpu_before_load
+    costs = {
+        "processes": str(len(nodes.running)),
+        "idle CPU, % of one core": f"{100 * idle:.1f}",
+        "idle resident memory, MiB": f"{resident / MIB:,.0f}",
+        "the client's share of CPU time under load, %": f"{100 * client / (client + servers):.0f}",
+    }
+    return Result(store.name, store.version(nodes), samples, costs)
+
+
+def table(headings: list[str], rows: list[list[str]]) -> str:
+    lines = ["| " + " | ".join(cells) + " |" for cells in [headings, *rows]]
+    lines.insert(1, "|---|" + "--:|" * (len(headings) - 1))
+    return "\n".join(lines)
+
+
+def comparison(results: list[Result]) -> str:
+    ours, *peers = results
+    names = [result.name for result in results]
+    ratios, rows = [], []
+    for workload in ours.samples:
+        ratios.append(ours.rate(workload) / max(peer.rate(workload) for peer in peers))
+        times = sorted(1000 * t for sample in ours.samples[workload] for t in sample.latencies)
+        rows.append([
+            workload.name, str(workload.connections), workload.unit,
+            *(f"{result.rate(workload):,.0f}" for result in results),
+            f"{ratios[-1]:.2f}", f"{median(times):.1f} / {times[len(times) * 99 // 100]:.1f}",
+        ])
+    verdict = (
+        f"dstorage is ahead in {sum(ratio > 1 for ratio in ratios)} of {len(ratios)} workloads. "
+        "The geometric mean of its rate over the best other store's is "
+        f"{geometric_mean(ratios):.2f}."
+    )
+    headings = ["workload", "connections", "unit", *names, "ratio to best"]
+    rates = table([*headings, "dstorage median / p99, ms"], rows)
+    costs = [[name, *(result.costs[name] for result in results)] for name in ours.costs]
+    return "\n\n".join([verdict, rates, table(["cost", *names], costs)])
+
+
+def conditions(results: list[Result], options: argparse.Namespace) -> str:
+    model = re.search(r"model name\s*: (.+)", Path("/proc/cpuinfo").read_text())
+    file_system = subprocess.check_output(["df", "--output=fstype", options.directory], text=True)
+    lines = [
+        "Versions: " + ", ".join(f"{result.name} {result.version}" for result in results) + ".",
+        f"Machine: {os.cpu_count()} CPUs ({model[1] if model else os.uname().machine}), "
+        + f"with the data on {file_system.split()[-1]}.",
+        f"Each rate is the median of {options.rounds} rounds of {options.seconds:g} s.",
+        "SeaweedFS and Garage do not sync, as they are shipped; dstorage and MinIO always do."
+        if options.no_sync
+        else "All stores sync before they answer a PUT. As shipped, SeaweedFS and Garage do not.",
+    ]
+    if "minio" in options.only and is_on_root_disk(options.directory):
+        lines.append("On the root file system, MinIO runs in CI mode, with smaller buffer pools.")
+    return "\n".join(lines)
+
+
+def parse_options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="scripts/bench --peers", description=__doc__)
+    add = parser.add_argument
+    add("--only", nargs="+", choices=PEERS, default=list(PEERS), help="the peers to compare with")
+    add("--rounds", type=int, default=3, help="measurements of each workload (default: 3)")
+    add("--seconds", type=float, default=1.5, help="length of one measurement (default: 1.5)")
+    add("--no-sync", action="store_true", help="run SeaweedFS and Garage without syncs, as shipped")
+    add(
+        "--directory", type=Path, default=Path("/var/tmp"),
+        help="for temporary data, on ext4 or XFS with 15 GB free or more (default: /var/tmp)",
+    )
+    options = parser.parse_args()
+    if options.rounds < 1 or not 0 < options.seconds <= 60:
+        parser.error("--rounds must be at least 1, and --seconds above 0 and at most 60")
+    if not options.directory.is_dir():
+        parser.error(f"{options.directory} is not a directory")
+    return options
+
+
+def main() -> None:
+    options = parse_options()
+    # Exit by an exception, so that the servers are stopped and their data is removed.
+    for name in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(name, lambda number, _: sys.exit(128 + number))
+    stores = [DSTORAGE, *(PEERS[name] for name in options.only)]
+    binaries = {store: store.find_binary() for store in stores}
+    results = []
+    for store, binary in binaries.items():
+        with (
+            tempfile.TemporaryDirectory(prefix="dst-peers-", dir=options.directory) as directory,
+            closing(Processes(binary, Path(directory).resolve(), not options.no_sync)) as nodes,
+        ):
+            try:
+                results.append(measure(store, nodes, options.rounds, options.seconds))
+            except (BenchError, OSError) as error:
+                raise BenchError(f"{store.name}: {error}\nlogs: {nodes.keep_logs()}") from error
+    print(comparison(results), conditions(results, options), sep="\n\n")
+
+
+if __name__ == "__main__":
+    try:
+        main()
+    except (BenchError, OSError, subprocess.SubprocessError) as error:
+        sys.exit(f"scripts/bench: {error}")
