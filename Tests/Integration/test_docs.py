@@ -13,6 +13,15 @@ ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
 # In a table whose first heading is "message", each code span of that column is a quotation.
 TROUBLESHOOTING = [DOCS / "operate/troubleshooting.md"]
+MAIN_TASKS = {
+    "install one container": "deploy/single-node.md#start-it",
+    "install on Kubernetes": "deploy/kubernetes.md#install",
+    "install on machines": "deploy/systemd.md",
+    "connect an application": "connect.md#configure-the-client",
+    "replace a disk": "operate/nodes.md#replace-a-storage-node",
+    "restore": "operate/recovery.md#rebuild-the-quorum",
+    "upgrade": "operate/upgrade.md",
+}
 FENCE = re.compile(r"^ *```.*?^ *```$", re.MULTILINE | re.DOTALL)
 CODE = re.compile(r"(`+)(.+?)\1", re.DOTALL)
 
@@ -107,6 +116,27 @@ class Manual(unittest.TestCase):
         self.assertIn(index, linked_from(ROOT / "README.md"))
         pages = set(files("docs/*.md")) - set(files("docs/decisions/0*")) - {index}
         self.assertEqual(pages - linked_from(index), set())
+
+    def test_main_tasks(self):
+        """the README has few links, and leads to each main task in at most two clicks"""
+        readme = ROOT / "README.md"
+        self.assertLessEqual(len([link for link in links(read(readme)) if ".md" in link]), 14)
+        first = {page for page in linked_from(readme) if page.suffix == ".md"}
+        reached = first.union(*map(linked_from, first))
+        for task, link in MAIN_TASKS.items():
+            with self.subTest(task):
+                self.assertTrue(resolves(DOCS / "README.md", link), link)
+                self.assertIn(DOCS / link.partition("#")[0], reached)
+
+    def test_dev_settings(self):
+        """the configuration reference lists exactly the settings that dstnode dev passes on"""
+        source = read(ROOT / "Sources/dstnode/Dev/DevCommand.swift")
+        cases = re.findall(r"\.(\w+)", re.search(r"handedOn: \[Setting\] = \[([^]]+)", source)[1])
+        settings = read(ROOT / "Sources/NodeConfiguration/Setting.swift")
+        names = dict(re.findall(r'case (\w+) = "(\w+)"', settings))
+        page = read(DOCS / "reference/configuration.md")
+        table = re.search(r"\| area \| settings \|\n(?:\|.*\n)+", page)[0]
+        self.assertCountEqual(re.findall(r"`([A-Z]\w+)`", table), [names[case] for case in cases])
 
     def test_decisions(self):
         """the index lists every decision, with its number and title"""
