@@ -199,13 +199,45 @@ let package = Package(
             ["Core", "Messages", "Placement", "Wire", nioCore, logging, protobuf]),
         module("ObjectStore", ["Core", "Messages", "Placement", "S3", nioCore]),
 
-        // 4: the roles.
+        // 4: the parts of a gateway. Each may use those before it.
+        module(
+            "ClusterClient",
+            [
+                "Core", "Messages", "Placement", "S3", "Wire", "ClusterView", "ObjectStore",
+                nioCore, logging, protobuf,
+            ]),
+        module(
+            "Access",
+            ["Core", "Messages", "S3", "ClusterView", "ObjectStore", "ClusterClient", logging]),
+        module(
+            "HTTPServer",
+            [
+                "Core", "S3", "Wire", "ObjectStore", "Access", hummingbirdCore, httpTypes, nioCore,
+                nioHTTP1, nioHTTPTypes, logging, metrics,
+            ]),
+        module("Audit", ["Core", "AdminAPI", "S3", "Access", "HTTPServer", nioCore, logging]),
+        module(
+            "Jobs",
+            [
+                "Core", "Messages", "AdminAPI", "S3", "Wire", "Backup", "ClusterView",
+                "ObjectStore", "ClusterClient", nioCore, logging,
+            ]),
+        module(
+            "AdminServer",
+            [
+                "Core", "Messages", "AdminAPI", "Placement", "S3", "Provisioning", "Wire", "Backup",
+                "ClusterView", "ObjectStore", "ClusterClient", "Access", "HTTPServer", "Audit",
+                "Jobs", httpTypes, nioCore, logging, protobuf,
+            ]),
+
+        // 5: the roles.
         module(
             "Gateway",
             [
-                "Core", "Messages", "AdminAPI", "Placement", "S3", "ClusterView", "Wire",
-                "Backup", "ObjectStore", "Provisioning", "CConsole", hummingbirdCore, httpTypes,
-                nioCore, nioPosix, nioHTTP1, nioHTTPTypes, nioSSL, logging, metrics, lifecycle,
+                "CConsole", "Core", "Messages", "AdminAPI", "Placement", "S3", "Provisioning",
+                "Wire", "ClusterView", "ObjectStore", "ClusterClient", "Access", "HTTPServer",
+                "Audit", "Jobs", "AdminServer", httpTypes, nioCore, nioHTTP1, logging, metrics,
+                lifecycle,
             ]),
         module(
             "Coordinator",
@@ -224,6 +256,7 @@ let package = Package(
             dependencies: [
                 "CCore", "CTasks", "Core", "Messages", "Raft", "RaftLog", "Catalogue", "ChunkStore",
                 "ClusterView", "Wire", "Coordinator", "StorageNode", "ObjectStore", "Gateway",
+                "ClusterClient",
                 collections, grdb, logging, lifecycle, nioCore, protobuf,
             ],
             swiftSettings: settings + (isTested || isFuzzed ? [] : [uncheckedAccess])),
@@ -231,7 +264,7 @@ let package = Package(
             "NodeConfiguration",
             ["Core", "Backup", "Cloud", "Provisioning", "Wire", configuration, yams, logging]),
 
-        // 5: the program.
+        // 6: the program.
         .executableTarget(
             name: "dstnode",
             dependencies: [
@@ -239,7 +272,8 @@ let package = Package(
                 "Catalogue",
                 "ChunkStore", "Wire", "ClusterView", "Cloud", "Discovery",
                 "Gateway", "Coordinator", "StorageNode", "Simulation", "S3", "NodeConfiguration",
-                "AdminAPI", "Backup", argumentParser,
+                "AdminAPI", "Backup", "Access", "HTTPServer", "Audit", "Jobs", "AdminServer",
+                argumentParser,
                 asyncHTTPClient, histogram, lifecycle, unixSignals, logging, metrics,
                 coreMetrics, nioCore, nioPosix, nioHTTP1, nioSSL,
             ] + pinnedOnly,
@@ -270,6 +304,7 @@ let package = Package(
             "Gateway",
             [
                 "Gateway", "AdminAPI", "ClusterView", "ObjectStore", "ObjectStoreModel",
+                "ClusterClient", "Access", "HTTPServer", "Audit", "Jobs", "AdminServer",
                 "Backup", "Messages", "S3", "Wire", "Core",
                 nioEmbedded,
             ]),
@@ -323,6 +358,7 @@ if isFuzzed {
 // Simulations spend little time in these, so optimizing them for tests costs more than it saves.
 if isTested {
     let unoptimized: Set<String> = [
+        "Access", "AdminServer", "Audit", "ClusterClient", "HTTPServer", "Jobs",
         "AdminAPI", "Backup", "Cloud", "Discovery", "Gateway", "NodeConfiguration",
         "ObjectStoreModel", "Provisioning", "S3", "dstnode",
     ]

@@ -1,3 +1,9 @@
+import ClusterClient
+import Audit
+import AdminServer
+import HTTPServer
+import Access
+import Jobs
 import AdminAPI
 import ClusterView
 import Core
@@ -109,8 +115,7 @@ package final class Gateway: Service {
     let objects: ObjectService
     let service: HTTPService
     private let status: GatewayStatus
-    private let backups: AdminBackups
-    private let backupStarter: BackupStarter
+    private let jobs: BackgroundJobs
     let traffic: TrafficCounters
     private let keyRing: KeyRingController
     private let keyUses: AccessKeyUseReporter
@@ -160,15 +165,16 @@ package final class Gateway: Service {
             pool: base.pool, follower: follower, catalogue: catalogue, chunks: chunks,
             objects: objects, access: access, ring: ring, clocks: base.clocks, logger: base.logger,
             region: configuration.region ?? "us-east-1")
-        backups = AdminBackups(
+        jobs = BackgroundJobs(
             context, version: configuration.node.version,
-            configuredTarget: configuration.backupSchedule?.target)
-        backupStarter = BackupStarter(backups: backups)
+            backupSchedule: configuration.backupSchedule, keyCheck: keyCheck)
         traffic = TrafficCounters(node: configuration.node, clocks: base.clocks)
         keyUses = AccessKeyUseReporter(keys: keys, context: context)
-        provisioner = Provisioner(context, keys: keys, configuration)
+        provisioner = Provisioner(
+            context, keys: keys, rootAccessKey: configuration.rootKey?.id,
+            audit: configuration.audit)
         let admin = AdminApplication(
-            context, keys: keys, backups: backups, backupStarter: backupStarter, traffic: traffic,
+            context, keys: keys, jobs: jobs, traffic: traffic,
             keyRing: keyRing, provisioner: provisioner)
         let application = S3Application(
             configuration: Self.settings(configuration, traffic, refusals), objects: objects,
@@ -245,7 +251,7 @@ package final class Gateway: Service {
     package var unreadiness: String? { status.readiness.problem }
 
     /// For metrics; `nil` until the backup records have been read.
-    package var backupStatus: BackupStatus? { backups.status }
+    package var backupStatus: BackupStatus? { jobs.backups.status }
 
     /// Its machine is about to go: not ready from now on, so that load balancers turn away; what
     /// still comes is served.
@@ -277,7 +283,7 @@ package final class Gateway: Service {
 
     private func finishRequests() async {
         let timeout = configuration.stopTimeout
-        let unfinished = await service.shutdown(atMost: timeout - GatewayLimits.noticeTime)
+        let unfinished = await service.shutdown(atMost: timeout - HTTPLimits.noticeTime)
         guard unfinished > 0 else { return }
         base.logger.warning(
             "shutdown timed out with requests in flight: their clients must retry",
@@ -304,13 +310,10 @@ package final class Gateway: Service {
             group.addTask {
                 try await self.status.provisioning.run(self.provisioner) { self.status.hasJoined }
             }
-            if configuration.monitorsBackups { group.addTask { try await self.backups.monitor() } }
-            if let schedule = configuration.backupSchedule {
-                let scheduler = BackupScheduler(
-                    schedule: schedule, backups: backups, keyCheck: keyRing.check)
-                group.addTask { try await scheduler.run() }
-                group.addTask { await self.backupStarter.run() }
+            if configuration.monitorsBackups {
+                group.addTask { try await self.jobs.backups.monitor() }
             }
+            group.addTask { try await self.jobs.run() }
             do {
                 while try await group.next() != nil {}
             } catch is CancellationError {

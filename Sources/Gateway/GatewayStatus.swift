@@ -1,3 +1,6 @@
+import ClusterClient
+import AdminServer
+import HTTPServer
 import ClusterView
 import Synchronization
 

@@ -74,7 +74,7 @@ extension ObjectInfo {
 
 extension ObjectStoreError {
     /// A look-up found no key, no such version, or a delete marker.
-    var isAbsence: Bool {
+    package var isAbsence: Bool {
         switch self {
         case .noSuchKey, .noSuchVersion, .deleteMarker: true
         default: false

@@ -8,6 +8,8 @@ import S3
 import Synchronization
 import Testing
 
+@testable import AdminServer
+@testable import Access
 @testable import Gateway
 
 /// A system range with one bucket, `b`, whose only document is a policy.

@@ -7,6 +7,8 @@ import S3
 import Synchronization
 import Testing
 
+@testable import AdminServer
+@testable import Access
 @testable import Gateway
 
 @Suite struct AdminTests {

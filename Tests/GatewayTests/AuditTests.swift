@@ -5,6 +5,7 @@ import S3
 import Synchronization
 import Testing
 
+@testable import Audit
 @testable import Gateway
 
 private func head(

@@ -1,13 +1,14 @@
 import Foundation
 import Testing
 
+@testable import HTTPServer
 @testable import Gateway
 
 @Suite(.timeLimit(.minutes(1))) struct ClosingSocketsTests {
     @Test func `a gateway is not done while its kernel holds the rest of an answer`() async throws {
         try await GatewayWorld.with { world in
             // More than the client has room for; so little that the kernel takes it at once.
-            let body = [UInt8](repeating: 7, count: GatewayLimits.unawaitedBytesMax)
+            let body = [UInt8](repeating: 7, count: HTTPLimits.unawaitedBytesMax)
             _ = try await world.ask("PUT", "/bucket")
             _ = try await world.ask("PUT", "/bucket/k", body: body)
             // More than a page of the kernel's table has lines.

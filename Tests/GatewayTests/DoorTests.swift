@@ -8,6 +8,7 @@ import Synchronization
 import Testing
 import Wire
 
+@testable import ClusterClient
 @testable import Gateway
 
 /// The chunk door over real sockets.

@@ -3,6 +3,7 @@ import NIOPosix
 import S3
 import Testing
 
+@testable import HTTPServer
 @testable import Gateway
 
 @Suite(.timeLimit(.minutes(2))) struct EventLoopExecutorTests {

@@ -7,6 +7,9 @@ import S3
 import Synchronization
 import Wire
 
+@testable import AdminServer
+@testable import Access
+@testable import HTTPServer
 @testable import Gateway
 @testable import ObjectStoreModel
 

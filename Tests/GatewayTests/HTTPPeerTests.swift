@@ -3,6 +3,7 @@ import S3
 import Testing
 import Wire
 
+@testable import HTTPServer
 @testable import Gateway
 
 struct HTTPPeerTests {

@@ -6,6 +6,7 @@ import Messages
 import S3
 import Testing
 
+@testable import AdminServer
 @testable import Gateway
 
 /// What a gateway reports and serves while it has no contact with a leader.

@@ -4,6 +4,8 @@ import Messages
 import ObjectStore
 import Testing
 
+@testable import AdminServer
+@testable import Access
 @testable import Gateway
 
 struct RefusalHistoryTests {

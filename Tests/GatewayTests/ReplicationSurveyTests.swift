@@ -3,6 +3,7 @@ import Core
 import Messages
 import Testing
 
+@testable import AdminServer
 @testable import Gateway
 
 @Suite struct ReplicationSurveyTests {

@@ -1,5 +1,6 @@
 import Testing
 
+@testable import HTTPServer
 @testable import Gateway
 
 @Suite struct RequestMetricsTests {

@@ -5,6 +5,8 @@ import Messages
 import S3
 import Testing
 
+@testable import ClusterClient
+@testable import AdminServer
 @testable import Gateway
 
 /// The pure parts of `dstnode status` and `dstnode settings`.

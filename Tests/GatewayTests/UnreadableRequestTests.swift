@@ -3,6 +3,7 @@ import NIOEmbedded
 import NIOHTTP1
 import Testing
 
+@testable import HTTPServer
 @testable import Gateway
 
 /// What follows bytes that are not HTTP.
@@ -33,7 +34,7 @@ import Testing
             pipeline.fireChannelReadComplete()
         }
         pipeline.fireErrorCaught(HTTPParserError.invalidMethod)
-        drop(GatewayLimits.drainedBytesMax)
+        drop(HTTPLimits.drainedBytesMax)
         #expect(reads.count == 1)
         drop(1)
         channel.read()
@@ -41,7 +42,7 @@ import Testing
 
         pipeline.fireUserInboundEventTriggered(ChannelEvent.outputClosed)
         #expect(reads.count == 2)
-        drop(GatewayLimits.drainedBytesMax)
+        drop(HTTPLimits.drainedBytesMax)
         #expect(reads.count == 3 && channel.isActive)
         drop(1)
         #expect(!channel.isActive)
@@ -54,7 +55,7 @@ import Testing
             world.chunks.hold()
             let connection = try await RawConnection.open(world.port)
             let body = [UInt8](repeating: 1, count: 100_000)
-            let surplus = [UInt8](repeating: 0, count: GatewayLimits.drainedBytesMax + 100_000)
+            let surplus = [UInt8](repeating: 0, count: HTTPLimits.drainedBytesMax + 100_000)
             try await connection.send(world.request("PUT", "/bucket/k", body: body) + surplus)
             try await eventually { world.chunks.heldCount == 3 }
             world.chunks.release()

@@ -225,7 +225,7 @@ class Completeness(unittest.TestCase):
         self.assertEqual(names, {*BUCKET_OPERATIONS, *OTHER_OPERATIONS})
 
     def test_every_admin_route_has_an_entry(self):
-        paths, sources = admin_paths(), read("Sources/Gateway/**/*.swift")
+        paths, sources = admin_paths(), read("Sources/AdminServer/**/*.swift")
         self.assertIn("/hold/accept-rollback", paths.values())
         listed = ADMIN_ROUTES + ANY_KEY_ROUTES
         for path in paths.values():

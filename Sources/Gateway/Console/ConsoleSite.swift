@@ -1,3 +1,4 @@
+import HTTPServer
 import CConsole
 import Core
 import HTTPTypes

@@ -1,3 +1,4 @@
+import AdminServer
 import AdminAPI
 import Core
 import ObjectStore

@@ -1,6 +1,11 @@
+import HTTPServer
 import S3
 
 extension S3Application {
+    func redirect(onConsolePort head: S3RequestHead) -> Reply? {
+        ConsoleSite.redirect(onConsolePort: head)
+    }
+
     /// Whether the request's host is the gateway's own, where the console and the admin API are.
     /// On the host of a bucket or a website, all paths are keys and the origin is another.
     func isOwnHost(_ head: S3RequestHead) -> Bool {

@@ -1,3 +1,6 @@
+import AdminServer
+import Access
+import HTTPServer
 import Core
 import ObjectStore
 import S3

@@ -1,3 +1,7 @@
+import ClusterClient
+import Audit
+import Access
+import AdminServer
 import ClusterView
 import Core
 import Synchronization

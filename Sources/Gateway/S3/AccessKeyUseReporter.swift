@@ -1,3 +1,5 @@
+import AdminServer
+import Access
 import Core
 import Messages
 import Synchronization

@@ -1,3 +1,5 @@
+import Access
+import HTTPServer
 import Core
 import Messages
 import ObjectStore

@@ -1,3 +1,4 @@
+import HTTPServer
 import S3
 
 /// A bucket's ownership controls and public access block.

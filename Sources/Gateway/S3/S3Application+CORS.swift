@@ -1,3 +1,5 @@
+import Access
+import HTTPServer
 import HTTPTypes
 import Messages
 import S3

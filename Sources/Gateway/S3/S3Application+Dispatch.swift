@@ -1,3 +1,4 @@
+import HTTPServer
 import S3
 
 extension S3Application {

@@ -1,3 +1,4 @@
+import HTTPServer
 import Core
 import Messages
 import S3

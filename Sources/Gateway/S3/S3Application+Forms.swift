@@ -1,3 +1,6 @@
+import Audit
+import Access
+import HTTPServer
 import Core
 import HTTPTypes
 import NIOCore

@@ -1,3 +1,5 @@
+import Access
+import HTTPServer
 import Core
 import Foundation
 import HTTPTypes

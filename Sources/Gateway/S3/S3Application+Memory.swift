@@ -1,3 +1,4 @@
+import HTTPServer
 import ObjectStore
 import S3
 

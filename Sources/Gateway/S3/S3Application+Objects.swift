@@ -1,3 +1,4 @@
+import HTTPServer
 import Core
 import HTTPTypes
 import NIOCore

@@ -1,3 +1,4 @@
+import HTTPServer
 import Messages
 import S3
 

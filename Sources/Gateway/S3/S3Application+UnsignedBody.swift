@@ -1,3 +1,4 @@
+import HTTPServer
 import NIOCore
 import S3
 import Synchronization

@@ -1,3 +1,4 @@
+import HTTPServer
 import Core
 import HTTPTypes
 import Messages
@@ -37,31 +38,7 @@ extension S3Application {
     }
 }
 
-extension VersionID {
-    /// - Parameter name: Of the parameter, for the error.
-    /// - Returns: `nil` if the request names no version.
-    /// - Throws: `InvalidArgument`.
-    init?(requested text: String?, as name: String = "versionId") throws(S3Error) {
-        guard let text else { return nil }
-        guard let id = VersionID(text: text) else {
-            throw .invalidArgument(
-                name, text,
-                text.isEmpty
-                    ? "Version id cannot be the empty string" : "Invalid version id specified")
-        }
-        self = id
-    }
-}
-
 extension ObjectStoreError {
-    /// There is no object under that key and version.
-    var isAbsence: Bool {
-        switch self {
-        case .noSuchKey, .noSuchVersion, .deleteMarker: true
-        default: false
-        }
-    }
-
     /// Tells the client that it has met a delete marker, if it has.
     func describeMarker(in fields: inout HTTPFields) {
         guard case .deleteMarker(let version, let modified, let isNamed) = self else { return }

@@ -1,3 +1,6 @@
+import Audit
+import Access
+import HTTPServer
 import Messages
 import S3
 

@@ -1,3 +1,7 @@
+import Audit
+import AdminServer
+import Access
+import HTTPServer
 import AdminAPI
 import Core
 import HTTPTypes

@@ -1,3 +1,5 @@
+import Audit
+import HTTPServer
 import HTTPTypes
 import NIOCore
 import NIOHTTP1

@@ -1,9 +1,9 @@
+import ClusterClient
 import ChunkStore
 import ClusterView
 import Coordinator
 import Core
 import Foundation
-import Gateway
 import Logging
 import Messages
 import NIOCore

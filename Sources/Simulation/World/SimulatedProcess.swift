@@ -1,8 +1,8 @@
+import ClusterClient
 import ClusterView
 import Coordinator
 import Core
 import Foundation
-import Gateway
 import Logging
 import Messages
 import NIOCore

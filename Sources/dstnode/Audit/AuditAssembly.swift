@@ -1,5 +1,5 @@
+import Audit
 import Foundation
-import Gateway
 import NIOSSL
 import NodeConfiguration
 

@@ -1,5 +1,5 @@
+import Audit
 import Core
-import Gateway
 import Synchronization
 
 /// Audit records to a ``RotatingFile``, on a thread that may block.

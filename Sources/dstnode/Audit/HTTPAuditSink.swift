@@ -1,6 +1,6 @@
+import Audit
 import AsyncHTTPClient
 import Cloud
-import Gateway
 import NIOCore
 import NIOSSL
 

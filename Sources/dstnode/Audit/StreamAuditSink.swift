@@ -1,5 +1,5 @@
+import Audit
 import Core
-import Gateway
 
 /// Audit records to standard output, a named pipe or a device.
 struct StreamAuditSink: AuditSink {

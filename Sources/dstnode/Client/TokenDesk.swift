@@ -1,9 +1,9 @@
+import AdminServer
 import AdminAPI
 import ArgumentParser
 import Core
 import Discovery
 import Foundation
-import Gateway
 import Logging
 import NIOPosix
 import NodeConfiguration

@@ -1,3 +1,4 @@
+import Jobs
 import AdminAPI
 import Backup
 import Core

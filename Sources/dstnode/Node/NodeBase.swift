@@ -1,10 +1,10 @@
+import HTTPServer
 import CBuild
 import Cloud
 import ClusterView
 import Core
 import Discovery
 import Foundation
-import Gateway
 import Logging
 import NIOCore
 import NIOPosix
@@ -178,7 +178,7 @@ struct NodeBase: Sendable {
                 // request that was sent.
                 tasks.addTask {
                     try? await gracefulShutdown()
-                    try? await Task.sleep(for: GatewayLimits.noticeTime)
+                    try? await Task.sleep(for: HTTPLimits.noticeTime)
                     await listener?.stopAccepting()
                     shared?.stopAcceptingClients()
                 }

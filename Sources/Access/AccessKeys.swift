@@ -1,0 +1,166 @@
+import ClusterView
+import Core
+import Foundation
+import Messages
+import Synchronization
+
+/// Who may sign requests, and with which secrets: the root key of the configuration and the keys of
+/// the cluster, unsealed.
+package final class AccessKeys: Sendable {
+    package struct Entry: Sendable {
+        package let secret: String
+        package let isEnabled: Bool
+        package let isRoot: Bool
+        /// 0: never.
+        package var expiresMilliseconds: Int64 = 0
+        var lastUse: LastUse?
+        package var user = UserName.builtIn
+        /// 0: the key has no policy.
+        package var policyRevision: UInt64 = 0
+        /// Why `isEnabled` is false, if not for the key's own state.
+        package var isUserDisabled = false
+        /// Temporary credentials work only while this is what it was at their issue. It changes
+        /// when the key or its user is disabled, so that enabling them again revives none.
+        var sessionGeneration: UInt64 = 0
+    }
+
+    /// When this gateway last authenticated a request with a key, in milliseconds since 1970.
+    final class LastUse: Sendable {
+        let milliseconds = Atomic<Int64>(0)
+    }
+
+    private struct State {
+        var entries: [String: Entry] = [:]
+        var sealed: [String: ProtoAccessKey] = [:]
+        var uses: [String: LastUse] = [:]
+        var users: [String: ProtoUser] = [:]
+
+        /// A user that does not exist counts as disabled.
+        func isUserEnabled(of key: ProtoAccessKey) -> Bool {
+            key.user.isEmpty || users[key.user]?.isEnabled == true
+        }
+    }
+
+    private let root: (id: String, entry: Entry)?
+    private let sealKeys: @Sendable () -> [[UInt8]]
+    private let state = Mutex(State())
+
+    /// - Parameters:
+    ///   - root: The root key, if there is one.
+    ///   - sealKeys: See `AccessKeySeal`; the current one first. A node that joins by a token has
+    ///     them once it has its certificate, and others with the next one.
+    package init(
+        root: (id: String, secret: String)?, sealKeys: @escaping @Sendable () -> [[UInt8]]
+    ) {
+        self.root = root.map {
+            ($0.id, Entry(secret: $0.secret, isEnabled: true, isRoot: true))
+        }
+        self.sealKeys = sealKeys
+    }
+
+    package func entry(_ id: String) -> Entry? {
+        if let root, root.id == id { return root.entry }
+        if let entry = state.withLock({ $0.entries[id] }) { return entry }
+        // What did not open when it came may open by now, by keys that came later.
+        let state = state.withLock { $0 }
+        return state.sealed[id].flatMap { unsealed($0, in: state) }
+    }
+
+    /// For the status: enabled keys whose secrets this gateway cannot decrypt.
+    package var problem: String? {
+        let state = state.withLock { $0 }
+        guard state.entries.count < state.sealed.count else { return nil }
+        let known = sealKeys()
+        let unreadable = state.sealed.values.first {
+            $0.isEnabled && state.entries[$0.id] == nil && Self.secret(of: $0, by: known) == nil
+        }
+        return unreadable.map {
+            "it refuses access keys that were created under another CLUSTER_SECRET, such as "
+                + "\($0.id): add that value after the current one on all nodes and run "
+                + "`dstnode key reseal`, or delete the keys that this command lists"
+        }
+    }
+
+    /// By key, for those that this gateway has seen in use.
+    package var lastUses: [String: Int64] {
+        state.withLock { $0.uses }.mapValues { $0.milliseconds.load(ordering: .relaxed) }
+            .filter { $0.value != 0 }
+    }
+
+    /// Takes the keys as the cluster has them now. Called for every change of the cluster's state,
+    /// so what has not changed is not unsealed again.
+    package func update(_ keys: [String: ProtoAccessKey], users: [String: ProtoUser] = [:]) {
+        let old = state.withLock { $0 }
+        if old.sealed == keys, old.users == users { return }
+        var new = State(entries: [:], sealed: keys, users: users)
+        for (id, key) in keys.prefix(AccessLimits.accessKeysMax) {
+            new.uses[id] = old.uses[id] ?? LastUse()
+            let isSame =
+                old.sealed[id] == key && old.users[key.user] == new.users[key.user]
+            let entry = isSame ? old.entries[id] : unsealed(key, in: new)
+            new.entries[id] = entry
+        }
+        state.withLock { [new] in $0 = new }
+    }
+
+    private func unsealed(_ key: ProtoAccessKey, in state: State) -> Entry? {
+        let isUserEnabled = state.isUserEnabled(of: key)
+        let userGeneration = state.users[key.user]?.sessionGeneration ?? 0
+        return Self.secret(of: key, by: sealKeys()).map {
+            Entry(
+                secret: $0, isEnabled: key.isEnabled && isUserEnabled, isRoot: false,
+                expiresMilliseconds: key.expiresMs, lastUse: state.uses[key.id],
+                user: UserName.user(ofOwner: key.user), policyRevision: key.policyRevision,
+                isUserDisabled: !isUserEnabled,
+                sessionGeneration: UInt64(userGeneration) << 32 | UInt64(key.sessionGeneration))
+        }
+    }
+
+    // MARK: Seals
+
+    /// - Parameter nonce: 12 random bytes.
+    /// - Returns: `nil` before the keys to seal with are known.
+    package func seal(secret: String, id: String, nonce: [UInt8]) -> Data? {
+        guard let key = sealKeys().first else { return nil }
+        var cipher = BlockCipher(key: key)
+        let sealed = cipher.seal(
+            Array(secret.utf8), nonce: nonce, authenticating: Array(id.utf8))
+        return Data(nonce + sealed)
+    }
+
+    /// The keys that only an older cluster secret opens, sealed under the current one; and the ids
+    /// of those that none opens.
+    package func resealed() -> (keys: [ProtoAccessKey], unreadable: [String]) {
+        let known = sealKeys()
+        var resealed: [ProtoAccessKey] = []
+        var unreadable: [String] = []
+        for var key in state.withLock({ $0.sealed }).values {
+            if Self.secret(of: key, by: known.prefix(1)) != nil { continue }
+            let nonce = Randomness.system.bytes(BlockCipher.nonceBytes)
+            if let secret = Self.secret(of: key, by: known.dropFirst()),
+                let sealed = seal(secret: secret, id: key.id, nonce: nonce)
+            {
+                key.sealedSecret = sealed
+                resealed.append(key)
+            } else {
+                unreadable.append(key.id)
+            }
+        }
+        return (resealed, unreadable.sorted())
+    }
+
+    private static func secret(
+        of key: ProtoAccessKey, by sealKeys: some Sequence<[UInt8]>
+    ) -> String? {
+        let bytes = Array(key.sealedSecret)
+        guard bytes.count > BlockCipher.nonceBytes + BlockCipher.tagBytes else { return nil }
+        for sealKey in sealKeys {
+            var cipher = BlockCipher(key: sealKey)
+            let plain = cipher.open(
+                Array(bytes[BlockCipher.nonceBytes...]),
+                nonce: Array(bytes[..<BlockCipher.nonceBytes]), authenticating: Array(key.id.utf8))
+            if let plain { return String(decoding: plain, as: UTF8.self) }
+        }
+        return nil
+    }
+}

@@ -1,0 +1,18 @@
+/// The limits of this module.
+enum AccessLimits {
+    /// Parsed documents in memory, counted as a multiple of their text plus the compiled policy and
+    /// a fixed amount for each bucket or key.
+    static let bucketDocumentCacheBytes = 48 << 20
+    static let keyPolicyCacheBytes = 16 << 20
+    static let parsedDocumentFactor = 8
+    static let documentEntryBytes = 1 << 10
+    /// Attempts at changing a bucket's documents while others change them too, and by how much the
+    /// longest random pause grows with each.
+    static let documentChangeAttemptsMax = 24
+    static let documentChangePauseMilliseconds = 5
+    /// Access keys of one cluster that are kept unsealed.
+    static let accessKeysMax = 100_000
+    /// Decrypted session tokens with their policies, and what one takes besides these.
+    static let sessionCacheBytes = 8 << 20
+    static let sessionEntryBytes = 512
+}

@@ -1,0 +1,262 @@
+import ClusterClient
+import ClusterView
+import Core
+import Foundation
+import Logging
+import Messages
+import ObjectStore
+import S3
+import Synchronization
+
+/// What authorization needs to know of the cluster: users and buckets from the watch, and documents
+/// from the catalogue, cached by the revisions that the watch reports.
+package final class AccessStore: Sendable {
+    /// Until this gateway has seen what was changed; bounded in time.
+    package typealias Wait = @Sendable (@escaping @Sendable (ClusterState) -> Bool) async -> Bool
+
+    private struct View {
+        var featureVersion = 0
+        var timeline: UInt64 = 0
+        var blocksPublicAccess = false
+        var defaultOwnership: ObjectOwnership?
+        var buckets: [String: ProtoBucket] = [:]
+        var users: [String: ProtoUser] = [:]
+        var usersByEmail: [String: String] = [:]
+    }
+
+    private let loader: DocumentLoader
+    private let waitUntil: Wait
+    private let barrier: @Sendable (UInt64) async throws -> Void
+    private let view = Mutex(View())
+    private let buckets: DocumentCache<UInt64, BucketAccess>
+    private let keyPolicies: DocumentCache<String, KeyPolicy>
+
+    /// - Parameter barrier: Returns once no gateway serves by an older revision.
+    init(
+        catalogue: any CatalogueDoor, clocks: any Clocks, logger: Logger,
+        waitUntil: @escaping Wait,
+        barrier: @escaping @Sendable (UInt64) async throws -> Void
+    ) {
+        let loader = DocumentLoader(
+            system: AdminCatalogue(catalogue: catalogue, clocks: clocks), logger: logger)
+        self.loader = loader
+        self.waitUntil = waitUntil
+        self.barrier = barrier
+        buckets = DocumentCache(bytesMax: AccessLimits.bucketDocumentCacheBytes) {
+            id throws(S3Error) in try await loader.documents(ofBucket: id)
+        }
+        keyPolicies = DocumentCache(bytesMax: AccessLimits.keyPolicyCacheBytes) {
+            id throws(S3Error) in try await loader.policy(ofKey: id)
+        }
+    }
+
+    package convenience init(
+        follower: ClusterFollower, catalogue: any CatalogueDoor, logger: Logger
+    ) {
+        self.init(
+            catalogue: catalogue, clocks: follower.clocks, logger: logger,
+            waitUntil: { await follower.wait(atMost: ClusterClientLimits.adminWait, until: $0) },
+            barrier: { try await follower.waitForGateways(toApply: $0) })
+    }
+
+    /// Called by ``ClusterFollower`` for each change.
+    package func update(_ cluster: ClusterState) {
+        var new = view.withLock { $0 }
+        if new.users != cluster.users {
+            new.usersByEmail = Dictionary(
+                cluster.users.values.lazy.filter { !$0.email.isEmpty }.map { ($0.email, $0.name) },
+                uniquingKeysWith: min)
+        }
+        new.users = cluster.users
+        new.featureVersion = cluster.featureVersion
+        new.timeline = cluster.timeline
+        new.blocksPublicAccess = cluster.blocksPublicAccess
+        new.defaultOwnership = ObjectOwnership(rawValue: cluster.defaultObjectOwnership)
+        new.buckets = cluster.bucketsByName
+        view.withLock { [new] in $0 = new }
+    }
+
+    package var unreadableDocuments: UnreadableDocuments { loader.unreadableDocuments }
+
+    // MARK: The cluster
+
+    package var featureVersion: Int { view.withLock { $0.featureVersion } }
+
+    /// Whether every gateway enforces users and documents.
+    package var isActive: Bool { view.withLock { $0.featureVersion >= FeatureVersion.recovery } }
+
+    /// BLOCK_PUBLIC_ACCESS. Nothing is public before ``isActive`` either.
+    package var blocksPublicAccess: Bool {
+        view.withLock { $0.blocksPublicAccess || $0.featureVersion < FeatureVersion.recovery }
+    }
+
+    /// DEFAULT_OBJECT_OWNERSHIP.
+    package var defaultOwnership: ObjectOwnership? { view.withLock { $0.defaultOwnership } }
+
+    /// A new cluster is at version 1 for a moment, until its founders have reported. A bucket that
+    /// was created then would count as one from before the upgrade.
+    package func waitForFirstVersion() async {
+        guard view.withLock({ $0.featureVersion == 1 }) else { return }
+        _ = await waitUntil { $0.featureVersion != 1 }
+    }
+
+    /// Refuses a feature until its feature version is active.
+    ///
+    /// - Parameter feature: The subject of the message, such as "A bucket policy".
+    package func require(
+        _ feature: String, version needed: Int = FeatureVersion.recovery
+    ) async throws(S3Error) {
+        let version = view.withLock { $0.featureVersion }
+        if version >= needed { return }
+        if version == 1, await waitUntil({ $0.featureVersion >= needed }) { return }
+        throw .needsVersion(needed, for: feature)
+    }
+
+    /// Returns once no gateway serves by a revision older than this committed one.
+    package func waitForGateways(toApply revision: UInt64) async throws {
+        try await barrier(revision)
+    }
+
+    // MARK: Users and keys
+
+    package func userExists(_ name: String) -> Bool {
+        name == UserName.builtIn || view.withLock { $0.users[name] != nil }
+    }
+
+    package func callers(with keys: AccessKeys) -> CallerDirectory {
+        CallerDirectory(users: [UserName.builtIn] + view.withLock { $0.users }.keys) {
+            keys.entry($0)?.user
+        }
+    }
+
+    /// Checks a policy that is about to be stored or put into a session token.
+    package func admit(_ policy: Policy, keys: AccessKeys) async throws(S3Error) {
+        try policy.checkDenies(against: callers(with: keys))
+        guard let element = policy.firstVersion4Element else { return }
+        await waitForFirstVersion()
+        let needed = FeatureVersion.interoperability
+        guard view.withLock({ $0.featureVersion >= needed }) else {
+            throw .needsVersion(needed, for: "A policy with \(element)")
+        }
+    }
+
+    package func user(withEmail email: String) -> String? {
+        EmailAddress.normalized(email).flatMap { email in view.withLock { $0.usersByEmail[email] } }
+    }
+
+    /// - Parameter revision: The key's `policyRevision`; 0 for a key without a policy.
+    package func policy(ofKey id: String, revision: UInt64) async throws(S3Error) -> KeyPolicy? {
+        guard revision != 0 else { return nil }
+        let version = DocumentVersion(timeline: view.withLock { $0.timeline }, revision: revision)
+        guard let policy = try await keyPolicies.value(of: id, atLeast: version) else {
+            throw S3Error(.invalidAccessKeyID, details: [("AWSAccessKeyId", id)])
+        }
+        return policy
+    }
+
+    // MARK: Buckets
+
+    /// Of the bucket's documents; `nil` if the watch does not show this very bucket.
+    func watchedRevision(of bucket: BucketInfo) -> UInt64? {
+        let watched = view.withLock { $0.buckets[bucket.name] }
+        return watched?.id == bucket.id.rawValue ? watched?.documentsRevision : nil
+    }
+
+    /// - Parameter isCurrent: Ask the catalogue even if the watch knows the name.
+    /// - Returns: `nil` if there is no such bucket.
+    /// - Throws: 503 if its documents cannot be loaded.
+    package func bucket(
+        named name: String, isCurrent: Bool = false
+    ) async throws(S3Error) -> BucketAccess? {
+        let (watched, timeline) = view.withLock { ($0.buckets[name], $0.timeline) }
+        if !isCurrent, let watched, let access = try await access(to: watched, on: timeline) {
+            return access
+        }
+        guard let current = try await loader.bucket(named: name) else { return nil }
+        return try await access(to: current, on: timeline)
+    }
+
+    /// Whether the watch shows a bucket of that name.
+    package func isWatched(bucket name: String) -> Bool {
+        view.withLock { $0.buckets[name] != nil }
+    }
+
+    /// Without any I/O, and perhaps outdated: never for authorization.
+    package func cachedBucket(named name: String) -> BucketAccess? {
+        view.withLock { $0.buckets[name]?.id }.flatMap(buckets.cachedValue)
+    }
+
+    private func access(
+        to bucket: ProtoBucket, on timeline: UInt64
+    ) async throws(S3Error) -> BucketAccess? {
+        guard bucket.isConfigured else { return BucketAccess(bucket) }
+        let version = DocumentVersion(timeline: timeline, revision: bucket.documentsRevision)
+        return try await buckets.value(of: bucket.id, atLeast: version)
+    }
+
+    /// Commits what `plan` returns, on the very revision that it saw, and returns when every
+    /// gateway enforces it. After a concurrent change, `plan` is called again with the new state.
+    package func change(
+        _ bucket: BucketAccess, plan: (BucketAccess) async throws -> DocumentChange
+    ) async throws {
+        try await require("Changing a bucket's access settings")
+        let gone = S3Error(.noSuchBucket, details: [("BucketName", bucket.info.name)])
+        var bucket = bucket
+        var conflict: UInt64?
+        for attempt in 0..<AccessLimits.documentChangeAttemptsMax {
+            let change = try await plan(bucket)
+            // After a conflict `bucket` is current, and the winner may have made the same change.
+            if let conflict, !bucket.isAltered(by: change) {
+                return try await barrier(max(conflict, bucket.revision))
+            }
+            let command = change.command(on: bucket)
+            let result = try await loader.system.result(of: .changeBucketDocuments(command))
+            if result.failure == .noSuchBucket { throw gone }
+            guard result.failure == .preconditionFailed else {
+                try AdminCatalogue.check(result.failure, result.detail)
+                return try await barrier(result.revision)
+            }
+            conflict = result.revision
+            let pause = Int.random(in: 0...attempt * AccessLimits.documentChangePauseMilliseconds)
+            try await loader.system.clocks.sleep(for: .milliseconds(pause))
+            guard let current = try await loader.documents(ofBucket: command.bucket) else {
+                throw gone
+            }
+            bucket = current.value
+        }
+        throw S3Error(.operationAborted)
+    }
+}
+
+/// Documents of one bucket to replace and to delete, in one step.
+package struct DocumentChange: Sendable {
+    package var put: [ProtoDocumentKind: [UInt8]] = [:]
+    package var delete: Set<ProtoDocumentKind> = []
+
+    package init(put: [ProtoDocumentKind: [UInt8]] = [:], delete: Set<ProtoDocumentKind> = []) {
+        self.put = put
+        self.delete = delete
+    }
+
+    package static func put(_ kind: ProtoDocumentKind, _ content: [UInt8]) -> Self {
+        Self(put: [kind: content])
+    }
+
+    package static func delete(_ kind: ProtoDocumentKind) -> Self { Self(delete: [kind]) }
+
+    /// What is put, as a new bucket takes it.
+    package var documents: [ProtoDocument] {
+        put.sorted { $0.key.rawValue < $1.key.rawValue }.map { kind, content in
+            .with { ($0.kind, $0.content) = (kind, Data(content)) }
+        }
+    }
+
+    package func command(on bucket: BucketAccess) -> ProtoChangeBucketDocuments {
+        .with {
+            $0.bucket = bucket.info.id.rawValue
+            $0.put = documents
+            $0.delete = delete.sorted { $0.rawValue < $1.rawValue }
+            $0.ifRevision = bucket.revision
+        }
+    }
+}

@@ -1,0 +1,184 @@
+import Core
+import S3
+
+/// Finds out who sent a request. Nothing is done for a request before this has said who.
+package struct Authenticator: Sendable {
+    package let keys: AccessKeys
+    /// `nil`: clients may sign for any.
+    let region: String?
+    let clocks: any Clocks
+    private let cache = SigningKeyCache()
+    private let sessions = SessionCache()
+
+    package init(keys: AccessKeys, region: String?, clocks: any Clocks) {
+        self.keys = keys
+        self.region = region
+        self.clocks = clocks
+    }
+
+    package struct Identity: Sendable {
+        /// Of temporary credentials.
+        package struct Session: Sendable {
+            package let policy: Policy?
+            package let issued: WallTime
+            let expires: WallTime
+            /// See ``AccessKeys/Entry/sessionGeneration``.
+            let generation: UInt64
+        }
+
+        package let proof: SigV4Proof
+        /// The long-term key: the one that signed, or the parent of temporary credentials.
+        package let keyID: String
+        package let user: String
+        /// Of the key's policy; 0 if it has none.
+        package let policyRevision: UInt64
+        package let signature: PolicyContext.Signature
+        package let session: Session?
+        /// The root key itself, not temporary credentials derived from it.
+        package let isRoot: Bool
+
+        init(
+            proof: SigV4Proof, keyID: String, entry: AccessKeys.Entry,
+            signature: PolicyContext.Signature, session: Session? = nil
+        ) {
+            self.proof = proof
+            self.keyID = keyID
+            self.signature = signature
+            self.session = session
+            user = entry.user
+            policyRevision = entry.policyRevision
+            isRoot = entry.isRoot && session == nil
+        }
+
+        /// The signature of such a URL covers little: good for single objects only.
+        package var isVersion2: Bool { signature == Self.version2 }
+
+        static let version2 = PolicyContext.Signature(
+            place: .query, isVersion4: false, signedAt: nil)
+    }
+
+    /// - Parameter bucketOfHost: The bucket that the request names by its host.
+    /// - Returns: `nil` for an anonymous request.
+    package func authenticate(
+        _ head: S3RequestHead, query: S3Query, bucketOfHost: String?
+    ) throws(S3Error) -> Identity? {
+        if let claim = try SigV4Claim.parse(head, query: query) {
+            return try authenticate(claim, head, query, region: region)
+        }
+        guard let claim = SigV2Claim.parse(head, query: query) else { return nil }
+        let head = SigV2Claim.head(head, completedBy: query)
+        let signer = try signer(claim.accessKey, token: SessionToken.text(in: head, query: query))
+        let proof = try claim.verify(
+            head, bucketOfHost: bucketOfHost, secret: signer.secret, now: clocks.wall)
+        return try identity(of: signer, proof, Identity.version2)
+    }
+
+    package func authenticate(_ claim: FormClaim) throws(S3Error) -> Identity {
+        let signer = try signer(claim.accessKey, token: claim.sessionToken)
+        let proof = try claim.verify(secret: signer.secret, region: region, now: clocks.wall)
+        return try identity(of: signer, proof, claim.facts)
+    }
+
+    /// For any region: clients treat the service as global, and some sign for an empty one.
+    package func authenticateSTS(
+        _ head: S3RequestHead, query: S3Query, body: [UInt8]
+    ) throws(S3Error) -> Identity {
+        guard let claim = try SigV4Claim.parse(head, query: query, service: .sts(body: body)) else {
+            throw S3Error(.missingAuthenticationToken)
+        }
+        return try authenticate(claim, head, query, region: nil)
+    }
+
+    /// For a request in flight. Like a presigned URL, a session need only be current at its start.
+    func checkStillValid(_ identity: Identity) throws(S3Error) {
+        try check(try entry(identity.keyID), identity.session)
+    }
+
+    /// Temporary credentials for a long-term key, which they do not outlast.
+    package func issue(
+        _ request: STSRequest, to identity: Identity
+    ) throws(S3Error) -> (token: SessionToken, secret: String, expires: WallTime) {
+        precondition(identity.session == nil, "temporary credentials do not extend themselves")
+        let parent = try entry(identity.keyID)
+        try check(parent, nil)
+        let now = clocks.wall
+        var expires = (now.milliseconds / 1000 + Int64(request.seconds)) * 1000
+        if parent.expiresMilliseconds != 0 { expires = min(expires, parent.expiresMilliseconds) }
+        let content = SessionContent(
+            issued: now, expires: WallTime(milliseconds: expires),
+            generation: parent.sessionGeneration, policy: request.policy)
+        let token = SessionToken(
+            content, parentKey: identity.keyID, parentSecret: parent.secret,
+            salt: Randomness.system.bytes(SessionToken.saltBytes))
+        return (token, token.secret(parentSecret: parent.secret), content.expires)
+    }
+
+    /// Whose secret a signature must have been made with.
+    private struct Signer {
+        let secret: String
+        /// The long-term key, and its entry.
+        let keyID: String
+        let entry: AccessKeys.Entry
+        var session: Identity.Session?
+    }
+
+    private func signer(_ accessKey: String, token: String?) throws(S3Error) -> Signer {
+        guard let token else {
+            let entry = try entry(accessKey)
+            return Signer(secret: entry.secret, keyID: accessKey, entry: entry)
+        }
+        let (temporary, parent) = try sessions.resolve(token, accessKey: accessKey, in: keys)
+        return Signer(
+            secret: temporary.secret, keyID: temporary.parentKey, entry: parent,
+            session: temporary.session)
+    }
+
+    private func authenticate(
+        _ claim: SigV4Claim, _ head: S3RequestHead, _ query: S3Query, region: String?
+    ) throws(S3Error) -> Identity {
+        let signer = try signer(claim.accessKey, token: SessionToken.text(in: head, query: query))
+        let proof = try claim.verify(
+            head, secret: signer.secret, region: region, now: clocks.wall, keys: cache)
+        return try identity(of: signer, proof, .init(claim))
+    }
+
+    private func identity(
+        of signer: Signer, _ proof: SigV4Proof, _ signature: PolicyContext.Signature
+    ) throws(S3Error) -> Identity {
+        let now = clocks.wall.milliseconds
+        try check(signer.entry, signer.session)
+        if let session = signer.session, now >= session.expires.milliseconds {
+            throw S3Error(.expiredToken)
+        }
+        signer.entry.lastUse?.milliseconds.store(now, ordering: .relaxed)
+        return Identity(
+            proof: proof, keyID: signer.keyID, entry: signer.entry, signature: signature,
+            session: signer.session)
+    }
+
+    private func entry(_ accessKey: String) throws(S3Error) -> AccessKeys.Entry {
+        guard let entry = keys.entry(accessKey) else {
+            throw S3Error(.invalidAccessKeyID, details: [("AWSAccessKeyId", accessKey)])
+        }
+        return entry
+    }
+
+    /// Only who has the secret learns that the key is disabled.
+    private func check(_ entry: AccessKeys.Entry, _ session: Identity.Session?) throws(S3Error) {
+        guard entry.isEnabled else {
+            let subject = entry.isUserDisabled ? "The user of this access key" : "This access key"
+            throw S3Error(
+                .accessDenied, "\(subject) is disabled.",
+                reason: entry.isUserDisabled ? .userDisabled : .accessKeyDisabled)
+        }
+        if entry.expiresMilliseconds != 0, clocks.wall.milliseconds >= entry.expiresMilliseconds {
+            throw S3Error(.accessDenied, "This access key has expired.", reason: .accessKeyExpired)
+        }
+        if let session, session.generation != entry.sessionGeneration {
+            throw S3Error(
+                .accessDenied,
+                "These temporary credentials ended when their access key was disabled or expired.",
+                reason: .sessionRevoked)
+        }
+    }
+}

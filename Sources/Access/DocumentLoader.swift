@@ -1,0 +1,97 @@
+import ClusterClient
+import Core
+import Logging
+import Messages
+import S3
+
+/// The policy that narrows an access key.
+package struct KeyPolicy: Sendable {
+    package let policy: Policy
+    /// As it was given.
+    package let text: [UInt8]
+}
+
+/// Reads buckets and documents from the catalogue and parses them. Every failure is a 503, so a
+/// request is never decided without its documents.
+struct DocumentLoader: Sendable {
+    let system: AdminCatalogue
+    let logger: Logger
+    let unreadableDocuments = UnreadableDocuments()
+
+    func bucket(named name: String) async throws(S3Error) -> ProtoBucket? {
+        try await ask(.getBucket(.with { $0.name = name }), absence: .noSuchBucket)?.bucket
+    }
+
+    func documents(
+        ofBucket id: UInt64
+    ) async throws(S3Error) -> DocumentCache<UInt64, BucketAccess>.Loaded? {
+        let query = ProtoGetDocuments.with { $0.bucket = id }
+        guard let list = try await ask(.getDocuments(query), absence: .noSuchBucket)?.documents
+        else { return nil }
+        let documents = BucketDocuments(of: list.bucket.name, list.documents) { kind, error in
+            unreadableDocuments.add(kind, of: .bucket(list.bucket.name), at: Self.version(list))
+            return unreadable(kind, of: list.bucket.name, error)
+        }
+        let bucket = BucketAccess(list.bucket, documents: documents)
+        // A policy that does not parse takes no memory, and has been logged.
+        return .init(
+            value: bucket, version: Self.version(list),
+            bytes: Self.bytes(list) + ((try? bucket.policy)?.memoryBytes ?? 0))
+    }
+
+    func policy(
+        ofKey id: String
+    ) async throws(S3Error) -> DocumentCache<String, KeyPolicy>.Loaded? {
+        let query = ProtoGetDocuments.with { $0.accessKey = id }
+        guard let list = try await ask(.getDocuments(query), absence: .noSuchAccessKey)?.documents
+        else { return nil }
+        // A missing document is empty, and so does not parse.
+        let text = Array(list.documents.first { $0.kind == .policy }?.content ?? .init())
+        do {
+            let policy = try Policy(text, kind: .key)
+            return .init(
+                value: KeyPolicy(policy: policy, text: text), version: Self.version(list),
+                bytes: Self.bytes(list) + policy.memoryBytes)
+        } catch {
+            unreadableDocuments.add(.policy, of: .accessKey(id), at: Self.version(list))
+            throw unreadable(.policy, of: id, error)
+        }
+    }
+
+    private func ask(
+        _ query: ProtoSystemQuery.OneOf_Kind, absence: ProtoCatalogueFailure
+    ) async throws(S3Error) -> ProtoSystemAnswer? {
+        let reason: String
+        do {
+            let answer = try await system.answer(to: query)
+            if answer.failure == .none { return answer }
+            if answer.failure == absence { return nil }
+            reason = answer.failure.summary(answer.detail)
+        } catch {
+            reason = "\(error)"
+        }
+        // The reason may name nodes, and the client may be anonymous.
+        logger.warning("access settings cannot be loaded", metadata: ["reason": "\(reason)"])
+        throw S3Error(
+            .serviceUnavailable, "The gateway cannot load the access settings. Retry the request.")
+    }
+
+    private func unreadable(
+        _ kind: ProtoDocumentKind, of subject: String, _ error: any Error
+    ) -> S3Error {
+        logger.error(
+            "a stored document cannot be parsed: replace it with the root key",
+            metadata: ["kind": "\(kind)", "subject": "\(subject)", "reason": "\(error)"])
+        return S3Error(.serviceUnavailable, "The gateway cannot read a stored access setting.")
+    }
+
+    private static func version(_ list: ProtoDocumentList) -> DocumentVersion {
+        DocumentVersion(timeline: list.timeline, revision: list.revision)
+    }
+
+    private static func bytes(_ list: ProtoDocumentList) -> Int {
+        list.documents.reduce(AccessLimits.documentEntryBytes) {
+            $0 + $1.content.count * AccessLimits.parsedDocumentFactor
+        }
+    }
+}

@@ -1,0 +1,99 @@
+import ClusterClient
+import Jobs
+import Access
+import HTTPServer
+import AdminAPI
+import ClusterView
+import Core
+import Logging
+import ObjectStore
+import S3
+import Wire
+
+/// One group of admin operations. The caller has checked the signature of the root key.
+protocol AdminRoute: Sendable {
+    /// - Returns: `nil` if the request is not one of this group's.
+    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply?
+}
+
+/// What admin operations work with.
+package struct AdminContext: JobContext {
+    package let pool: WirePool
+    package let follower: ClusterFollower
+    let catalogue: any CatalogueDoor
+    let chunks: ChunksOverWire
+    package let objects: ObjectService
+    let access: AccessStore
+    package let ring: KeyRing
+    package let clocks: any Clocks
+    package let logger: Logger
+    /// The region that buckets are reported to be in.
+    let region: String
+
+    package init(
+        pool: WirePool, follower: ClusterFollower, catalogue: any CatalogueDoor,
+        chunks: ChunksOverWire, objects: ObjectService, access: AccessStore, ring: KeyRing,
+        clocks: any Clocks, logger: Logger, region: String
+    ) {
+        self.pool = pool
+        self.follower = follower
+        self.catalogue = catalogue
+        self.chunks = chunks
+        self.objects = objects
+        self.access = access
+        self.ring = ring
+        self.clocks = clocks
+        self.logger = logger
+        self.region = region
+    }
+
+    package var system: AdminCatalogue { AdminCatalogue(catalogue: catalogue, clocks: clocks) }
+
+    /// Refuses a feature until the feature version that it needs is active.
+    ///
+    /// - Parameter feature: The subject of the message, such as "A backup".
+    func require(_ version: Int, for feature: String) async throws {
+        // A new cluster is at version 1 for a moment, until its founders have reported.
+        _ = await follower.wait(atMost: ClusterClientLimits.adminWait) { $0.featureVersion != 1 }
+        try Self.require(version, in: follower.state, for: feature)
+    }
+
+    static func require(_ version: Int, in state: ClusterState, for feature: String) throws {
+        if state.featureVersion < version { throw S3Error.needsVersion(version, for: feature) }
+    }
+}
+
+extension AdminApplication {
+    package convenience init(
+        _ context: AdminContext, keys: AccessKeys, jobs: BackgroundJobs, traffic: TrafficCounters,
+        keyRing: KeyRingController, provisioner: Provisioner
+    ) {
+        let follower = context.follower
+        self.init(
+            catalogue: context.catalogue, keys: keys, clocks: context.clocks,
+            logger: context.logger, cluster: { follower.state },
+            waitUntil: { await follower.wait(atMost: ClusterClientLimits.adminWait, until: $0) },
+            barrier: { try await follower.waitForGateways(toApply: $0) },
+            report: {
+                var report = await StatusReport.ask(context.pool, follower)
+                await jobs.backups.describe(in: &report)
+                let remedies = WriteObstacles.spaceRemedies(
+                    in: follower.state, backup: report.backup)
+                if !remedies.isEmpty { report.notes = (report.notes ?? []) + remedies }
+                report.health = HealthReport(of: report)
+                return report
+            },
+            fingerprint: { context.pool.authorityFingerprint },
+            routes: [
+                AdminHold(context), AdminUpgrade(context),
+                AdminSalvage(context: context, salvage: jobs.salvage),
+                AdminBackups(context: context, backups: jobs.backups, starter: jobs.backupStarter),
+                AdminBuckets(context), AdminPolicy(context: context, keys: keys),
+                AdminFsck(context), AdminScrub(context), AdminRepair(context),
+                AdminSettings(context), AdminEncryption(context: context, controller: keyRing),
+                AdminUsers(context: context, keys: keys),
+                AdminTraffic(context: context, counters: traffic),
+                AdminProvision(provisioner: provisioner),
+            ])
+    }
+}

@@ -1,0 +1,23 @@
+import NIOCore
+
+/// The limits of this module.
+package enum AdminLimits {
+    /// JSON bodies of the admin API: the largest policy, with each byte escaped in six.
+    package static let adminBodyBytesMax = 128 << 10
+    /// Labels of keys and tokens. The bytes keep the system range's state within one message.
+    static let keyLabelCharactersMax = 64
+    static let keyLabelBytesMax = 128
+    /// How long a join token may be good for: a minute to ten years.
+    static let joinTokenSeconds = 60...10 * 366 * 86_400
+    /// How long a cluster is looked for by a tool that asks coordinators itself.
+    static let directFindTime = Duration.seconds(10)
+    /// A question to all coordinators, for the status report.
+    static let statusDeadline = TimeAmount.seconds(3)
+    /// Missing copies are made within seconds, unless something stands in the way: then the status
+    /// report says so.
+    static let missingSecondsMax = 60
+    /// With less room, in percent of what there is, a storage node is called nearly full, and all
+    /// of them together: the cluster relieves a single one earlier, where others have room.
+    static let nodeFreePercentMin: UInt64 = 5
+    static let clusterFreePercentMin: UInt64 = 10
+}

@@ -1,0 +1,101 @@
+import ClusterClient
+import Access
+import AdminAPI
+import ClusterView
+import Core
+import Messages
+import ObjectStore
+import Provisioning
+import S3
+
+/// The current state of what a declaration names, and the records that changes are conditional on.
+struct ProvisionSnapshot: Sendable {
+    private(set) var state: ProvisionState
+    private(set) var buckets: [String: BucketAccess] = [:]
+    let accessKeys: [String: ProtoAccessKey]
+
+    init(of spec: ProvisionSpec, _ provisioner: Provisioner) async throws {
+        let context = provisioner.context
+        state = ProvisionState(featureVersion: context.follower.state.featureVersion)
+        if state.featureVersion >= FeatureVersion.interoperability {
+            let deleted = try await Self.catchUp(spec, context)
+            state.deletedUsers = Set(deleted.users)
+            state.deletedKeys = Set(deleted.accessKeys)
+        }
+        let cluster = context.follower.state
+        accessKeys = cluster.accessKeys
+        state.rootAccessKey = provisioner.rootAccessKey
+        state.blocksPublicAccess = cluster.blocksPublicAccess
+        state.users = cluster.users.mapValues { .init(email: $0.email, isEnabled: $0.isEnabled) }
+        state.keys = accessKeys.mapValues { .init(user: UserName.user(ofOwner: $0.user)) }
+        for declared in spec.keys {
+            guard let stored = accessKeys[declared.id], var key = state.keys[declared.id] else {
+                continue
+            }
+            key.label = stored.label
+            key.isEnabled = stored.isEnabled
+            key.isExpired =
+                stored.expiresMs != 0 && stored.expiresMs <= context.clocks.wall.milliseconds
+            key.hasDeclaredSecret = provisioner.keys.entry(stored.id)?.secret == declared.secret
+            key.policy = try await context.access.policy(
+                ofKey: stored.id, revision: stored.policyRevision)?.text
+            state.keys[stored.id] = key
+        }
+        for name in spec.buckets.map(\.name) {
+            guard let bucket = try await context.access.bucket(named: name, isCurrent: true) else {
+                continue
+            }
+            buckets[name] = bucket
+            let usage = try await context.objects.usage(of: [bucket.info])[0]
+            state.buckets[name] = try Self.state(of: bucket, usage)
+        }
+    }
+
+    /// Returns once the watch shows all that was committed before the call.
+    private static func catchUp(
+        _ spec: ProvisionSpec, _ context: AdminContext
+    ) async throws -> ProtoDeletedNames {
+        var query = ProtoFindDeleted()
+        query.users = spec.users.map(\.name)
+        query.accessKeys = spec.keys.map(\.id)
+        let deleted = try await context.system.ask(.findDeleted(query)).deleted
+        let isCurrent = await context.follower.wait(atMost: ClusterClientLimits.adminWait) {
+            $0.revision >= deleted.revision
+        }
+        guard isCurrent else { throw S3Error.noContact }
+        return deleted
+    }
+
+    private static func state(
+        of bucket: BucketAccess, _ usage: ProtoBucketUsage
+    ) throws -> ProvisionState.Bucket {
+        var state = ProvisionState.Bucket()
+        let settings = usage.settings
+        state.owner = bucket.owner
+        if settings.versioning != .never {
+            state.isVersioningEnabled = settings.versioning == .enabled
+        }
+        if settings.isLockEnabled {
+            state.lock = ObjectLockConfiguration(
+                defaultRetention: settings.hasDefaultRetention
+                    ? DefaultRetention(settings.defaultRetention) : nil)
+        }
+        state.quota.bytes = usage.quota.hasBytes ? usage.quota.bytes : nil
+        state.quota.objects = usage.quota.hasObjects ? usage.quota.objects : nil
+        for document in BucketStep.Document.allCases {
+            state.documents[document] = bucket.content(of: document.kind)
+        }
+        state.blocksPublicPolicy = try bucket.publicAccessBlock?.blockPublicPolicy == true
+        return state
+    }
+}
+
+extension BucketStep.Document {
+    var kind: ProtoDocumentKind {
+        switch self {
+        case .policy: .policy
+        case .cors: .cors
+        case .lifecycle: .lifecycle
+        }
+    }
+}

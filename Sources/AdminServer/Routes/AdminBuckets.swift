@@ -1,0 +1,106 @@
+import HTTPServer
+import AdminAPI
+import Core
+import Foundation
+import Logging
+import Messages
+import ObjectStore
+import S3
+
+/// Lists the buckets of all users with their usage, and sets quotas.
+struct AdminBuckets: AdminRoute {
+    private let context: AdminContext
+
+    init(_ context: AdminContext) { self.context = context }
+
+    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? {
+        let head = exchange.head
+        if head.method == "GET", head.path == AdminPaths.buckets {
+            return try AdminApplication.json(try await list(try S3Query(head.query)))
+        }
+        guard head.path.hasPrefix(AdminPaths.buckets + "/") else { return nil }
+        let segments = head.path.dropFirst(AdminPaths.buckets.count + 1)
+            .split(separator: "/", omittingEmptySubsequences: false)
+        guard let first = segments.first, let bytes = PercentCoding.decode(first.utf8) else {
+            return nil
+        }
+        let name = String(decoding: bytes, as: UTF8.self)
+        switch (head.method, Array(segments.dropFirst())) {
+        case ("GET", []): return try await reply(with: try await bucket(name))
+        case ("PUT", ["quota"]):
+            let quota = try Self.quota(in: body)
+            let bucket = try await bucket(name)
+            try await context.objects.setQuota(quota, of: bucket)
+            context.logger.notice(
+                "bucket quota changed",
+                metadata: [
+                    "bucket": "\(name)", "bytes": quota.hasBytes ? "\(quota.bytes)" : "none",
+                    "objects": quota.hasObjects ? "\(quota.objects)" : "none",
+                ])
+            return try await reply(with: bucket)
+        default: return nil
+        }
+    }
+
+    private func list(_ query: S3Query) async throws -> BucketList {
+        try await requireUsage()
+        let owner = query["owner"]
+        if let owner, !context.access.userExists(owner) {
+            throw S3Error(.invalidRequest, "There is no user '\(owner.printable)'.")
+        }
+        let page = try await context.objects.listBuckets(
+            owner: owner, after: query["after"] ?? "", limit: ObjectStoreLimits.pageEntriesMax)
+        return BucketList(buckets: try await reports(of: page.buckets), next: page.nextAfter)
+    }
+
+    private func bucket(_ name: String) async throws -> BucketInfo {
+        try await requireUsage()
+        return try await context.objects.bucket(name)
+    }
+
+    private func requireUsage() async throws {
+        try await context.require(FeatureVersion.recovery, for: "Bucket usage")
+    }
+
+    private func reply(with bucket: BucketInfo) async throws -> Reply {
+        try AdminApplication.json(try await reports(of: [bucket])[0])
+    }
+
+    private func reports(of buckets: [BucketInfo]) async throws -> [BucketReport] {
+        zip(buckets, try await context.objects.usage(of: buckets)).map { bucket, usage in
+            var report = BucketReport(
+                name: bucket.name, owner: bucket.user,
+                createdMilliseconds: bucket.created.milliseconds)
+            report.objects = usage.objectCount
+            report.bytes = usage.objectBytes
+            report.noncurrentVersions = usage.noncurrentCount
+            report.noncurrentBytes = usage.noncurrentBytes
+            report.deleteMarkers = usage.markerCount
+            let versioning = usage.settings.versioning
+            report.versioning = versioning == .never ? nil : "\(versioning)"
+            report.hasObjectLock = usage.settings.isLockEnabled
+            report.uploads = usage.uploadCount
+            report.uploadBytes = usage.uploadBytes
+            report.quota.bytes = usage.quota.hasBytes ? usage.quota.bytes : nil
+            report.quota.objects = usage.quota.hasObjects ? usage.quota.objects : nil
+            report.isCounting = usage.isCounting
+            return report
+        }
+    }
+
+    /// Refuses unknown names: a misspelt limit would otherwise remove the quota.
+    private static func quota(in body: [UInt8]) throws(S3Error) -> ProtoQuota {
+        guard let limits = try? JSONDecoder().decode([String: Int64?].self, from: Data(body)),
+            limits.allSatisfy({ ["bytes", "objects"].contains($0.key) && $0.value ?? 0 >= 0 })
+        else {
+            throw S3Error(
+                .invalidRequest,
+                "The body must be {\"bytes\": NUMBER, \"objects\": NUMBER}, with whole numbers "
+                    + "from 0. Leave a name out for no limit.")
+        }
+        var quota = ProtoQuota()
+        if case let bytes?? = limits["bytes"] { quota.bytes = UInt64(bytes) }
+        if case let objects?? = limits["objects"] { quota.objects = UInt64(objects) }
+        return quota
+    }
+}

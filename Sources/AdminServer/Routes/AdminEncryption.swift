@@ -1,0 +1,54 @@
+import ClusterClient
+import HTTPServer
+import AdminAPI
+import ClusterView
+import Core
+import Messages
+import S3
+
+/// The admin API for the cluster's key ring. A gateway with a wrong key serves it too.
+package struct AdminEncryption: AdminRoute {
+    let context: AdminContext
+    let controller: KeyRingController
+
+    package static func serves(_ path: String) -> Bool {
+        [AdminPaths.encryption, AdminPaths.adoptEncryptionKey, AdminPaths.keyRing].contains(path)
+    }
+
+    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? {
+        switch (exchange.head.method, exchange.head.path) {
+        case ("GET", AdminPaths.encryption): break
+        case ("POST", AdminPaths.adoptEncryptionKey):
+            try await context.require(FeatureVersion.recovery, for: "Adopting an encryption key")
+            try await controller.adopt()
+        case ("GET", AdminPaths.keyRing):
+            let view = controller.check.loaded.view
+            guard view.exists else {
+                throw S3Error(.invalidRequest, "This gateway has not loaded a key ring.")
+            }
+            return try AdminApplication.json(ExportedKeyRing(try KeyRingFile.encode(view.ring)))
+        default: return nil
+        }
+        return try AdminApplication.json(status)
+    }
+
+    private var status: EncryptionStatus {
+        let check = controller.check
+        let (view, refusal) = (check.loaded.view, check.refusal)
+        let ring = view.ring.current
+        let value = ring.valueIDs.first(where: check.valueIDs.contains) ?? check.valueIDs[0]
+        var status = EncryptionStatus(
+            clusterKeys: ring.valueIDs.reversed().map(KeyID.name),
+            gatewayKeys: check.valueIDs.map(KeyID.name),
+            activeKey: refusal == nil ? KeyID.name(value) : nil, problem: refusal)
+        guard view.exists else { return status }
+        status.ring = EncryptionStatus.Ring(
+            keys: ring.keyIds.count, isFull: view.isFull,
+            activeKey: view.activeKey.map(KeyID.name),
+            isRotationComplete: view.isRetired && ring.nextKey == 0,
+            rotatedMilliseconds: view.ring.rotatedMs == 0 ? nil : view.ring.rotatedMs,
+            removableKeys: view.removableValues.map(KeyID.name),
+            missingKeys: view.ring.others.flatMap(\.valueIDs).map(KeyID.name))
+        return status
+    }
+}

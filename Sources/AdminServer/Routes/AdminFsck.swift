@@ -1,0 +1,185 @@
+import HTTPServer
+import AdminAPI
+import ClusterView
+import Core
+import Foundation
+import Logging
+import Messages
+import NIOCore
+import ObjectStore
+import S3
+import SwiftProtobuf
+
+/// The steps of `dstnode fsck`. It keeps no state, so each request may reach another gateway.
+struct AdminFsck: AdminRoute {
+    /// One page of a deep check must take less time than the client waits.
+    private static let deepChunksPerPage: UInt32 = 250
+    private static let deepBytesPerPage: UInt64 = 32 << 20
+
+    private let context: AdminContext
+
+    init(_ context: AdminContext) { self.context = context }
+
+    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? {
+        switch (exchange.head.method, exchange.head.path) {
+        case ("POST", AdminPaths.fsck): try AdminApplication.json(try await start())
+        case ("GET", AdminPaths.fsck): try AdminApplication.json(try await progress())
+        case ("POST", AdminPaths.fsckDeep): try AdminApplication.json(try await deep(body))
+        case ("POST", AdminPaths.fsckDamaged): try AdminApplication.json(try await damaged(body))
+        default: nil
+        }
+    }
+
+    private func progress() async throws -> FsckProgress {
+        try await context.require(FeatureVersion.recovery, for: "fsck")
+        return CensusSummary.progress(try await context.surveyWithLeader())
+    }
+
+    private func start() async throws -> FsckProgress {
+        var progress = try await progress()
+        let request = ProtoRequestCensus.with { $0.isByOperator = true }
+        progress.request = try await context.system.propose(.requestCensus(request))
+        context.logger.notice("census requested by an operator")
+        return progress
+    }
+
+    private func damaged(_ body: [UInt8]) async throws -> DamagedPage {
+        let (range, after): (RangeID, ProtoBodyAddress) = try await position(body)
+        let list = try await ask(.listDamaged(.with { $0.after = after }), of: range).damaged
+        let names = bucketNames
+        var page = DamagedPage()
+        page.objects = list.objects.map {
+            var object = Self.object(at: $0.address, "\($0.damage)", names)
+            object.foundMilliseconds = $0.foundMs
+            return object
+        }
+        page.next = try cursor(range, list.hasNext ? list.next : nil)
+        return page
+    }
+
+    private func deep(_ body: [UInt8]) async throws -> DeepCheckPage {
+        let (range, from): (RangeID, ProtoWalkCursor) = try await position(body)
+        var walk = ProtoWalkObjects()
+        (walk.from, walk.withBodies) = (from, true)
+        (walk.limit, walk.bytesMax) = (Self.deepChunksPerPage, Self.deepBytesPerPage)
+        let found = try await ask(.walk(walk), of: range).page
+        let former = context.follower.state.nodes(of: .storage).filter { !$0.isMember }.map(\.id)
+        let checks: [CopyCheck]
+        do throws(ObjectStoreError) {
+            checks = try await context.objects.check(found.entries, formerMembers: Set(former))
+        } catch {
+            throw S3Error(.slowDown, "The gateway cannot read the copies now: \(error).")
+        }
+        var page = DeepCheckPage()
+        page.objects = UInt64(found.objectCount)
+        let recorded = checks.filter { $0.finding != nil }
+        var outdated: Set<UInt32> = []
+        if !recorded.isEmpty {
+            let result = try await record(recorded.compactMap(\.finding), in: range)
+            (outdated, page.unlistedChunks) = (Set(result.outdated), UInt64(result.unrecorded))
+        }
+        for (position, check) in recorded.enumerated() where !outdated.contains(UInt32(position)) {
+            page.corruptCopies += UInt64(check.corruptCopies)
+        }
+        for check in checks {
+            if check.hasCustomerKey {
+                page.customerKeyBytes += UInt64(check.verifiedBytes)
+            } else {
+                page.bytes += UInt64(check.verifiedBytes)
+            }
+        }
+        page.unknownCopies = UInt64(checks.reduce(0) { $0 + $1.unknownCopies })
+        let names = bucketNames
+        page.missingKey = checks.compactMap(\.lacksKey).map {
+            Self.object(at: $0, "missingKey", names)
+        }
+        page.next = try cursor(range, found.hasNext ? found.next : nil)
+        return page
+    }
+
+    private var bucketNames: [UInt64: String] {
+        Dictionary(context.follower.state.bucketsByName.map { ($1.id, $0) }) { $1 }
+    }
+
+    private static func object(
+        at address: ProtoBodyAddress, _ damage: String, _ names: [UInt64: String]
+    ) -> DamagedObject {
+        var object = DamagedObject(
+            bucket: names[address.bucket] ?? "(bucket \(address.bucket))",
+            key: String(decoding: address.key, as: UTF8.self), damage: damage)
+        object.versionId = VersionID(bytes: address.version).flatMap { $0.isNull ? nil : "\($0)" }
+        object.uploadId = UploadID(bytes: address.upload)?.hex
+        object.part = address.part > 0 ? address.part : nil
+        return object
+    }
+
+    // MARK: Cursors: a range's number, a colon, and a position in Base64
+
+    private var ranges: [RangeID] { Set(context.follower.state.ranges.map(\.range)).sorted() }
+
+    private func position<Position: Message>(_ body: [UInt8]) async throws -> (RangeID, Position) {
+        try await context.require(FeatureVersion.recovery, for: "fsck")
+        guard let first = ranges.first else { throw S3Error.noContact }
+        let invalid = S3Error(
+            .invalidRequest, #"The body must be {} or {"cursor": `next` of the previous page}."#)
+        guard let request = try? JSONDecoder().decode(FsckCursor.self, from: Data(body)) else {
+            throw invalid
+        }
+        guard let cursor = request.cursor else { return (first, Position()) }
+        let fields = cursor.split(separator: ":", omittingEmptySubsequences: false)
+        guard fields.count == 2, let range = UInt32(fields[0]).map(RangeID.init(rawValue:)),
+            ranges.contains(range), let bytes = Data(base64Encoded: String(fields[1])),
+            let position = try? Position(serializedBytes: bytes)
+        else { throw invalid }
+        return (range, position)
+    }
+
+    /// - Parameter position: `nil` at the end of the range.
+    private func cursor(_ range: RangeID, _ position: (some Message)?) throws -> String? {
+        guard let position else { return ranges.first { $0 > range }.map { "\($0.rawValue):" } }
+        return "\(range.rawValue):\(try position.serializedData().base64EncodedString())"
+    }
+
+    // MARK: The catalogue
+
+    private var deadline: NIODeadline {
+        context.pool.now + .milliseconds(Int64(ObjectStoreLimits.catalogue))
+    }
+
+    private func ask(
+        _ kind: ProtoRangeQuery.OneOf_Kind, of range: RangeID
+    ) async throws -> ProtoRangeAnswer {
+        let answer: ProtoRangeAnswer
+        do {
+            answer = try await context.follower.client().query(
+                ProtoRangeQuery.with { $0.kind = kind }, of: range, deadline: deadline)
+        } catch {
+            throw S3Error(.serviceUnavailable, "No response from \(range): \(error).")
+        }
+        guard answer.failure == .none else {
+            throw S3Error(.internalError, answer.failure.summary(answer.detail))
+        }
+        return answer
+    }
+
+    private func record(
+        _ findings: [ProtoFinding], in range: RangeID
+    ) async throws -> ProtoFindingsResult {
+        var random = Randomness.system
+        var command = ProtoRangeCommand()
+        command.id = Data(CommandID.random(using: &random).bytes)
+        command.timeMs = context.clocks.wall.milliseconds
+        command.recordFindings.findings = findings
+        let result: ProtoRangeResult
+        do {
+            result = try await context.follower.client().propose(
+                command, to: range, deadline: deadline)
+        } catch {
+            throw S3Error(.serviceUnavailable, "No response from \(range): \(error).")
+        }
+        guard result.failure == .none else {
+            throw S3Error(.internalError, result.failure.summary(result.detail))
+        }
+        return result.findings
+    }
+}

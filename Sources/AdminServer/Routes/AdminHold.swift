@@ -1,0 +1,108 @@
+import HTTPServer
+import AdminAPI
+import ClusterView
+import Core
+import Foundation
+import Logging
+import Messages
+import S3
+
+/// Shows, sets and releases the hold.
+struct AdminHold: AdminRoute {
+    /// What the catalogue stores of one text.
+    static let reasonBytesMax = 255
+
+    private let context: AdminContext
+
+    init(_ context: AdminContext) { self.context = context }
+
+    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? {
+        switch (exchange.head.method, exchange.head.path) {
+        case ("GET", AdminPaths.hold): try AdminApplication.json(try await status())
+        case ("POST", AdminPaths.hold): try AdminApplication.json(try await set(body))
+        case ("DELETE", AdminPaths.hold): try AdminApplication.json(try await release())
+        case ("POST", AdminPaths.acceptRollback): try AdminApplication.json(try await accept())
+        default: nil
+        }
+    }
+
+    private func status() async throws -> HoldStatus {
+        if context.follower.isFresh { return watched }
+        let survey = await ClusterSurvey.take(context.pool, context.follower)
+        guard survey.state.cluster != nil else { throw S3Error.noContact }
+        var status = HoldStatus(
+            hold: HoldReport(survey.state.hold), unresolvedRollback: survey.unresolvedRollback)
+        status.isStale = survey.isStale ? true : nil
+        return status
+    }
+
+    private var watched: HoldStatus { HoldStatus(hold: HoldReport(context.follower.state.hold)) }
+
+    static func reason(in body: [UInt8]) throws(S3Error) -> String {
+        if body.isEmpty { return "" }
+        guard let request = try? JSONDecoder().decode(NewHold.self, from: Data(body)) else {
+            throw S3Error(.invalidRequest, "The body must be {\"reason\": TEXT}.")
+        }
+        let reason = request.reason ?? ""
+        guard reason.utf8.count <= reasonBytesMax, reason.printable == reason else {
+            throw S3Error(
+                .invalidRequest,
+                "A reason has at most \(reasonBytesMax) bytes of UTF-8, and no control or "
+                    + "invisible characters.")
+        }
+        return reason
+    }
+
+    private func set(_ body: [UInt8]) async throws -> HoldStatus {
+        let reason = try Self.reason(in: body)
+        try await context.require(FeatureVersion.recovery, for: "The hold")
+        let revision = try await context.system.propose(.setHold(.with { $0.reason = reason }))
+        context.logger.notice("hold set by an operator", metadata: ["reason": "\(reason)"])
+        try await context.waitUntilInEffect(revision)
+        return watched
+    }
+
+    private func release() async throws -> ReleasedHold {
+        try await context.require(FeatureVersion.recovery, for: "The hold")
+        let seen = context.follower.state
+        let revision = try await context.system.propose(
+            .releaseHold(.with { $0.timeline = seen.timeline }))
+        context.logger.notice(
+            "hold released by an operator", metadata: ["was.set": "\(seen.hold.isSet)"])
+        try await context.waitUntilInEffect(revision)
+        return ReleasedHold(released: HoldReport(seen.hold))
+    }
+
+    private func accept() async throws -> HoldStatus {
+        let survey = try await context.surveyWithLeader()
+        guard survey.unresolvedRollback != nil else {
+            let hold = survey.state.hold
+            // A repeated request.
+            if hold.isSet, hold.cause == .rollback { return HoldStatus(hold: HoldReport(hold)) }
+            throw S3Error(
+                .invalidRequest,
+                "There is no rollback to accept: the cluster is not waiting for a decision about "
+                    + "an older catalogue.")
+        }
+        let revision = try await context.control(.acceptRollback)
+        context.logger.warning("catalogue rollback accepted by an operator")
+        try await context.waitUntilInEffect(revision)
+        return watched
+    }
+}
+
+extension HoldReport {
+    /// - Returns: `nil` unless the hold is set.
+    init?(_ hold: ProtoHold) {
+        guard hold.isSet else { return nil }
+        let cause =
+            switch hold.cause {
+            case .operator: "operator"
+            case .rollback: "rollback"
+            case .restore: "restore"
+            case .recover: "recover"
+            case .UNRECOGNIZED: "unknown"
+            }
+        self.init(cause: cause, reason: hold.reason, setMilliseconds: hold.setMs)
+    }
+}

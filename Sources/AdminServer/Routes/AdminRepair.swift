@@ -1,0 +1,50 @@
+import HTTPServer
+import AdminAPI
+import ClusterView
+import Core
+import Messages
+import NIOCore
+import Wire
+
+/// Shows what repair and rebalancing have left to do.
+struct AdminRepair: AdminRoute {
+    private let context: AdminContext
+
+    init(_ context: AdminContext) { self.context = context }
+
+    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? {
+        guard exchange.head.method == "GET", exchange.head.path == AdminPaths.repair else {
+            return nil
+        }
+        let state = context.follower.state
+        return try AdminApplication.json(RepairSurvey(state, await ask(state)).report)
+    }
+
+    /// Asks all at once. Storage nodes that are known to be down are left out.
+    private func ask(_ state: ClusterState) async -> [NodeID: RepairSurvey.Answer] {
+        let pool = context.pool
+        let deadline = pool.now + AdminLimits.statusDeadline
+        let nodes = state.nodes.values.filter { node in
+            let liveness = state.liveness[node.id]?.state
+            return node.role != .gateway && (node.isMember || node.membership == .draining)
+                && (node.role == .coordinator || liveness != .down && liveness != .stopped)
+        }
+        return await withTaskGroup(of: (NodeID, RepairSurvey.Answer).self) { group in
+            for node in nodes.map(\.id).sorted() {
+                group.addTask {
+                    do throws(WireError) {
+                        let reply: ProtoRepairStatusReply = try await pool.call(
+                            .repairStatus, to: node, ProtoRepairStatusRequest(), deadline: deadline)
+                        return (node, .reply(reply))
+                    } catch {
+                        if case .remote(let failure) = error, failure.code == .unknownMethod {
+                            return (node, .missing("runs an older release"))
+                        }
+                        return (node, .missing("did not respond"))
+                    }
+                }
+            }
+            return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
+        }
+    }
+}

@@ -1,0 +1,91 @@
+import HTTPServer
+import AdminAPI
+import ClusterView
+import Core
+import Logging
+import Messages
+import NIOCore
+import S3
+import Wire
+
+/// Starts the scrub and reports on it, by asking the storage nodes.
+struct AdminScrub: AdminRoute {
+    private static let deadline = TimeAmount.seconds(5)
+
+    private let context: AdminContext
+
+    init(_ context: AdminContext) { self.context = context }
+
+    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? {
+        let (method, path) = (exchange.head.method, exchange.head.path)
+        guard method == "GET" || method == "POST",
+            path == AdminPaths.scrub || path.hasPrefix(AdminPaths.scrub + "/")
+        else { return nil }
+        let nodes = try nodes(for: path)
+        let request = ProtoScrubRequest.with { $0.start = method == "POST" }
+        if request.start {
+            context.logger.notice(
+                "scrub started by an operator", metadata: ["nodes": "\(nodes.count)"])
+        }
+        let reports = await withTaskGroup(of: ScrubReport.Node.self) { group in
+            for node in nodes { group.addTask { await ask(node, request) } }
+            return await group.reduce(into: []) { $0.append($1) }
+        }
+        return try AdminApplication.json(
+            ScrubReport(nodes: reports.sorted { ($0.label, $0.id) < ($1.label, $1.id) }))
+    }
+
+    /// A lost node is included only by name: it no longer holds copies that count.
+    private func nodes(for path: String) throws(S3Error) -> [ClusterState.Node] {
+        let cluster = context.follower.state
+        guard cluster.cluster != nil else { throw S3Error.noContact }
+        let storage = cluster.nodes(of: .storage).filter { $0.membership != .left }
+        let active = storage.filter { $0.membership != .lost }
+        if path == AdminPaths.scrub { return active }
+        let segment = path.dropFirst(AdminPaths.scrub.count + 1)
+        let name = String(decoding: PercentCoding.decode(segment.utf8) ?? [], as: UTF8.self)
+        let node = (active + storage).first { $0.label == name || "\($0.id)" == name }
+        guard let node else {
+            throw S3Error(.invalidRequest, "No storage node has the name or id '\(name)'.")
+        }
+        return [node]
+    }
+
+    private func ask(
+        _ node: ClusterState.Node, _ request: ProtoScrubRequest
+    ) async -> ScrubReport.Node {
+        var report = ScrubReport.Node(id: "\(node.id)", label: node.label, state: .down)
+        do {
+            let reply = try await context.pool.call(
+                .scrub, to: node.id, request, deadline: context.pool.now + Self.deadline,
+                as: ProtoScrubReply.self)
+            report.state = reply.isRunning ? .running : .idle
+            report.percent = reply.percent
+            report.current = reply.isRunning ? ScrubReport.Round(reply.state.current) : nil
+            report.last = reply.state.hasLast ? ScrubReport.Round(reply.state.last) : nil
+            report.storedChunks = reply.storedChunks
+            report.corruptChunks = reply.corruptChunks
+            report.intervalMilliseconds = reply.intervalMs > 0 ? reply.intervalMs : nil
+            report.bytesPerSecond = reply.bytesPerSecond
+        } catch {
+            report.error = "\(error)"
+            if case WireError.remote(let failure) = error as any Error,
+                failure.code == .unknownMethod, node.rules < FeatureVersion.recovery
+            {
+                report.state = .unsupported
+                report.error = "it runs an older release, which scrubs weekly: upgrade it"
+            }
+        }
+        return report
+    }
+}
+
+extension ScrubReport.Round {
+    fileprivate init(_ round: ProtoScrubRound) {
+        self.init(startedMilliseconds: round.startedMs)
+        finishedMilliseconds = round.finishedMs > 0 ? round.finishedMs : nil
+        isRequested = round.isRequested
+        (chunks, bytes) = (round.chunks, round.bytes)
+        (corrupt, repaired) = (round.corrupt, round.repaired)
+    }
+}

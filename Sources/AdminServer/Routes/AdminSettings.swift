@@ -1,0 +1,162 @@
+import HTTPServer
+import AdminAPI
+import ClusterView
+import Core
+import Foundation
+import Logging
+import Messages
+import S3
+
+/// Shows the cluster-wide settings, and changes those that are not fixed.
+struct AdminSettings: AdminRoute {
+    enum Change: Equatable {
+        case repairDelay(milliseconds: Int64)
+        case blockPublicAccess(Bool)
+        case defaultOwnership(ObjectOwnership?)
+        case replicationFactor(Int)
+    }
+
+    private static let fixedNames = ["CLUSTER_NAME", "METADATA_RANGES"]
+    private static let newNodeWait = Duration.seconds(1)
+
+    private let context: AdminContext
+
+    init(_ context: AdminContext) { self.context = context }
+
+    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? {
+        switch (exchange.head.method, exchange.head.path) {
+        case ("GET", AdminPaths.settings): try AdminApplication.json(try await show())
+        case ("POST", AdminPaths.settings): try AdminApplication.json(try await set(body))
+        default: nil
+        }
+    }
+
+    private func show() async throws -> ClusterSettings {
+        let survey = try await context.surveyWithLeader()
+        let state = survey.state
+        let coordinators = state.nodes(of: .coordinator).compactMap { node in
+            survey.details[node.id].flatMap {
+                $0.repairDelayMs == 0
+                    ? nil
+                    : ClusterSettings.Coordinator(
+                        label: node.label, repairDelayMilliseconds: $0.repairDelayMs)
+            }
+        }
+        var settings = ClusterSettings(
+            clusterName: state.clusterName, replicationFactor: state.replicationFactor,
+            metadataRanges: state.ranges.count,
+            repairDelayMilliseconds: state.repairDelayMilliseconds,
+            blockPublicAccess: state.blocksPublicAccess,
+            defaultObjectOwnership: state.defaultObjectOwnership.isEmpty
+                ? "none" : state.defaultObjectOwnership,
+            coordinators: coordinators.sorted { $0.label < $1.label })
+        let report = StatusReport.make(survey)
+        settings.replicationChange = report.replicationChange
+        settings.redundancyNotes = ReplicationSurvey(state).notes(report)
+        return settings
+    }
+
+    private func set(_ body: [UInt8]) async throws -> ClusterSettings {
+        let name: String
+        let value: String
+        let command: ProtoSystemCommand.OneOf_Kind
+        var version = FeatureVersion.recovery
+        let change = try Self.change(in: body)
+        switch change {
+        case .repairDelay(let delay):
+            (name, value) = ("REPAIR_DELAY", DurationText.format(.milliseconds(delay)))
+            command = .setRepairDelay(.with { $0.delayMs = delay })
+        case .blockPublicAccess(let isBlocked):
+            (name, value) = ("BLOCK_PUBLIC_ACCESS", "\(isBlocked)")
+            command = .setPublicAccessBlocked(.with { $0.isBlocked = isBlocked })
+        case .defaultOwnership(let ownership):
+            (name, value) = ("DEFAULT_OBJECT_OWNERSHIP", ownership?.rawValue ?? "none")
+            command = .setDefaultOwnership(.with { $0.ownership = ownership?.rawValue ?? "" })
+            version = FeatureVersion.interoperability
+        case .replicationFactor(let factor):
+            (name, value) = ("REPLICATION_FACTOR", "\(factor)")
+            command = .raiseReplication(.with { $0.factor = UInt32(factor) })
+            version = FeatureVersion.interoperability
+        }
+        try await context.require(version, for: "Changing \(name)")
+        if case .replicationFactor(let factor) = change {
+            // Nodes that have just become ready may not be in this gateway's view yet.
+            _ = await context.follower.wait(atMost: Self.newNodeWait) {
+                factor < $0.targetReplicationFactor
+                    || ReplicationSurvey($0).refusal(of: factor) == nil
+            }
+            let state = try await context.surveyWithLeader().state
+            if let refusal = ReplicationSurvey(state).refusal(of: factor) {
+                throw S3Error(.invalidRequest, "Nothing was changed: \(refusal).")
+            }
+        }
+        let revision = try await context.system.propose(command)
+        context.logger.notice("\(name) changed by an operator", metadata: ["value": "\(value)"])
+        try await context.waitUntilInEffect(revision)
+        return try await show()
+    }
+
+    static func change(in body: [UInt8]) throws(S3Error) -> Change {
+        guard let change = try? JSONDecoder().decode(SettingChange.self, from: Data(body)) else {
+            throw S3Error(.invalidRequest, "The body must be {\"name\": TEXT, \"value\": TEXT}.")
+        }
+        let name = change.canonicalName
+        if fixedNames.contains(name) {
+            throw S3Error(.invalidRequest, "\(name) is fixed when the cluster forms.")
+        }
+        switch name {
+        case "REPAIR_DELAY": return .repairDelay(milliseconds: try repairDelay(change.value))
+        case "BLOCK_PUBLIC_ACCESS":
+            guard let isBlocked = Bool(change.value.lowercased()) else {
+                throw S3Error(
+                    .invalidRequest,
+                    "BLOCK_PUBLIC_ACCESS must be true or false; '\(change.value.printable)' is not."
+                )
+            }
+            return .blockPublicAccess(isBlocked)
+        case "DEFAULT_OBJECT_OWNERSHIP": return .defaultOwnership(try ownership(change.value))
+        case "REPLICATION_FACTOR":
+            guard let factor = Int(change.value), (1...Limits.replicationFactorMax).contains(factor)
+            else {
+                throw S3Error(
+                    .invalidRequest,
+                    "REPLICATION_FACTOR must be a number from 1 to \(Limits.replicationFactorMax); "
+                        + "'\(change.value.prefix(100).printable)' is not.")
+            }
+            return .replicationFactor(factor)
+        default:
+            throw S3Error(
+                .invalidRequest,
+                "'\(change.name.printable)' is not a cluster-wide setting; only REPAIR_DELAY, "
+                    + "REPLICATION_FACTOR, BLOCK_PUBLIC_ACCESS and DEFAULT_OBJECT_OWNERSHIP can be "
+                    + "changed here. Each node reads its other settings when it starts.")
+        }
+    }
+
+    private static func ownership(_ text: String) throws(S3Error) -> ObjectOwnership? {
+        let (all, name) = (ObjectOwnership.allCases, text.lowercased())
+        if name == "none" { return nil }
+        if let known = all.first(where: { $0.rawValue.lowercased() == name }) { return known }
+        let names = all.map(\.rawValue).joined(separator: ", ")
+        throw S3Error(
+            .invalidRequest,
+            "DEFAULT_OBJECT_OWNERSHIP must be \(names) or none; "
+                + "'\(text.prefix(100).printable)' is not.")
+    }
+
+    /// - Returns: Milliseconds.
+    private static func repairDelay(_ text: String) throws(S3Error) -> Int64 {
+        let range = RepairDelay.milliseconds
+        let (low, high) = (Duration.milliseconds(range.lowerBound), range.upperBound)
+        guard let delay = DurationText.parse(text),
+            (low ... .milliseconds(high)).contains(delay)
+        else {
+            throw S3Error(
+                .invalidRequest,
+                "REPAIR_DELAY must be a duration from \(DurationText.format(low)) to "
+                    + "\(DurationText.format(.milliseconds(high))), such as 30m; "
+                    + "'\(text.printable)' is not.")
+        }
+        return Int64(delay.wholeMilliseconds)
+    }
+}

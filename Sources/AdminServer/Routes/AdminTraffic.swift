@@ -1,0 +1,68 @@
+import HTTPServer
+import AdminAPI
+import ClusterView
+import Core
+import Foundation
+import Logging
+import Messages
+import NIOCore
+import Wire
+
+/// Reports the traffic of all gateways by asking each, so that the response does not depend on the
+/// gateway that a load balancer chose.
+package struct AdminTraffic: AdminRoute {
+    private static let deadline = TimeAmount.seconds(1)
+
+    let context: AdminContext
+    let counters: TrafficCounters
+
+    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? {
+        guard exchange.head.method == "GET", exchange.head.path == AdminPaths.traffic else {
+            return nil
+        }
+        let (state, own) = (context.follower.state, counters.current)
+        let others = state.nodes(of: .gateway).filter { node in
+            let liveness = state.liveness[node.id]?.state
+            return node.isMember && "\(node.id)" != own.id && liveness != .down
+                && liveness != .stopped
+        }
+        var report = TrafficReport(gateways: [own], missing: [])
+        await withTaskGroup(of: (String, TrafficReport.Gateway?).self) { group in
+            for node in others { group.addTask { (node.label, await ask(node)) } }
+            for await (label, totals) in group {
+                if let totals {
+                    report.gateways.append(totals)
+                } else {
+                    report.missing.append(label)
+                }
+            }
+        }
+        report.gateways.sort { ($0.label, $0.id) < ($1.label, $1.id) }
+        report.missing.sort()
+        return try AdminApplication.json(report)
+    }
+
+    /// - Returns: `nil` if it does not respond, or runs release 0.1.0.
+    private func ask(_ node: ClusterState.Node) async -> TrafficReport.Gateway? {
+        do {
+            let reply = try await context.pool.call(
+                .status, to: node.id, ByteBuffer(), deadline: context.pool.now + Self.deadline)
+            return try JSONDecoder().decode(
+                TrafficReport.Gateway.self, from: Data(reply.readableBytesView))
+        } catch {
+            context.logger.debug(
+                "a gateway did not report its traffic",
+                metadata: ["gateway": "\(node.label)", "error": "\(error)"])
+            return nil
+        }
+    }
+
+    /// A gateway's reply to `cluster.status` is its totals, in the admin API's own JSON.
+    package static func routes(reporting counters: TrafficCounters) -> WireRoutes {
+        var routes = WireRoutes()
+        routes.on(.status) { call in
+            call.run { $0.reply(ByteBuffer(bytes: try JSONEncoder().encode(counters.current))) }
+        }
+        return routes
+    }
+}

@@ -1,0 +1,164 @@
+import ClusterClient
+import Access
+import HTTPServer
+import AdminAPI
+import ClusterView
+import Core
+import Foundation
+import Logging
+import Messages
+import S3
+
+/// Users, the creation of their keys, and the policies of keys.
+struct AdminUsers: AdminRoute {
+    let context: AdminContext
+    let keys: AccessKeys
+
+    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? {
+        let (method, path) = (exchange.head.method, exchange.head.path)
+        if path == AdminPaths.users {
+            switch method {
+            case "GET": return try AdminApplication.json(list())
+            case "POST": return try AdminApplication.json(try await create(body))
+            default: return nil
+            }
+        }
+        if method == "GET", let (id, action) = Self.item(of: AdminPaths.keys, in: path),
+            action == "policy"
+        {
+            return try AdminApplication.json(try await policy(ofKey: id))
+        }
+        guard let (name, action) = Self.item(of: AdminPaths.users, in: path) else { return nil }
+        switch (method, action) {
+        case ("POST", "keys"): return try AdminApplication.json(try await createKey(name, body))
+        case ("POST", "enable"), ("POST", "disable"):
+            let isEnabled = action == "enable"
+            try await change(
+                name, .setUserEnabled(.with { ($0.name, $0.isEnabled) = (name, isEnabled) }),
+                logging: isEnabled ? "user enabled" : "user disabled")
+        case ("DELETE", ""):
+            try await change(name, .deleteUser(.with { $0.name = name }), logging: "user deleted")
+        default: return nil
+        }
+        return Reply(204)
+    }
+
+    /// Splits `collection/{name}` or `collection/{name}/{action}`.
+    static func item(of collection: String, in path: String) -> (name: String, action: String)? {
+        guard path.hasPrefix(collection + "/") else { return nil }
+        let parts = path.dropFirst(collection.count + 1).split(
+            separator: "/", omittingEmptySubsequences: false)
+        guard let first = parts.first, !first.isEmpty, let name = PercentCoding.decode(first.utf8)
+        else { return nil }
+        return (String(decoding: name, as: UTF8.self), parts.dropFirst().joined(separator: "/"))
+    }
+
+    private func list() -> UserList {
+        let state = context.follower.state
+        var users = state.users.mapValues(Self.report)
+        users[UserName.builtIn] = UserReport(
+            name: UserName.builtIn, email: nil, isEnabled: true, createdMilliseconds: nil)
+        for key in state.accessKeys.values {
+            users[UserName.user(ofOwner: key.user)]?.keyCount += 1
+        }
+        for bucket in state.bucketsByName.values {
+            users[UserName.user(ofOwner: bucket.owner)]?.bucketCount += 1
+        }
+        return UserList(users: users.values.sorted { $0.name < $1.name })
+    }
+
+    private static func report(_ user: ProtoUser) -> UserReport {
+        UserReport(
+            name: user.name, email: user.email.isEmpty ? nil : user.email,
+            isEnabled: user.isEnabled, createdMilliseconds: user.createdMs)
+    }
+
+    private func create(_ body: [UInt8]) async throws -> UserReport {
+        let wish = try AdminBody.decode(
+            NewUser.self, from: body, fields: ["name", "email", "reuseName"])
+        try Self.check(wish.name)
+        guard !UserName.isReserved(wish.name) else {
+            throw S3Error(.invalidRequest, "The name \(wish.name) is reserved.")
+        }
+        var command = ProtoCreateUser()
+        command.name = wish.name
+        command.reusesName = wish.reuseName ?? false
+        if let email = wish.email {
+            guard let normalized = EmailAddress.normalized(email) else {
+                throw S3Error(
+                    .invalidRequest,
+                    "An e-mail address must be local@domain, in at most \(EmailAddress.bytesMax) "
+                        + "ASCII characters without spaces, commas, quotes or angle brackets.",
+                    reason: .invalidEmail)
+            }
+            command.email = normalized
+        }
+        try await change(wish.name, .createUser(command), logging: "user created")
+        guard let user = context.follower.state.users[wish.name] else {
+            throw S3Error(.noSuchUser, "The user was created, and has been deleted since.")
+        }
+        return Self.report(user)
+    }
+
+    private func change(
+        _ name: String, _ command: ProtoSystemCommand.OneOf_Kind, logging message: Logger.Message
+    ) async throws {
+        try Self.check(name)
+        guard name != UserName.builtIn else {
+            throw S3Error(.invalidRequest, "The built-in user cannot be changed.")
+        }
+        try await context.require(FeatureVersion.recovery, for: "A user")
+        let result = try await context.system.result(of: command)
+        if result.failure == .preconditionFailed, case .createUser(let user) = command {
+            throw S3Error(
+                .invalidRequest, "Nothing was changed: \(result.detail).",
+                reason: conflict(of: user))
+        }
+        try AdminCatalogue.check(result.failure, result.detail)
+        context.logger.notice(message, metadata: ["user": "\(name)"])
+        try await context.waitUntilInEffect(result.revision)
+    }
+
+    /// The catalogue has one failure code for the three, and checks them in this order.
+    private func conflict(of new: ProtoCreateUser) -> ErrorReason {
+        let (users, name) = (context.follower.state.users.values, new.name.lowercased())
+        if users.contains(where: { $0.name.lowercased() == name }) { return .userExists }
+        let isTaken = !new.email.isEmpty && users.contains { $0.email == new.email }
+        return isTaken ? .emailInUse : .nameOfDeletedUser
+    }
+
+    private static func check(_ name: String) throws(S3Error) {
+        guard UserName.isValid(name) else {
+            throw S3Error(.invalidRequest, "The name of a user has \(UserName.rule).")
+        }
+    }
+
+    private func createKey(_ user: String, _ body: [UInt8]) async throws -> CreatedAccessKey {
+        try Self.check(user)
+        let wish = try AdminBody.decode(
+            NewAccessKey.self, from: body, fields: ["label", "expiresSeconds", "policy"])
+        if let policy = wish.policy {
+            try await context.access.admit(try Policy(Array(policy.utf8), kind: .key), keys: keys)
+        }
+        try await context.require(FeatureVersion.recovery, for: "A key with a user or a policy")
+        let (key, created) = try keys.issue(wish, now: context.clocks.wall)
+        let command = ProtoCreateAccessKey.with {
+            $0.key = key
+            $0.key.user = user == UserName.builtIn ? "" : user
+            $0.policy = Data((wish.policy ?? "").utf8)
+        }
+        let revision = try await context.system.propose(.createAccessKey(command))
+        context.logger.notice(
+            "access key created", metadata: ["access.key": "\(key.id)", "user": "\(user)"])
+        try await context.access.waitForGateways(toApply: revision)
+        return created
+    }
+
+    private func policy(ofKey id: String) async throws -> AccessKeyPolicy {
+        guard let key = context.follower.state.accessKeys[id] else {
+            throw S3Error(.noSuchAccessKey)
+        }
+        let policy = try await context.access.policy(ofKey: id, revision: key.policyRevision)
+        return AccessKeyPolicy(policy: policy.map { String(decoding: $0.text, as: UTF8.self) })
+    }
+}

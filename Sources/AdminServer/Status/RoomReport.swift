@@ -1,0 +1,66 @@
+import AdminAPI
+import ClusterView
+import Core
+import Placement
+
+/// Whether storage nodes have room for more, as operators should know it.
+enum RoomReport {
+    /// Of one that goes on filling up although others take what they can of its partitions.
+    static func problem(
+        of node: ClusterState.Node, _ liveness: ClusterState.Liveness?
+    ) -> String? {
+        guard node.role == .storage, node.isMember, let liveness else { return nil }
+        let disk = DiskUse(usedBytes: liveness.usedBytes, freeBytes: liveness.freeBytes)
+        let all = disk.usedBytes + disk.freeBytes
+        let isShort =
+            disk.freeBytes < all / 100 * AdminLimits.nodeFreePercentMin
+            || disk.freeBytes < PlacementLimits.refusalBytes
+        // Not heard yet, or nothing is known of its disk.
+        guard all > 0, isShort else { return nil }
+        return "it is nearly full: \(ByteSize.format(Int(disk.freeBytes))) are free of "
+            + ByteSize.format(Int(all))
+    }
+
+    static func space(of state: ClusterState) -> ClusterReport.Space {
+        let disks = state.nodes(of: .storage).filter(\.isMember).compactMap { node in
+            state.liveness[node.id].flatMap { $0.state == .up ? $0 : nil }
+        }
+        // The nodes' own figures: no sum of them may overflow.
+        let bytesMax = UInt64.max / UInt64(Limits.nodeCountMax)
+        let free = disks.map { min($0.freeBytes, bytesMax) }
+        return ClusterReport.Space(
+            usedBytes: disks.reduce(0) { $0 + min($1.usedBytes, bytesMax) },
+            freeBytes: free.reduce(0, +),
+            usableBytes: usableBytes(free: free, copies: state.targetReplicationFactor))
+    }
+
+    /// How much fits if each copy is on another node. Zones do not limit it: a node that is nearly
+    /// full hands partitions to nodes of any zone.
+    static func usableBytes(free: [UInt64], copies: Int) -> UInt64 {
+        guard copies > 0, free.count >= copies else { return 0 }
+        // The largest nodes take one copy each at most, and the rest share the other copies.
+        let sorted = free.sorted(by: >)
+        return (0..<copies).map { sorted.dropFirst($0).reduce(0, +) / UInt64(copies - $0) }
+            .min() ?? 0
+    }
+
+    /// Of all together: where all are full, none can relieve another.
+    static func problem(of state: ClusterState) -> String? {
+        let disks = state.nodes(of: .storage).filter(\.isMember).compactMap { node in
+            state.liveness[node.id].map {
+                DiskUse(usedBytes: $0.usedBytes, freeBytes: $0.freeBytes)
+            }
+        }
+        let free = disks.reduce(0) { $0 + $1.freeBytes / 100 }
+        let all = disks.reduce(free) { $0 + $1.usedBytes / 100 }
+        let fullCount = disks.count {
+            $0.usedBytes + $0.freeBytes > 0 && $0.freeBytes < PlacementLimits.refusalBytes
+        }
+        if fullCount > 0, disks.count - fullCount <= state.replicationFactor / 2 {
+            return "the cluster is full: add nodes or larger disks, or delete objects"
+        }
+        guard all > 0, free * 100 < all * AdminLimits.clusterFreePercentMin else { return nil }
+        return "the storage nodes are \(100 - free * 100 / all) % full: add nodes or larger disks, "
+            + "or delete objects"
+    }
+}

@@ -1,0 +1,189 @@
+import AdminAPI
+import ClusterView
+import Core
+import Messages
+import Wire
+
+/// Puts together what the coordinators say of themselves.
+package enum StatusReport {
+    package static func ask(_ pool: WirePool, _ follower: ClusterFollower) async -> ClusterReport {
+        make(await ClusterSurvey.take(pool, follower))
+    }
+
+    /// - Parameters:
+    ///   - replies: Of the coordinators that answered.
+    ///   - state: What this gateway knows by the watch.
+    static func make(
+        _ replies: [ProtoStatusReply], state: ClusterState, isFresh: Bool
+    ) -> ClusterReport {
+        make(ClusterSurvey(replies, watched: state, isFresh: isFresh))
+    }
+
+    static func make(_ survey: ClusterSurvey) -> ClusterReport {
+        let (state, leader) = (survey.state, survey.leader)
+        let problems = Dictionary(grouping: leader?.problems ?? [], by: { NodeID(bytes: $0.node) })
+        let quorum = QuorumReport(survey)
+        let counts = state.partitionCounts
+        let skews = survey.details.compactMapValues { $0.hasClockSkewMs ? $0.clockSkewMs : nil }
+        let wrongClocks = ClockReport.problems(of: skews)
+        let nodes = state.nodes.values.sorted {
+            ($0.role.rawValue, $0.label, $0.id) < ($1.role.rawValue, $1.label, $1.id)
+        }.map { member in
+            var node = node(
+                of: member, state, holds: counts[member.id] ?? 0, problems[member.id] ?? [])
+            if survey.isStale, quorum.responding.contains(member.id) { node.state = "up" }
+            if survey.isStale, quorum.missing.contains(member.id) { node.state = "down" }
+            node.clockSkewMilliseconds = skews[member.id]
+            if let problem = wrongClocks[member.id] { node.problems.append(problem) }
+            node.isLowOnSpace = state.lowersInlineLimit(member) ? true : nil
+            return node
+        }
+        let groups = newestGroups(survey.replies)
+        let hold = HoldReport(state.hold)
+        var general = (problems[nil] ?? []).map(\.text) + quorum.problems
+        general += [RoomReport.problem(of: state), missing(in: groups)].compactMap { $0 }
+        general += WriteObstacles.problems(survey)
+        // Its advice does not apply while requests are refused.
+        let isServing = !survey.isStale && survey.unresolvedRollback == nil
+        general += hold?.explanation.prefix(isServing ? .max : 1) ?? []
+        let reported = survey.replies.first.flatMap { ClusterID(bytes: $0.cluster) }
+        var report = ClusterReport(
+            cluster: (state.cluster ?? reported)?.hex ?? "",
+            name: state.clusterName.isEmpty
+                ? survey.replies.first?.clusterName ?? "" : state.clusterName,
+            epoch: state.epoch.rawValue, replicationFactor: UInt32(state.replicationFactor),
+            nodes: nodes,
+            ranges: groups.map(range),
+            partitions: ClusterReport.Partitions(
+                total: UInt64(PartitionID.count),
+                moving: leader?.partitionsMoving
+                    ?? UInt64(state.partitions.count { !$0.next.isEmpty }),
+                underReplicated: leader?.underReplicatedPartitions ?? 0,
+                missingCopies: groups.reduce(0) { $0 + $1.missingCopies }),
+            problems: general)
+        report.hold = hold
+        report.notes = notes(survey)
+        CensusSummary.describe(survey, in: &report)
+        if !survey.isStale { ReplicationSurvey(state).describe(in: &report) }
+        report.usage = usage(survey)
+        report.space = survey.isStale ? nil : RoomReport.space(of: state)
+        report.failuresTolerated = ClusterReport.FailuresTolerated(
+            coordinators: FailureTolerance.coordinators(of: groups, live: quorum.responding),
+            storageNodes: storageFailuresTolerated(survey, report.census))
+        report.upgrade = UpgradeReport(survey)
+        report.isStale = survey.isStale ? true : nil
+        return report
+    }
+
+    private static func notes(_ survey: ClusterSurvey) -> [String]? {
+        let ofNodes = survey.details.flatMap { id, detail in
+            detail.notes.map { "\(survey.state.nodes[id]?.label ?? "\(id)"): \($0)" }
+        }
+        let notes = WriteObstacles.notes(survey) + ofNodes.sorted()
+        return notes.isEmpty ? nil : notes
+    }
+
+    /// Of each data range, by the replica that has applied the most.
+    private static func usage(_ survey: ClusterSurvey) -> ClusterReport.Usage? {
+        let replicas = survey.replies.flatMap(\.groups).filter(\.hasObjectCount)
+        let byRange = Dictionary(grouping: replicas, by: \.range)
+        var usage = ClusterReport.Usage(objects: 0, bytes: 0)
+        for range in Set(survey.state.ranges.map(\.range.rawValue)) {
+            guard let newest = byRange[range]?.max(by: { $0.appliedIndex < $1.appliedIndex }) else {
+                return nil
+            }
+            usage.objects &+= newest.objectCount
+            usage.bytes &+= newest.objectBytes
+        }
+        return survey.state.ranges.isEmpty ? nil : usage
+    }
+
+    private static func storageFailuresTolerated(
+        _ survey: ClusterSurvey, _ census: CensusReport?
+    ) -> Int? {
+        guard !survey.isStale else { return nil }
+        let state = survey.state
+        let live = state.nodes(of: .storage).filter {
+            $0.membership != .left && state.liveness[$0.id]?.state == .up
+        }
+        let tolerated = FailureTolerance.storageNodes(
+            of: state.partitions, live: Set(live.map(\.id)),
+            shortfalls: survey.replies.flatMap(\.groups).flatMap(\.shortfalls))
+        guard let tolerated, let census else { return tolerated }
+        let unlisted = FailureTolerance.unlistedMissingCopies(in: survey.replies)
+        // A missing copy that no shortfall lists may be on any of the live nodes.
+        let byMap = FailureTolerance.storageNodes(of: state.partitions, live: Set(live.map(\.id)))
+        let copies = unlisted > 0 ? (byMap ?? 0) + 1 : state.replicationFactor
+        return min(
+            tolerated, FailureTolerance.limit(by: census, copies: copies, missingPerChunk: unlisted)
+        )
+    }
+
+    private static func node(
+        of node: ClusterState.Node, _ state: ClusterState, holds partitions: Int,
+        _ problems: [ProtoNodeProblem]
+    ) -> ClusterReport.Node {
+        let liveness = state.liveness[node.id]
+        return ClusterReport.Node(
+            id: "\(node.id)", label: node.label, role: node.role.rawValue,
+            address: node.address, zone: node.zone, state: name(of: liveness?.state),
+            membership: name(of: node.membership),
+            capacityBytes: node.role == .storage ? node.capacityBytes : 0,
+            usedBytes: liveness?.usedBytes ?? 0, freeBytes: liveness?.freeBytes ?? 0,
+            partitions: partitions,
+            version: node.version,
+            problems: problems.map(\.text)
+                + [RoomReport.problem(of: node, liveness)].compactMap { $0 })
+    }
+
+    private static func name(of state: ProtoNodeState?) -> String {
+        switch state {
+        case .up: "up"
+        case .suspect: "suspect"
+        case .down: "down"
+        case .stopped: "stopped"
+        case .unknown, .UNRECOGNIZED, nil: "unknown"
+        }
+    }
+
+    private static func name(of membership: ProtoMembership) -> String {
+        switch membership {
+        case .member: "member"
+        case .draining: "draining"
+        case .lost: "lost"
+        case .left: "left"
+        case .unknown, .UNRECOGNIZED: "unknown"
+        }
+    }
+
+    /// Of each group, what the coordinator with the newest term says.
+    private static func newestGroups(_ replies: [ProtoStatusReply]) -> [ProtoGroupStatus] {
+        var newest: [UInt32: ProtoGroupStatus] = [:]
+        for group in replies.flatMap(\.groups) {
+            if let known = newest[group.range] {
+                let isNewer = (group.term, group.commitIndex) > (known.term, known.commitIndex)
+                guard isNewer || known.leader.isEmpty && group.term == known.term else { continue }
+            }
+            newest[group.range] = group
+        }
+        return newest.values.sorted { $0.range < $1.range }
+    }
+
+    private static func range(_ group: ProtoGroupStatus) -> ClusterReport.Range {
+        ClusterReport.Range(
+            name: "\(RangeID(rawValue: group.range))",
+            leader: NodeID(bytes: group.leader).map { "\($0)" }, term: group.term,
+            commitIndex: group.commitIndex,
+            voters: group.voters.compactMap { NodeID(bytes: $0) }.map { "\($0)" },
+            learners: group.learners.compactMap { NodeID(bytes: $0) }.map { "\($0)" })
+    }
+
+    /// What writes could not place is copied within seconds, unless a node is away or full.
+    private static func missing(in groups: [ProtoGroupStatus]) -> String? {
+        let late = groups.filter { $0.missingS > AdminLimits.missingSecondsMax }
+        guard let longest = late.map(\.missingS).max() else { return nil }
+        let copies = late.reduce(0) { $0 + $1.missingCopies }
+        return "\(copies) copies of chunks are missing, some for \(longest / 60) min: the nodes "
+            + "that should have them are down or full, or no good copy is left"
+    }
+}

@@ -1,0 +1,117 @@
+import AdminAPI
+import Core
+import S3
+
+/// What a request asks for, read from its head whether or not it is valid or authentic. Only named
+/// values are taken, never a whole query or header, because those carry signatures.
+package struct AuditedRequest {
+    var method: String
+    package var operation = "Unknown"
+    package var bucket: String?
+    var key: [UInt8]?
+    /// The one that it names, or else the one that it has created or read.
+    var version: VersionID?
+    var asksToBypassGovernance = false
+    var source: CopySource?
+    var upload: UploadID?
+    var partNumber: Int?
+    var isPresigned = false
+    var isAdmin = false
+    /// The access key, token, node, backup, user or bucket that an admin request names or creates.
+    package var resource: String?
+    var isForced = false
+    /// Only if no operation could be derived from it.
+    var path: String?
+
+    /// - Parameter domain: `S3_DOMAIN`.
+    package init(_ head: S3RequestHead, domain: String) {
+        method = head.method
+        let host = head.headers["host"]
+        let query = try? S3Query(head.query)
+        isPresigned = query.map { $0.has("X-Amz-Signature") || $0.has("Signature") } ?? false
+        if head.path.hasPrefix("/-/"), S3Target.bucket(inHost: host, domain: domain) == nil {
+            readAdminRoute(head)
+        } else if let target = try? S3Target(path: head.path, host: host, domain: domain) {
+            (bucket, key) = (target.bucket, target.key)
+            if let query { readOperation(head, target, query) }
+        } else if head.path.hasPrefix("/") {
+            path = head.path
+        }
+    }
+
+    private mutating func readOperation(
+        _ sent: S3RequestHead, _ target: S3Target, _ query: S3Query
+    ) {
+        // Presigners move headers such as the copy source into the query.
+        let head = SigV2Claim.head(sent, completedBy: query)
+        let kind = S3Operation.of(head, target: target, query: query)
+        operation = kind.name
+        if kind.hasCopySource {
+            source = head.headers["x-amz-copy-source"].flatMap { try? CopySource($0) }
+        }
+        if kind.takesVersion { version = query["versionId"].flatMap { VersionID(text: $0) } }
+        asksToBypassGovernance = (try? ObjectLockHeaders.bypassesGovernance(head.headers)) == true
+        upload = query["uploadId"].flatMap { UploadID(hex: $0) }
+        partNumber = query["partNumber"].flatMap { Int($0) }
+    }
+
+    /// Names the operation as the API reference does: `Admin POST /keys/{id}/disable`. Routes are
+    /// `/collection`, `/collection/action`, `/collection/{id}` or `/collection/{id}/action`, so no
+    /// table of them is needed.
+    private mutating func readAdminRoute(_ head: S3RequestHead) {
+        isAdmin = true
+        operation = "Admin"
+        guard head.path.hasPrefix(AdminPaths.root + "/") else { return }
+        var segments = head.path.utf8.dropFirst(AdminPaths.root.utf8.count)
+            .split(separator: UInt8(ascii: "/"), maxSplits: 3).map { String(Substring($0)) }
+        guard (1...3).contains(segments.count), Self.isWord(segments[0]),
+            segments.count < 3 || Self.isWord(segments[2])
+        else { return }
+        // Node names may look like actions, and so may a mistyped key or token.
+        let collection = "\(AdminPaths.root)/\(segments[0])"
+        let takesID =
+            [AdminPaths.buckets, AdminPaths.nodes, AdminPaths.scrub, AdminPaths.users].contains(
+                collection)
+            || method == "DELETE" && [AdminPaths.keys, AdminPaths.tokens].contains(collection)
+        if segments.count == 3 || segments.count == 2 && (takesID || !Self.isWord(segments[1])) {
+            let decoded = PercentCoding.decode(segments[1].utf8) ?? Array(segments[1].utf8)
+            resource = String(decoding: decoded, as: UTF8.self)
+            segments[1] = "{id}"
+        }
+        operation = "Admin \(method.prefix(16)) /\(segments.joined(separator: "/"))"
+        isForced = head.query == "force"
+    }
+
+    /// Lower-case letters and hyphens, and not an id in hex digits.
+    private static func isWord(_ segment: String) -> Bool {
+        let bytes = segment.utf8
+        let letters = UInt8(ascii: "a")...UInt8(ascii: "z")
+        return bytes.count <= 24
+            && bytes.allSatisfy { letters.contains($0) || $0 == UInt8(ascii: "-") }
+            && (bytes.count < 16 || bytes.contains { $0 > UInt8(ascii: "f") })
+    }
+
+    /// The access key that a request names, even if the rest of its signature is malformed.
+    static func claimedAccessKey(_ head: S3RequestHead) -> String? {
+        let query = try? S3Query(head.query)
+        if let query, let claim = try? SigV4Claim.parse(head, query: query) {
+            return claim.accessKey
+        }
+        let header = head.headers["authorization"] ?? ""
+        let fields = header.split { $0 == " " || $0 == "," }
+        let credential =
+            fields.first { $0.hasPrefix("Credential=") }?.dropFirst("Credential=".count)
+            ?? query?["X-Amz-Credential"]?[...]
+        if let credential {
+            // The key may contain slashes; the scope is the last four parts.
+            let parts = credential.prefix { $0 != ";" && $0 != "&" }
+                .split(separator: "/", omittingEmptySubsequences: false)
+            return parts.dropLast(parts.count > 4 ? 4 : 0).joined(separator: "/")
+        }
+        // Signature Version 2: `AWS key:signature`.
+        if fields.count == 2, fields[0] == "AWS", let colon = fields[1].firstIndex(of: ":") {
+            return String(fields[1][..<colon])
+        }
+        return query?["AWSAccessKeyId"]
+    }
+}

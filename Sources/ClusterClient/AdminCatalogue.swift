@@ -1,0 +1,86 @@
+import Core
+import Foundation
+import Messages
+import ObjectStore
+import S3
+
+/// Commands and questions of the admin API to the system range; what goes wrong is an error of
+/// S3's.
+package struct AdminCatalogue: Sendable {
+    let catalogue: any CatalogueDoor
+    package let clocks: any Clocks
+
+    package init(catalogue: any CatalogueDoor, clocks: any Clocks) {
+        self.catalogue = catalogue
+        self.clocks = clocks
+    }
+
+    private var deadline: MonotonicTime {
+        MonotonicTime(milliseconds: clocks.monotonic.milliseconds + ObjectStoreLimits.catalogue)
+    }
+
+    /// - Returns: The system range's revision after the command.
+    @discardableResult
+    package func propose(_ kind: ProtoSystemCommand.OneOf_Kind) async throws -> UInt64 {
+        let result = try await result(of: kind)
+        try Self.check(result.failure, result.detail)
+        return result.revision
+    }
+
+    package func ask(_ kind: ProtoSystemQuery.OneOf_Kind) async throws -> ProtoSystemAnswer {
+        let answer = try await answer(to: kind)
+        try Self.check(answer.failure, answer.detail)
+        return answer
+    }
+
+    /// As ``propose(_:)``, but leaves the catalogue's refusal to the caller.
+    package func result(
+        of kind: ProtoSystemCommand.OneOf_Kind
+    ) async throws(S3Error) -> ProtoSystemResult {
+        var random = SystemRandomNumberGenerator()
+        var command = ProtoSystemCommand()
+        command.id = Data(CommandID.random(using: &random).bytes)
+        command.timeMs = clocks.wall.milliseconds
+        command.kind = kind
+        do throws(CatalogueDoorError) {
+            return try await catalogue.propose(system: command, deadline: deadline)
+        } catch { throw Self.s3Error(error) }
+    }
+
+    /// As ``ask(_:)``, but leaves the catalogue's refusal to the caller.
+    package func answer(to kind: ProtoSystemQuery.OneOf_Kind) async throws(S3Error)
+        -> ProtoSystemAnswer
+    {
+        do throws(CatalogueDoorError) {
+            return try await catalogue.query(system: .with { $0.kind = kind }, deadline: deadline)
+        } catch { throw Self.s3Error(error) }
+    }
+
+    private static func s3Error(_ error: CatalogueDoorError) -> S3Error {
+        switch error {
+        case .unavailable(let text): S3Error(.serviceUnavailable, text)
+        case .uncertain(let text): S3Error(.internalError, text)
+        }
+    }
+
+    package static func check(_ failure: ProtoCatalogueFailure, _ detail: String) throws {
+        switch failure {
+        case .none: return
+        case .noSuchAccessKey: throw S3Error(.noSuchAccessKey)
+        case .noSuchUser: throw S3Error(.noSuchUser, "There is no user named \(detail).")
+        case .noSuchJoinToken: throw S3Error(.invalidRequest, "There is no such join token.")
+        case .tooMany: throw S3Error(.invalidRequest, "There are too many \(detail).")
+        case .preconditionFailed: throw S3Error(.invalidRequest, "Nothing was changed: \(detail).")
+        default: throw S3Error(.internalError, "Catalogue error \(failure.rawValue): \(detail)")
+        }
+    }
+}
+
+extension S3Error {
+    package static func needsVersion(_ version: Int, for feature: String) -> S3Error {
+        S3Error(
+            .invalidRequest,
+            "\(feature) needs feature version \(version), which is not active yet: finish the "
+                + "upgrade. See `dstnode upgrade status`.")
+    }
+}

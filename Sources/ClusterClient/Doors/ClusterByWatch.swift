@@ -1,0 +1,114 @@
+import ClusterView
+import Core
+import Messages
+import ObjectStore
+import Placement
+import Synchronization
+
+/// The cluster as the watch tells it, in the form that operations want.
+package final class ClusterByWatch: CatalogueLoadDoor {
+    private struct State: Sendable {
+        var snapshot: ClusterSnapshot
+        var partitionsRevision: UInt64 = 0
+        var buckets: [String: ProtoBucket] = [:]
+        var rangeStarts: [BucketID] = []
+        var isCoordinatorLowOnSpace = false
+    }
+
+    private let zone: String
+    private let inlineLimit: Int
+    private let state: Mutex<State>
+
+    /// - Parameters:
+    ///   - zone: Of this gateway: copies in it are read first.
+    ///   - inlineBytesMax: INLINE_LIMIT.
+    package init(zone: String, inlineBytesMax: Int = Limits.inlineBytesMax) {
+        self.zone = zone
+        inlineLimit = min(inlineBytesMax, Limits.inlineBytesMax)
+        state = Mutex(
+            State(
+                snapshot: ClusterSnapshot(
+                    epoch: Epoch(rawValue: 0), replicationFactor: 0, partitions: [],
+                    health: [:])))
+    }
+
+    package var snapshot: ClusterSnapshot { state.withLock { $0.snapshot } }
+
+    package var inlineBytesMax: Int {
+        state.withLock { $0.isCoordinatorLowOnSpace } ? 0 : inlineLimit
+    }
+
+    package var rangeStarts: [BucketID] { state.withLock { $0.rangeStarts } }
+
+    package var buckets: Dictionary<String, ProtoBucket>.Values {
+        state.withLock { $0.buckets }.values
+    }
+
+    package func bucket(named name: String) -> BucketInfo? {
+        state.withLock { $0.buckets[name] }.map { BucketInfo($0) }
+    }
+
+    /// Called by ``ClusterFollower`` for each change.
+    package func update(_ cluster: ClusterState) {
+        let old = state.withLock { $0 }
+        var new = old
+        let isNews =
+            Mutation.isOn(.gatewayKeepsMap)
+            ? cluster.bucketsByName.count != old.buckets.count
+            : cluster.revision != old.partitionsRevision
+        if isNews || old.snapshot.partitions.isEmpty {
+            let hasMap = cluster.partitions.contains { !$0.nodes.isEmpty }
+            new.snapshot.partitions =
+                hasMap
+                ? cluster.partitions.map {
+                    ClusterSnapshot.Partition(nodes: $0.nodes, next: $0.next)
+                } : []
+            new.partitionsRevision = cluster.revision
+            new.buckets = cluster.bucketsByName
+        }
+        new.snapshot.epoch = cluster.epoch
+        new.snapshot.replicationFactor = cluster.replicationFactor
+        new.snapshot.wasRestored = cluster.timeline > 0
+        new.snapshot.acceptsChecksums = cluster.featureVersion >= FeatureVersion.recovery
+        new.snapshot.hasQuotas = cluster.featureVersion >= FeatureVersion.recovery
+        new.snapshot.hasVersions = cluster.featureVersion >= FeatureVersion.recovery
+        new.snapshot.health = health(cluster)
+        // A leader of release 0.1.0 reports no feature version.
+        new.rangeStarts = cluster.featureVersion == 0 ? [] : cluster.ranges.map(\.startBucket)
+        new.isCoordinatorLowOnSpace = cluster.nodes.values.contains(
+            where: cluster.lowersInlineLimit)
+        state.withLock { [new] in $0 = new }
+    }
+
+    private func health(_ cluster: ClusterState) -> [NodeID: ClusterSnapshot.Health] {
+        var health: [NodeID: ClusterSnapshot.Health] = [:]
+        for node in cluster.nodes(of: .storage) {
+            let liveness = cluster.liveness[node.id]
+            let state: ClusterSnapshot.Health.State =
+                switch liveness?.state {
+                case .up: .up
+                case .suspect: .suspect
+                case .down, .stopped, .unknown, .UNRECOGNIZED, nil: .down
+                }
+            let takesWrites =
+                node.isMember && liveness.map { !$0.refusesWrites && $0.freeBytes > 0 } ?? false
+            health[node.id] = ClusterSnapshot.Health(
+                state: state, acceptsWrites: takesWrites,
+                isSameZone: !zone.isEmpty && node.zone == zone, hasLeft: node.membership == .left,
+                isFull: node.isMember && !takesWrites
+                    && liveness?.freeBytes ?? .max < PlacementLimits.refusalBytes)
+        }
+        return health
+    }
+}
+
+extension ClusterState {
+    /// Whether this is a coordinator that is low on space. One that is down still counts, because
+    /// it must store all that it missed when it returns.
+    package func lowersInlineLimit(_ node: Node) -> Bool {
+        guard node.role == .coordinator, node.isMember, let disk = liveness[node.id] else {
+            return false
+        }
+        return disk.isLowOnSpace || disk.isShortOfRoom
+    }
+}

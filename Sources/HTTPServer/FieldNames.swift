@@ -1,0 +1,57 @@
+import HTTPTypes
+import ObjectStore
+import S3
+
+/// The header fields this server writes, made once.
+extension HTTPField.Name {
+    private static func named(_ name: String) -> HTTPField.Name {
+        guard let name = HTTPField.Name(name) else { preconditionFailure("\(name) is a token") }
+        return name
+    }
+
+    static let requestID = named("x-amz-request-id")
+    package static let bucketRegion = named("x-amz-bucket-region")
+    package static let serverSideEncryption = named("x-amz-server-side-encryption")
+    package static let customerAlgorithm = named(CustomerKey.HeaderNames.object.algorithm)
+    package static let customerKeyMD5 = named(CustomerKey.HeaderNames.object.md5)
+    package static let websiteRedirect = named(ObjectAttributes.websiteRedirectName)
+    package static let errorCode = named("x-amz-error-code")
+    package static let errorMessage = named("x-amz-error-message")
+    package static let versionID = named("x-amz-version-id")
+    package static let sourceVersionID = named("x-amz-copy-source-version-id")
+    package static let deleteMarker = named("x-amz-delete-marker")
+    package static let checksumType = named("x-amz-checksum-type")
+    package static let checksumAlgorithm = named("x-amz-checksum-algorithm")
+    package static let partsCount = named("x-amz-mp-parts-count")
+    package static let lockMode = named("x-amz-object-lock-mode")
+    package static let retainUntilDate = named("x-amz-object-lock-retain-until-date")
+    package static let legalHold = named("x-amz-object-lock-legal-hold")
+    package static let taggingCount = named("x-amz-tagging-count")
+    package static let expiration = named("x-amz-expiration")
+    package static let abortDate = named("x-amz-abort-date")
+    package static let abortRuleID = named("x-amz-abort-rule-id")
+    package static let transitionMinimum = named("x-amz-transition-default-minimum-object-size")
+    package static let checksumCRC32 = named("x-amz-checksum-crc32")
+    package static let checksumCRC32C = named("x-amz-checksum-crc32c")
+    package static let checksumCRC64NVME = named("x-amz-checksum-crc64nvme")
+    package static let checksumSHA1 = named("x-amz-checksum-sha1")
+    package static let checksumSHA256 = named("x-amz-checksum-sha256")
+    package static let checksumSHA512 = named("x-amz-checksum-sha512")
+    package static let checksumMD5 = named("x-amz-checksum-md5")
+    package static let checksumXXHASH64 = named("x-amz-checksum-xxhash64")
+    package static let checksumXXHASH3 = named("x-amz-checksum-xxhash3")
+    package static let checksumXXHASH128 = named("x-amz-checksum-xxhash128")
+
+    /// Names that objects carry often need no table look-up by the library.
+    package static func stored(_ name: String) -> HTTPField.Name? {
+        switch name {
+        case "content-type": .contentType
+        case "cache-control": .cacheControl
+        case "content-disposition": .contentDisposition
+        case "content-encoding": .contentEncoding
+        case "content-language": .contentLanguage
+        case "expires": .expires
+        default: HTTPField.Name(name)
+        }
+    }
+}

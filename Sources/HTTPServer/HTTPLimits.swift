@@ -1,0 +1,29 @@
+import NIOCore
+
+/// The limits of this module.
+package enum HTTPLimits {
+    /// How long a gateway that stops goes on as before, but for saying that it is not ready: load
+    /// balancers look once a second or so.
+    package static let noticeTime = Duration.seconds(2)
+    /// How often it looks whether its clients have all that they asked for.
+    static let stopCheck = Duration.milliseconds(20)
+    /// A connection on which nothing happens for so long is closed.
+    static let idleTimeout = TimeAmount.seconds(75)
+    /// What is read and dropped behind bytes that are not HTTP, so that the client reads the answer
+    /// before the connection ends.
+    static let drainedBytesMax = 1 << 20
+    /// The body of a refused request is discarded in intervals of this length, while each brings
+    /// enough bytes: from 8 KiB/s on, for two minutes at most.
+    static let drainMilliseconds = 2_000
+    static let drainIntervalBytesMin = 16 << 10
+    static let drainIntervalsMax = 60
+    /// A client that takes nothing, or sends nothing, for twice as long is given up.
+    package static let stallTimeout = Duration.seconds(60)
+    /// The longest body that is sent without waiting until the client has taken it: what a kernel
+    /// holds of any connection, with room to spare.
+    static let unawaitedBytesMax = 16 << 10
+    /// How often stalled answers are looked for.
+    package static let stallCheck = Duration.seconds(5)
+    /// What the HTTP decoder lets in; S3's own limit is checked after it, with S3's own error.
+    package static let decoderHeaderBytesMax = 64 << 10
+}

@@ -1,0 +1,248 @@
+import Core
+import HummingbirdCore
+import Logging
+import NIOCore
+import NIOHTTP1
+import S3
+import Synchronization
+import Wire
+
+/// What answers requests beyond those that every node answers.
+package protocol HTTPApplication: Sendable {
+    /// Sends exactly one answer, by ``Exchange/send(_:)``. Runs on the connection's event loop:
+    /// see ``EventLoopExecutor``.
+    func respond(to exchange: Exchange) async throws
+
+    /// Whether the request's host names a bucket. All of its paths are keys then, `/health` too.
+    func isBucketHost(_ head: S3RequestHead) -> Bool
+
+    /// The redirect, if any, for a request that arrived on `CONSOLE_ADDRESS`.
+    func redirect(onConsolePort head: S3RequestHead) -> Reply?
+}
+
+/// HTTP on connections that the port's sniffer hands over. One per node, of any role.
+package final class HTTPService: Sendable {
+    private struct State {
+        var channels: [ObjectIdentifier: any Channel] = [:]
+        var exchanges: [ObjectIdentifier: Exchange] = [:]
+        var isStopping = false
+        /// `nil` until somebody has connected.
+        var port: Int?
+    }
+
+    private let endpoints: NodeEndpoints
+    private let minioProbes: MinIOProbes
+    private let application: (any HTTPApplication)?
+    private let options: HTTPOptions
+    private let clocks: any Clocks
+    private let logger: Logger
+    private let state = Mutex(State())
+    private let ids = RequestIDs()
+
+    /// A node that answers only `/health`, `/ready` and `/metrics`.
+    package convenience init(
+        endpoints: NodeEndpoints, options: HTTPOptions, logger: Logger, clocks: any Clocks
+    ) {
+        self.init(
+            endpoints: endpoints, application: nil, options: options, logger: logger, clocks: clocks
+        )
+    }
+
+    package init(
+        endpoints: NodeEndpoints, application: (any HTTPApplication)?,
+        options: HTTPOptions = HTTPOptions(), logger: Logger,
+        clocks: any Clocks
+    ) {
+        self.endpoints = endpoints
+        minioProbes = MinIOProbes(endpoints, options: options)
+        self.application = application
+        self.options = options
+        self.logger = logger
+        self.clocks = clocks
+    }
+
+    /// Open HTTP and HTTPS connections, idle ones included.
+    package var connectionCount: Int { state.withLock { $0.channels.count } }
+
+    /// For `PortListener.Configuration.http`.
+    package var initializer: PortListener.Initializer {
+        var configuration = HTTP1Channel.Configuration(
+            idleTimeout: HTTPLimits.idleTimeout,
+            httpDecoderConfiguration: .init(
+                maxHeaderFieldSize: HTTPLimits.decoderHeaderBytesMax,
+                maxHeaderListSize: HTTPLimits.decoderHeaderBytesMax,
+                maxHeaderFieldCount: S3Limits.headerCountMax * 2))
+        configuration.additionalChannelHandlers = { [UnreadableRequest()] }
+        return { [self, configuration] channel in
+            guard add(channel) else {
+                return channel.eventLoop.makeFailedFuture(ChannelError.ioOnClosedChannel)
+            }
+            let peer = HTTPPeer(channel, trustedProxies: options.trustedProxies)
+            let http1 = HTTP1Channel(
+                responder: { [self] request, writer, channel in
+                    try await respond(request, writer, channel, peer)
+                }, configuration: configuration)
+            return http1.setup(channel: channel, logger: logger).map { [logger] value in
+                // One task for each connection, which ends with it; the port bounds their number,
+                // and ``shutdown(atMost:)`` waits for them.
+                let task = Task(executorPreference: EventLoopExecutor(channel.eventLoop)) {
+                    await http1.handle(value: value, logger: logger)
+                }
+                // What nobody waits for must not be done later: it would undo newer writes.
+                channel.closeFuture.whenComplete { _ in task.cancel() }
+            }
+        }
+    }
+
+    private func add(_ channel: any Channel) -> Bool {
+        let id = ObjectIdentifier(channel)
+        let port = channel.localAddress?.port
+        let isAdded = state.withLock { state in
+            if port != options.consolePort { state.port = port ?? state.port }
+            if !state.isStopping { state.channels[id] = channel }
+            return !state.isStopping
+        }
+        if isAdded {
+            channel.closeFuture.whenComplete { [self] _ in
+                state.withLock { _ = $0.channels.removeValue(forKey: id) }
+            }
+        }
+        return isAdded
+    }
+
+    private func respond(
+        _ request: Request, _ writer: consuming ResponseWriter, _ channel: any Channel,
+        _ peer: HTTPPeer
+    ) async throws {
+        let exchange = Exchange(
+            request, writer: writer, channel: channel, id: ids.next(), peer: peer,
+            requiresTLS: options.requiresTLS, clocks: clocks)
+        let key = ObjectIdentifier(exchange)
+        state.withLock { $0.exchanges[key] = exchange }
+        defer { state.withLock { _ = $0.exchanges.removeValue(forKey: key) } }
+        await exchange.stopReadingIfLast()
+        let head = exchange.head
+        if NodeEndpoints.serves(head), application?.isBucketHost(head) != true {
+            let reply = await offEventLoop {
+                await endpoints.reply(to: head, metricsToken: options.metricsToken)
+            }
+            try await exchange.send(reply)
+        } else if MinIOProbes.serves(head), application?.isBucketHost(head) != true {
+            let reply = await offEventLoop { await minioProbes.reply(to: head) }
+            try await exchange.send(reply)
+        } else if let port = options.consolePort, channel.localAddress?.port == port,
+            let redirect = application?.redirect(onConsolePort: head)
+        {
+            try await exchange.send(redirect)
+        } else if let application {
+            try await application.respond(to: exchange)
+        } else {
+            try await exchange.send(.text(404, "This node serves no clients; gateways do.\n"))
+        }
+        if exchange.closesAfterAnswer {
+            await exchange.drain()
+            throw ConnectionDone()
+        }
+    }
+
+    /// Looks for answers whose reader has gone to sleep, and for bodies that do not come. Runs
+    /// until its task is cancelled.
+    package func run() async {
+        while !Task.isCancelled {
+            try? await Task.sleep(for: HTTPLimits.stallCheck)
+            let now = clocks.monotonic.milliseconds
+            let limit = UInt64(HTTPLimits.stallTimeout.components.seconds) * 1000
+            let stalled = state.withLock { state in
+                state.exchanges.values.filter {
+                    let since = $0.waitingSince.load(ordering: .relaxed)
+                    return since > 0 && since + limit < now
+                }
+            }
+            for exchange in stalled where await exchange.isStuck() {
+                logger.info(
+                    "connection closed: the client stopped sending or reading",
+                    metadata: ["request.id": "\(exchange.id)"])
+                exchange.channel.close(promise: nil)
+            }
+        }
+    }
+
+    /// Gives load balancers time to go elsewhere. Nobody is waited for where nobody is connected.
+    package func waitForNotice() async {
+        await wait(until: .now + HTTPLimits.noticeTime) { isConnected }
+    }
+
+    /// Takes no new requests, lets those in progress end and their answers arrive, then closes what
+    /// is left.
+    ///
+    /// - Returns: How many connections were not done in time.
+    @discardableResult
+    package func shutdown(atMost timeout: Duration) async -> Int {
+        let channels = state.withLock { state in
+            state.isStopping = true
+            return Array(state.channels.values)
+        }
+        for channel in channels {
+            channel.pipeline.fireUserInboundEventTriggered(ChannelShouldQuiesceEvent())
+        }
+        let deadline = ContinuousClock.now + timeout
+        await wait(until: deadline) { isConnected }
+        let unsent = await waitForKernel(until: deadline)
+        let left = state.withLock { Array($0.channels.values) }
+        for channel in left { channel.close(promise: nil) }
+        return left.count + unsent
+    }
+
+    private var isConnected: Bool { state.withLock { !$0.channels.isEmpty } }
+
+    /// - Returns: How many connections are closed by then, and whose clients are known to lack some
+    ///   of their answers.
+    private func waitForKernel(until deadline: ContinuousClock.Instant) async -> Int {
+        guard let port = state.withLock({ $0.port }) else { return 0 }
+        do {
+            try await wait(until: deadline) { try ClosingSockets.count(on: port) > 0 }
+            return try ClosingSockets.count(on: port)
+        } catch {
+            logger.warning(
+                """
+                cannot read the kernel's socket table, so shutdown does not wait for unsent data: \
+                slow downloads may be cut if the container or the machine ends with this process
+                """, metadata: ["error": "\(error)"])
+            return 0
+        }
+    }
+
+    private func wait(
+        until deadline: ContinuousClock.Instant, while condition: () throws -> Bool
+    ) async rethrows {
+        while !Task.isCancelled, ContinuousClock.now < deadline, try condition() {
+            try? await Task.sleep(for: HTTPLimits.stopCheck)
+        }
+    }
+}
+
+/// Thrown to end a connection after its answer is sent.
+private struct ConnectionDone: Error {}
+
+/// Sixteen hex digits, different for every request of a process and, most likely, of all.
+private final class RequestIDs: Sendable {
+    private let count: Atomic<UInt64>
+
+    init() {
+        var random = SystemRandomNumberGenerator()
+        count = Atomic(random.next())
+    }
+
+    func next() -> String {
+        let (_, number) = count.wrappingAdd(1, ordering: .relaxed)
+        var mixer = SeededRandom(seed: number)
+        let value = mixer.next()
+        return String(unsafeUninitializedCapacity: 16) { text in
+            for index in 0..<16 {
+                let digit = UInt8(value >> (60 - 4 * index) & 15)
+                text[index] = digit + (digit < 10 ? UInt8(ascii: "0") : UInt8(ascii: "A") - 10)
+            }
+            return 16
+        }
+    }
+}

@@ -1,0 +1,136 @@
+import Core
+import NIOCore
+import ObjectStore
+import S3
+
+/// The bytes of an object on their way in: framing taken off, length, hash and signatures checked.
+/// A class, because the decoder is not to be copied.
+package final class RequestBodySource: ByteSource {
+    private let exchange: Exchange
+    private let protection: BodyProtection
+    private var decoder: BodyDecoder
+    private var piece = ByteBuffer()
+    private var offset = 0
+    private var isEnded = false
+    package private(set) var trailingChecksum: ObjectChecksum?
+
+    package init(_ exchange: Exchange, _ proof: SigV4Proof, _ protection: BodyProtection) {
+        self.exchange = exchange
+        self.protection = protection
+        decoder = BodyDecoder(
+            payload: proof.payload, signing: proof.chunks, bytes: protection.bytes)
+    }
+
+    /// - Throws: ``S3Error`` for a body that is not what its head promised.
+    package func next() async throws -> ByteBuffer? {
+        while !isEnded {
+            if let payload = try payload() { return payload }
+            guard let next = try await exchange.nextPiece() else {
+                try finish()
+                try await exchange.grant?.checkBeforeCommit()
+                break
+            }
+            try await exchange.grant?.check()
+            piece = next
+            offset = 0
+        }
+        return nil
+    }
+
+    /// The next payload in the piece at hand: a slice, no copy.
+    ///
+    /// Neither inlined nor with typed errors, as ``finish()``: Swift 6.3.1's optimizer crashes when
+    /// it splits ``next()`` otherwise.
+    @inline(never)
+    private func payload() throws -> ByteBuffer? {
+        let range = try piece.withUnsafeReadableBytes { try decoder.next($0, at: &offset) }
+        guard let range else { return nil }
+        return piece.getSlice(at: piece.readerIndex + range.lowerBound, length: range.count)
+    }
+
+    @inline(never)
+    private func finish() throws {
+        let trailers = try decoder.finish()
+        isEnded = true
+        if protection.trailerName != nil {
+            trailingChecksum = try protection.checksum(in: trailers).map { ObjectChecksum($0) }
+        } else {
+            _ = try protection.checksum(in: trailers)
+        }
+    }
+}
+
+extension ObjectChecksum.Algorithm {
+    package init(_ algorithm: ChecksumAlgorithm) {
+        switch algorithm {
+        case .crc32: self = .crc32
+        case .crc32c: self = .crc32c
+        case .crc64nvme: self = .crc64nvme
+        case .sha1: self = .sha1
+        case .sha256: self = .sha256
+        case .sha512: self = .sha512
+        case .md5: self = .md5
+        case .xxhash64: self = .xxhash64
+        case .xxhash3: self = .xxhash3
+        case .xxhash128: self = .xxhash128
+        }
+    }
+}
+
+extension ObjectChecksum {
+    package init(_ value: ChecksumValue) {
+        self.init(
+            algorithm: Algorithm(value.algorithm), value: value.bytes,
+            isComposite: value.isComposite)
+    }
+
+    /// - Parameter partCount: Of the object; counts for a checksum of checksums.
+    package func named(partCount: Int) -> ChecksumValue? {
+        guard value.count == algorithm.byteCount else { return nil }
+        return ChecksumValue(
+            algorithm: algorithm.named, bytes: value,
+            compositePartCount: isComposite ? partCount : 0)
+    }
+}
+
+extension Exchange {
+    /// All of a small body, checked: documents, JSON.
+    ///
+    /// - Parameter isSummed: A checksum header is about this body, not about the object that the
+    ///   request completes.
+    /// - Parameter reserve: Called with the most bytes that may come, before any is read.
+    package func collect(
+        _ proof: SigV4Proof, bytesMax: Int, isSummed: Bool = true,
+        tooLarge: S3ErrorCode = .malformedXML, reserve: (Int) async throws -> Void = { _ in }
+    ) async throws -> [UInt8] {
+        let headers = isSummed ? head.headers : head.headers.withoutChecksums
+        let protection = try BodyProtection(headers, payload: proof.payload)
+        guard protection.bytes ?? 0 <= bytesMax else { throw S3Error(tooLarge) }
+        try await reserve(protection.bytes ?? bytesMax)
+        let source = RequestBodySource(self, proof, protection)
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(protection.bytes ?? 0)
+        while let piece = try await source.next() {
+            guard bytes.count + piece.readableBytes <= bytesMax else { throw S3Error(tooLarge) }
+            bytes.append(contentsOf: piece.readableBytesView)
+        }
+        if let md5 = protection.md5, Digest.of(bytes, .md5) != md5 { throw S3Error(.badDigest) }
+        let declared = protection.checksum.map { ObjectChecksum($0) } ?? source.trailingChecksum
+        if let declared {
+            let actual = ChecksumHasher.of(bytes, declared.algorithm.named)
+            guard actual.bytes == declared.value else { throw S3Error(.badDigest) }
+        }
+        return bytes
+    }
+}
+
+extension S3Headers {
+    fileprivate var withoutChecksums: S3Headers {
+        var rest = S3Headers()
+        for field in self
+        where ChecksumAlgorithm(headerName: field.name) == nil
+            && field.name != "x-amz-sdk-checksum-algorithm"
+        { rest.append(field.name, field.value) }
+        return rest
+    }
+}

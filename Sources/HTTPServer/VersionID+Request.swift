@@ -1,0 +1,18 @@
+import Core
+import S3
+
+extension VersionID {
+    /// - Parameter name: Of the parameter, for the error.
+    /// - Returns: `nil` if the request names no version.
+    /// - Throws: `InvalidArgument`.
+    package init?(requested text: String?, as name: String = "versionId") throws(S3Error) {
+        guard let text else { return nil }
+        guard let id = VersionID(text: text) else {
+            throw .invalidArgument(
+                name, text,
+                text.isEmpty
+                    ? "Version id cannot be the empty string" : "Invalid version id specified")
+        }
+        self = id
+    }
+}

@@ -1,0 +1,103 @@
+import AdminAPI
+import Backup
+import Core
+import Messages
+import NIOCore
+import Synchronization
+
+/// Begins backups, and reads their part of the status and the metrics.
+package final class BackupService: Sendable {
+    /// For each of the two reads behind a status.
+    private static let statusTimeout = TimeAmount.seconds(1)
+    private static let refreshInterval = Duration.seconds(10)
+
+    package let records: BackupRecords
+    /// This gateway's `BACKUP_TARGET`.
+    let configuredTarget: (any BackupTarget)?
+    private let version: String
+    private let lastRead = Mutex<BackupSummary?>(nil)
+
+    private var context: any JobContext { records.context }
+
+    init(_ context: any JobContext, version: String, configuredTarget: (any BackupTarget)?) {
+        records = BackupRecords(context: context)
+        self.version = version
+        self.configuredTarget = configuredTarget
+    }
+
+    package func list() async throws -> BackupList {
+        let known = try await records.list()
+        let summary = BackupSummary(
+            records: known, pinnedBytes: try await records.pinnedBytes(of: known))
+        var list = BackupList(backups: summary.reports)
+        list.configuredTarget = configuredTarget.map { "\($0.location)" }
+        return list
+    }
+
+    /// Takes the lease.
+    ///
+    /// - Parameter schedule: Its interval, and the newest scheduled record that the caller saw.
+    package func begin(
+        target: String, pinMilliseconds: Int64, schedule: (interval: Int64, previous: String)?
+    ) async throws -> BackupProducer {
+        let now = context.clocks.wall
+        let id = BackupID(at: now, random: .system)
+        let command = ProtoBeginBackup.with {
+            $0.record.id = "\(id)"
+            $0.record.target = target
+            $0.record.isScheduled = schedule != nil
+            $0.record.intervalMs = schedule?.interval ?? 0
+            $0.record.startedMs = now.milliseconds
+            $0.record.pinExpiresMs = now.milliseconds + pinMilliseconds
+            $0.previous = schedule?.previous ?? ""
+        }
+        try await records.propose(.beginBackup(command))
+        return producer(id, command.record)
+    }
+
+    package func producer(_ id: BackupID, _ record: ProtoBackupRecord) -> BackupProducer {
+        BackupProducer(
+            id: id, record: record, records: records, key: BackupKey(context.ring.currentKey),
+            version: version)
+    }
+
+    // MARK: Status and metrics
+
+    /// By the last read of the records. Its age keeps growing while the coordinators are down.
+    package var status: BackupStatus? { lastRead.withLock { $0 }?.status(at: context.clocks.wall) }
+
+    package func describe(in report: inout ClusterReport) async {
+        guard await refresh(), let status else { return }
+        report.backup = status
+        report.problems += status.problems
+    }
+
+    /// Keeps ``status`` current, until cancelled.
+    package func monitor() async throws {
+        while true {
+            let pause = await refresh() ? Self.refreshInterval : .seconds(1)
+            try await context.clocks.sleep(for: pause)
+        }
+    }
+
+    /// - Returns: Whether the records were read. The status has other lines for an outage.
+    @discardableResult
+    package func refresh() async -> Bool {
+        let follower = context.follower
+        guard follower.isFresh, follower.state.featureVersion >= FeatureVersion.recovery else {
+            return false
+        }
+        var known: [ProtoBackupRecord]?
+        var pinned = lastRead.withLock { $0?.pinnedBytes } ?? [:]
+        do {
+            let list = try await records.list(within: Self.statusTimeout)
+            known = list
+            pinned = try await records.pinnedBytes(of: list, within: Self.statusTimeout)
+        } catch {
+            context.logger.debug("cannot read the backups' state", metadata: ["error": "\(error)"])
+        }
+        guard let known else { return false }
+        lastRead.withLock { $0 = BackupSummary(records: known, pinnedBytes: pinned) }
+        return true
+    }
+}

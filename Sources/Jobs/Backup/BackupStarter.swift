@@ -1,0 +1,62 @@
+import AdminAPI
+import Backup
+import Core
+import Logging
+import S3
+
+/// Takes a manual backup to this gateway's `BACKUP_TARGET`, on request and in the background.
+///
+/// The request names no target, so the admin API cannot make a gateway write anywhere else.
+package final class BackupStarter: Sendable {
+    /// As for `dstnode backup create`.
+    private static let pinMilliseconds: Int64 = 7 * 86_400_000
+
+    private let backups: BackupService
+    /// The lease admits one backup at a time, so at most one waits for its predecessor's clean-up.
+    private let queue = AsyncStream.makeStream(
+        of: BackupProducer.self, bufferingPolicy: .bufferingOldest(1))
+
+    private var context: any JobContext { backups.records.context }
+
+    init(backups: BackupService) { self.backups = backups }
+
+    package func start() async throws -> BackupReport {
+        guard let target = backups.configuredTarget else {
+            throw S3Error(
+                .invalidRequest,
+                "This gateway has no BACKUP_TARGET. Set it on all gateways, or run "
+                    + "`dstnode backup create --to LOCATION`.")
+        }
+        let producer = try await backups.begin(
+            target: "\(target.location)", pinMilliseconds: Self.pinMilliseconds, schedule: nil)
+        guard case .enqueued = queue.continuation.yield(producer) else {
+            let reason = "the gateway is stopping, or busy with an earlier backup"
+            try await producer.fail(reason: reason)
+            throw S3Error(.serviceUnavailable, "The backup did not start: \(reason). Try again.")
+        }
+        return producer.report
+    }
+
+    /// Goes on until cancelled.
+    func run() async {
+        guard let target = backups.configuredTarget else { return }
+        let logger = context.logger
+        for await producer in queue.stream {
+            var metadata: Logger.Metadata = [
+                "backup": "\(producer.id)", "target": "\(target.location)",
+            ]
+            let job = BackupJob(
+                source: producer, target: target, progress: { _, _, _ in },
+                warn: { logger.warning("\($0)", metadata: ["error": "\($1)"]) })
+            do {
+                let manifest = try await job.run()
+                metadata["bytes"] = "\(manifest.bytes)"
+                logger.notice("backup complete", metadata: metadata)
+            } catch {
+                metadata["error"] = "\(error)"
+                logger.error("backup failed", metadata: metadata)
+            }
+            await backups.refresh()
+        }
+    }
+}
