@@ -175,21 +175,23 @@ let package = Package(
         module("AdminAPI", []),
         module("Raft", ["Core", collections]),
         module("Placement", ["Core"]),
-        module("S3", ["Core", crypto]),
-        module("Provisioning", ["Core", "S3", "AdminAPI"]),
+        module("S3Base", ["Core"]),
+        module("S3Lifecycle", ["Core", "S3Base"]),
+        module("S3", ["Core", "S3Base", "S3Lifecycle", crypto]),
+        module("Provisioning", ["Core", "S3", "S3Lifecycle", "AdminAPI"]),
         module(
             "Wire",
             [
                 "Core", "Messages", nioCore, nioPosix, nioSSL, nioTLS, protobuf, crypto, x509,
                 asn1, logging, collections,
             ]),
-        module("Cloud", ["Core", "S3", asyncHTTPClient, nioCore, nioPosix, nioSSL, nioHTTP1]),
+        module("Cloud", ["Core", "S3Base", asyncHTTPClient, nioCore, nioPosix, nioSSL, nioHTTP1]),
         module("Discovery", ["Core", "Cloud", nioCore, nioPosix, logging]),
 
         // 2: what is on disk.
         module("RaftLog", ["Core", "Raft"]),
         module("ChunkStore", ["CCore", "Core", grdb]),
-        module("Backup", ["Core", "S3", "Cloud", nioCore]),
+        module("Backup", ["Core", "S3Base", "Cloud", nioCore]),
         module("Catalogue", ["Core", "Messages", "Placement", grdb]),
 
         // 3: operations on objects, without HTTP and without sockets; and how a node follows the
@@ -243,7 +245,8 @@ let package = Package(
             "Coordinator",
             [
                 "Core", "Messages", "Raft", "Placement", "ClusterView", "Wire", "Discovery",
-                "RaftLog", "Catalogue", "S3", lifecycle, logging, metrics, nioCore, nioPosix,
+                "RaftLog", "Catalogue", "S3Base", "S3Lifecycle", lifecycle, logging, metrics,
+                nioCore, nioPosix,
             ]),
         module(
             "StorageNode",
@@ -284,11 +287,11 @@ let package = Package(
         tests("Core", ["Core"]),
         tests("Raft", ["Raft", "Simulation"]),
         tests("Placement", ["Placement"]),
-        tests("S3", ["S3", crypto]),
+        tests("S3", ["S3", "S3Lifecycle", crypto]),
         tests(
             "Wire",
             ["Wire", "Core", "Messages", nioEmbedded, nioCore, nioPosix, nioSSL, nioTLS, logging]),
-        tests("Cloud", ["Cloud", "Core", "S3", nioCore, nioPosix, nioHTTP1]),
+        tests("Cloud", ["Cloud", "Core", nioCore, nioPosix, nioHTTP1]),
         tests("Discovery", ["Discovery", "Cloud", "Core", nioCore, nioPosix, logging]),
         tests("RaftLog", ["RaftLog", "Simulation"]),
         tests("ChunkStore", ["ChunkStore", "Simulation", grdb]),
@@ -308,7 +311,8 @@ let package = Package(
                 "Backup", "Messages", "S3", "Wire", "Core",
                 nioEmbedded,
             ]),
-        tests("Coordinator", ["Coordinator", "ClusterView", "Wire", nioPosix, logging]),
+        tests(
+            "Coordinator", ["Coordinator", "ClusterView", "S3Lifecycle", "Wire", nioPosix, logging]),
         tests(
             "StorageNode",
             [
@@ -317,7 +321,8 @@ let package = Package(
             ]),
         tests("Simulation", ["Simulation", "Core", "Messages", "Wire", grdb, nioCore]),
         tests("NodeConfiguration", ["NodeConfiguration", "Backup", "Core", "Wire", logging]),
-        tests("Provisioning", ["Provisioning", "NodeConfiguration", "AdminAPI", "S3"]),
+        tests(
+            "Provisioning", ["Provisioning", "NodeConfiguration", "AdminAPI", "S3", "S3Lifecycle"]),
         tests("Tidy", []),
         tests(
             "Node",
@@ -332,7 +337,8 @@ let package = Package(
 // What reads what others wrote: fed by libFuzzer, and among the tests with fixed inputs. One or the
 // other, as a source belongs to one target.
 let fuzzed: [Target.Dependency] = [
-    "Core", "Messages", "Raft", "S3", "Wire", "Cloud", "Discovery", "RaftLog", "ChunkStore",
+    "Core", "Messages", "Raft", "S3", "S3Lifecycle", "Wire", "Cloud", "Discovery", "RaftLog",
+    "ChunkStore",
     "Catalogue", "Coordinator", "ObjectStore", "NodeConfiguration", nioCore, nioEmbedded, nioTLS,
     protobuf, logging,
 ]
@@ -360,7 +366,7 @@ if isTested {
     let unoptimized: Set<String> = [
         "Access", "AdminServer", "Audit", "ClusterClient", "HTTPServer", "Jobs",
         "AdminAPI", "Backup", "Cloud", "Discovery", "Gateway", "NodeConfiguration",
-        "ObjectStoreModel", "Provisioning", "S3", "dstnode",
+        "ObjectStoreModel", "Provisioning", "S3", "S3Base", "S3Lifecycle", "dstnode",
     ]
     for target in package.targets where unoptimized.contains(target.name) {
         target.swiftSettings?.append(.unsafeFlags(["-Onone"]))

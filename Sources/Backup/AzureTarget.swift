@@ -1,5 +1,5 @@
 import Cloud
-import S3
+import S3Base
 
 /// Backups as block blobs under a prefix of a container (Azure Blob Storage REST API).
 struct AzureTarget: BackupTarget {

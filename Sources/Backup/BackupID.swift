@@ -1,5 +1,5 @@
 import Core
-import S3
+import S3Base
 
 /// Names a backup and its directory, such as `20260131T020000Z-042a9f3c`: the time in UTC, then its
 /// milliseconds and five random hex digits. IDs sort by time.

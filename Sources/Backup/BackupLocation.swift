@@ -1,7 +1,7 @@
 import Cloud
 import Core
 import Foundation
-import S3
+import S3Base
 
 /// A directory or a prefix in an object store that holds backups, or one backup.
 ///

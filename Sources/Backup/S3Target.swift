@@ -1,6 +1,6 @@
 import Cloud
 import NIOCore
-import S3
+import S3Base
 
 /// Backups under a prefix of a bucket of S3, or of Google Cloud Storage, whose XML API is the same.
 struct S3Target: BackupTarget {

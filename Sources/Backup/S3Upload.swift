@@ -1,5 +1,5 @@
 import Cloud
-import S3
+import S3Base
 
 /// Writes one object by S3's multipart protocol.
 actor S3Upload: PartWriter {

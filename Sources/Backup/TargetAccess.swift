@@ -1,6 +1,6 @@
 import Cloud
 import Core
-import S3
+import S3Base
 
 /// Where the requests of a target go, and the credentials that they carry.
 enum TargetAccess: Sendable {

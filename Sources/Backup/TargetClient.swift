@@ -1,6 +1,6 @@
 import Cloud
 import Core
-import S3
+import S3Base
 
 /// Sends path-style requests to the object store of a target, and retries transient failures. S3,
 /// Google Cloud Storage and Azure Blob Storage all report errors in the same XML.

@@ -1,5 +1,5 @@
 import Core
-import S3
+import S3Base
 import Synchronization
 
 /// Addresses and authorizes requests to a cloud's object storage with this machine's identity.

@@ -1,4 +1,5 @@
 import S3
+import S3Lifecycle
 
 /// Translates settings to S3's documents, which S3's own parsers then validate.
 extension Field {

@@ -18,7 +18,7 @@ package struct SigV4Claim: Sendable {
     let payload: PayloadMode
     let payloadText: String
 
-    static let algorithm = "AWS4-HMAC-SHA256"
+    static let algorithm = SigV4Signer.algorithm
 
     /// What a signature is for.
     package enum Service: Sendable {

@@ -19,14 +19,6 @@ extension SigV4Proof {
     }
 }
 
-/// The chain of signatures of an aws-chunked body starts with the request's own.
-package struct ChunkSigning: Sendable {
-    let key: SigningKey
-    let timestamp: String
-    let scope: CredentialScope
-    let seed: String
-}
-
 extension SigV4Claim {
     /// - Parameters:
     ///   - secret: Of ``accessKey``.

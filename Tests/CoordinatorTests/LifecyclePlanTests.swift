@@ -2,7 +2,7 @@ import Catalogue
 import Core
 import Foundation
 import Messages
-import S3
+import S3Lifecycle
 import Testing
 
 @testable import Coordinator

@@ -1,5 +1,6 @@
 import Foundation
 import S3
+import S3Lifecycle
 import Testing
 
 @testable import NodeConfiguration

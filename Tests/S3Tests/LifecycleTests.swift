@@ -2,6 +2,7 @@ import Core
 import Testing
 
 @testable import S3
+@testable import S3Lifecycle
 
 @Suite struct LifecycleTests {
     private static let day = "<Expiration><Days>1</Days></Expiration>"

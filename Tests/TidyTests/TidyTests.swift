@@ -3,7 +3,7 @@ import Testing
 
 /// The style guide, where a machine can check it.
 @Suite struct TidyTests {
-    static let pureModules = ["Core", "Raft", "Placement", "S3"]
+    static let pureModules = ["Core", "Raft", "Placement", "S3", "S3Base", "S3Lifecycle"]
     static let impureImports = [
         "NIO", "AsyncHTTPClient", "Hummingbird", "GRDB", "Logging", "Metrics", "ServiceLifecycle",
         "FoundationNetworking",
@@ -85,7 +85,10 @@ import Testing
     }
 
     @Test func `cores get time and chance through the door`() throws {
-        let folders = ["Sources/Raft", "Sources/Placement", "Sources/S3", "Sources/Catalogue"]
+        let folders = [
+            "Sources/Raft", "Sources/Placement", "Sources/S3", "Sources/S3Base",
+            "Sources/S3Lifecycle", "Sources/Catalogue",
+        ]
         let words = [
             ".now", "Date()", "UUID()", "SystemRandomNumberGenerator", "SystemClocks",
             "ContinuousClock", "clock_gettime",

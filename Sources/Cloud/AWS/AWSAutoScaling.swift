@@ -1,5 +1,5 @@
 import Core
-import S3
+import S3Base
 
 /// Answers to life-cycle hooks (Amazon EC2 Auto Scaling API Reference, 2011-01-01).
 enum AWSAutoScaling {

@@ -1,4 +1,4 @@
-import S3
+import S3Base
 
 /// Errors of AWS's services: EC2's `Response/Errors/Error`, the query protocol's
 /// `ErrorResponse/Error`, and JSON's `__type`.

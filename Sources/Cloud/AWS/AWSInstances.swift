@@ -1,5 +1,5 @@
 import Core
-import S3
+import S3Base
 
 /// `DescribeInstances` (Amazon EC2 API Reference, 2016-11-15).
 enum AWSInstances {

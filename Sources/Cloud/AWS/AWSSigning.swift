@@ -1,5 +1,5 @@
 import Core
-import S3
+import S3Base
 
 /// Signs requests to AWS with the credentials of the instance's role.
 enum AWSSigning {

@@ -1,5 +1,5 @@
 import Core
-import S3
+import S3Base
 
 /// Virtual machines and their network interfaces of one resource group (Azure Resource Manager;
 /// `Microsoft.Compute/virtualMachines` 2024-07-01, `Microsoft.Network/networkInterfaces`

@@ -1,5 +1,5 @@
 import Core
-import S3
+import S3Base
 
 /// The instance metadata service of Azure ("Azure Instance Metadata Service", Azure documentation):
 /// what is asked and how the answers read.

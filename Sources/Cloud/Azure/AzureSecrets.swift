@@ -1,5 +1,5 @@
 import Core
-import S3
+import S3Base
 
 /// `Get Secret` and `Set Secret` (Azure Key Vault REST API, 7.4).
 enum AzureSecrets {

@@ -1,5 +1,5 @@
 import Core
-import S3
+import S3Base
 
 /// `instances.aggregatedList` (Compute Engine API, v1): all zones in one list.
 enum GCPInstances {

@@ -1,5 +1,5 @@
 import Core
-import S3
+import S3Base
 
 /// Reading, adding and destroying versions of a secret (Secret Manager API, v1).
 enum GCPSecrets {

@@ -1,6 +1,6 @@
 import Core
 import Foundation
-import S3
+import S3Base
 
 /// Scheduled events of Azure ("Scheduled Events for Linux VMs", Azure documentation). Every VM of a
 /// placement group sees the events of all, and may acknowledge them: this one answers only what

@@ -1,7 +1,8 @@
 import Core
 import Foundation
 import Messages
-import S3
+import S3Base
+import S3Lifecycle
 
 /// The actions that are due in one page of a walk. Pure.
 struct LifecyclePlan {

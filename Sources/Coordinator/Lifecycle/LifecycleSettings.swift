@@ -1,5 +1,5 @@
 import Core
-import S3
+import S3Lifecycle
 
 /// How often and how fast lifecycle rules are applied. Pure.
 package struct LifecycleSettings: Sendable {

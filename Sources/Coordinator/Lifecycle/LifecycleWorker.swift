@@ -2,7 +2,7 @@ import ClusterView
 import Core
 import Logging
 import Messages
-import S3
+import S3Lifecycle
 
 /// Applies the lifecycle rules of the buckets in the ranges that this node leads.
 ///

@@ -1,6 +1,7 @@
 import Core
 
 @testable import S3
+@testable import S3Lifecycle
 
 let lifecycleTargets = [
     FuzzTarget(name: "s3-lifecycle", runCount: 5000, seeds: lifecycleSeeds, run: feedLifecycle)

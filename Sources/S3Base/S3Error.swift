@@ -8,6 +8,11 @@ package struct S3Error: Error, Equatable, Sendable {
     package struct Detail: Equatable, Sendable {
         package let name: String
         package let value: String
+
+        package init(name: String, value: String) {
+            self.name = name
+            self.value = value
+        }
     }
 
     package init(_ code: S3ErrorCode, _ message: String? = nil, details: [(String, String)] = []) {

@@ -4,9 +4,9 @@ import Core
 /// Authorization Header", Amazon S3 API Reference).
 ///
 /// S3 differs from other services: the path is encoded once and `..`, `//` are kept.
-enum CanonicalRequest {
+package enum CanonicalRequest {
     /// How the path is brought to its canonical form.
-    enum PathForm {
+    package enum PathForm {
         /// Decoded once and encoded again, `/` kept: right for every client that signs what it
         /// means.
         case normalized
@@ -18,7 +18,7 @@ enum CanonicalRequest {
     ///   - signedHeaders: Names in lower case, in the order the client lists them.
     ///   - payloadHash: The value of `x-amz-content-sha256`, or `UNSIGNED-PAYLOAD`.
     ///   - pathForm: See ``PathForm``.
-    static func bytes(
+    package static func bytes(
         of head: S3RequestHead, signedHeaders: [String], payloadHash: String,
         pathForm: PathForm = .normalized
     ) -> [UInt8] {

@@ -1,7 +1,7 @@
 /// Strict reading of a bucket's settings, where a misspelt element must not be ignored.
 extension XMLElement {
     /// - Throws: `MalformedXML`.
-    init(settings document: [UInt8], root: String, bytesMax: Int) throws(S3Error) {
+    package init(settings document: [UInt8], root: String, bytesMax: Int) throws(S3Error) {
         // The elements of a valid document average more than 16 bytes.
         let bounds = XMLReader.Bounds(bytesMax: bytesMax, elementsMax: bytesMax / 16)
         self = try XMLReader.read(document, within: bounds)
@@ -9,7 +9,7 @@ extension XMLElement {
     }
 
     /// Refuses any other child, and a second one with a name in `single`.
-    func expect(single: [String] = [], repeated: [String] = []) throws(S3Error) {
+    package func expect(single: [String] = [], repeated: [String] = []) throws(S3Error) {
         var seen: Set<String> = []
         for child in children where !repeated.contains(child.name) {
             guard single.contains(child.name) else {
@@ -22,13 +22,13 @@ extension XMLElement {
     }
 
     /// ``expect(single:repeated:)`` for an element whose children hold only text.
-    func expect(leaves: [String]) throws(S3Error) {
+    package func expect(leaves: [String]) throws(S3Error) {
         try expect(single: leaves)
         for child in children { try child.expect() }
     }
 
     /// Without the white space around it.
-    var trimmedText: String {
+    package var trimmedText: String {
         var rest = Substring(text).utf8
         while let byte = rest.first, " \t\r\n".utf8.contains(byte) { rest.removeFirst() }
         while let byte = rest.last, " \t\r\n".utf8.contains(byte) { rest.removeLast() }

@@ -3,7 +3,7 @@
 package enum PercentCoding {
     private static let digits = Array("0123456789ABCDEF".utf8)
 
-    static func isUnreserved(_ byte: UInt8) -> Bool {
+    package static func isUnreserved(_ byte: UInt8) -> Bool {
         switch byte {
         case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
             UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "-"), UInt8(ascii: "."),
@@ -13,7 +13,7 @@ package enum PercentCoding {
         }
     }
 
-    static func append(_ byte: UInt8, to output: inout [UInt8], keepsSlash: Bool) {
+    package static func append(_ byte: UInt8, to output: inout [UInt8], keepsSlash: Bool) {
         if isUnreserved(byte) || keepsSlash && byte == UInt8(ascii: "/") {
             output.append(byte)
         } else {

@@ -1,3 +1,5 @@
+import S3Base
+
 /// The document of GetBucketLifecycleConfiguration, which is also the stored form.
 extension LifecycleConfiguration {
     package var document: [UInt8] {

@@ -57,7 +57,7 @@ package struct TagSet: Equatable, Sendable {
         tags.first { $0.key.utf8.elementsEqual(key.utf8) }?.value
     }
 
-    var repeatedKey: String? {
+    package var repeatedKey: String? {
         zip(tags, tags.dropFirst()).first { $0.key.utf8.elementsEqual($1.key.utf8) }?.0.key
     }
 }

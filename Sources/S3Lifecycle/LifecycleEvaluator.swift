@@ -1,4 +1,5 @@
 import Core
+import S3Base
 
 /// The unit in which rules count.
 package struct LifecycleDay: Equatable, Sendable {

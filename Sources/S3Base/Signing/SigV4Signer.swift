@@ -3,6 +3,8 @@ import Core
 /// Signs requests as a client does: for tests, `dstnode bench`, the command line, and what a node
 /// asks AWS.
 package struct SigV4Signer: Sendable {
+    package static let algorithm = "AWS4-HMAC-SHA256"
+
     package let accessKey: String
     package let secret: String
     package let region: String
@@ -39,7 +41,7 @@ package struct SigV4Signer: Sendable {
             head, names: names, payload: payload, timestamp: timestamp, scope: scope)
         head.headers.append(
             "authorization",
-            "\(SigV4Claim.algorithm) Credential=\(accessKey)/\(scope.text), "
+            "\(Self.algorithm) Credential=\(accessKey)/\(scope.text), "
                 + "SignedHeaders=\(names.joined(separator: ";")), Signature=\(signature)")
         return ChunkSigning(key: key, timestamp: timestamp, scope: scope, seed: signature)
     }
@@ -51,7 +53,7 @@ package struct SigV4Signer: Sendable {
         let scope = scope(timestamp)
         let names = Set(head.headers.map(\.name)).sorted()
         let parameters = [
-            ("X-Amz-Algorithm", SigV4Claim.algorithm),
+            ("X-Amz-Algorithm", Self.algorithm),
             ("X-Amz-Credential", "\(accessKey)/\(scope.text)"), ("X-Amz-Date", timestamp),
             ("X-Amz-Expires", "\(seconds)"),
             ("X-Amz-SignedHeaders", names.joined(separator: ";")),

@@ -1,4 +1,5 @@
 import Core
+import S3Base
 
 /// A bucket's lifecycle rules.
 package struct LifecycleConfiguration: Equatable, Sendable {
@@ -12,25 +13,6 @@ package struct LifecycleConfiguration: Equatable, Sendable {
 
     /// Feature version 3 cannot parse a rule that has neither `Filter` nor `Prefix`.
     package var hasRuleWithoutFilter: Bool { rules.contains { $0.filter.form == .absent } }
-}
-
-/// The size below which objects would not change their storage class. It has no effect here, but
-/// Terraform waits until it reads back the value that it put.
-package enum TransitionMinimum: String, Sendable {
-    case standard = "all_storage_classes_128K"
-    case variesByStorageClass = "varies_by_storage_class"
-
-    /// - Throws: `InvalidRequest`.
-    package init(_ headers: S3Headers) throws(S3Error) {
-        let text =
-            try headers.single("x-amz-transition-default-minimum-object-size")
-            ?? Self.standard.rawValue
-        guard let value = Self(rawValue: text) else {
-            throw S3Error(
-                .invalidRequest, "Invalid TransitionDefaultMinimumObjectSize found: \(text)")
-        }
-        self = value
-    }
 }
 
 package struct LifecycleRule: Equatable, Sendable {

@@ -23,7 +23,7 @@ package struct CredentialScope: Hashable, Sendable {
 package struct SigningKey: Sendable {
     let bytes: [UInt8]
 
-    init(bytes: [UInt8]) { self.bytes = bytes }
+    package init(bytes: [UInt8]) { self.bytes = bytes }
 
     package init(secret: String, scope: CredentialScope) {
         var key = HMACSHA256.of(scope.date.utf8, key: Array("AWS4\(secret)".utf8))
@@ -38,7 +38,7 @@ package struct SigningKey: Sendable {
     }
 
     /// The string to sign for a request.
-    static func stringToSign(
+    package static func stringToSign(
         timestamp: String, scope: CredentialScope, canonicalRequest: [UInt8]
     ) -> [UInt8] {
         var output: [UInt8] = []

@@ -9,7 +9,7 @@ extension ISODate {
     /// ISO 8601: `2030-01`, `2030-01-31`, or that with `T12:00`, optional seconds and fraction, and
     /// a zone: `Z`, `+01:00`, `+0100` or `+01`. The basic format, `20300131T120000Z`, needs its
     /// time, because a policy reads a bare number as seconds since 1970.
-    static func parseWithMilliseconds(_ text: String) -> WallTime? {
+    package static func parseWithMilliseconds(_ text: String) -> WallTime? {
         read(text).map { WallTime(milliseconds: $0.seconds * 1000 + Int64($0.milliseconds)) }
     }
 

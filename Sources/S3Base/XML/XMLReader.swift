@@ -61,7 +61,7 @@ package struct XMLReader {
         self.kept = kept
     }
 
-    static let malformed = S3Error(.malformedXML)
+    package static let malformed = S3Error(.malformedXML)
 
     private var next: UInt8? { position < bytes.count ? bytes[position] : nil }
 

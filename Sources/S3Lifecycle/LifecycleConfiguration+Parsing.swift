@@ -1,4 +1,5 @@
 import Core
+import S3Base
 
 /// The document of PutBucketLifecycleConfiguration.
 extension LifecycleConfiguration {

@@ -1,31 +1,35 @@
 /// Text as UTF-8 bytes in memory. `String` and `Substring` look for grapheme boundaries and
 /// normalize, which protocol elements do not need and which dominates a small request.
-typealias TextBytes = UnsafeBufferPointer<UInt8>
+@usableFromInline package typealias TextBytes = UnsafeBufferPointer<UInt8>
 
 extension String {
     /// The pointer is valid only within `body`.
     @inline(__always)
-    func withBytes<Value>(_ body: (TextBytes) -> Value) -> Value {
+    @inlinable package func withBytes<Value>(_ body: (TextBytes) -> Value) -> Value {
         var text = self
         return text.withUTF8(body)
     }
 
     /// Equality with ASCII text; most mismatches end at the length.
     @inline(__always)
-    func equals(ascii other: String) -> Bool { utf8.count == other.utf8.count && self == other }
+    @inlinable package func equals(ascii other: String) -> Bool {
+        utf8.count == other.utf8.count && self == other
+    }
 }
 
 extension TextBytes {
-    func part(_ range: some RangeExpression<Int>) -> TextBytes { TextBytes(rebasing: self[range]) }
+    @inlinable package func part(_ range: some RangeExpression<Int>) -> TextBytes {
+        TextBytes(rebasing: self[range])
+    }
 
-    func equals(_ text: StaticString) -> Bool {
+    @inlinable package func equals(_ text: StaticString) -> Bool {
         count == text.utf8CodeUnitCount && text.withUTF8Buffer { elementsEqual($0) }
     }
 
     /// The bytes must begin and end at scalar boundaries.
-    var text: String { String(decoding: self, as: UTF8.self) }
+    @inlinable package var text: String { String(decoding: self, as: UTF8.self) }
 
-    var trimmingBlanks: TextBytes {
+    @inlinable package var trimmingBlanks: TextBytes {
         var (start, end) = (0, count)
         while start < end, self[start] == UInt8(ascii: " ") { start += 1 }
         while start < end, self[end - 1] == UInt8(ascii: " ") { end -= 1 }
@@ -33,7 +37,7 @@ extension TextBytes {
     }
 
     /// Visits the parts between separators, leaving out empty ones.
-    func forEachPart(separator: UInt8, _ body: (TextBytes) -> Void) {
+    @inlinable package func forEachPart(separator: UInt8, _ body: (TextBytes) -> Void) {
         var start = 0
         while start < count {
             let end = self[start...].firstIndex(of: separator) ?? count
