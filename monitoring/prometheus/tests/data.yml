@@ -16,7 +16,7 @@ tests:
           - exp_labels: {cluster: a, severity: critical}
             exp_annotations:
               summary: 3 object(s) have lost data.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstorageobjectsdamaged
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstorageobjectsdamaged
 
   - name: last copies count unless one copy is all that is configured
     interval: 1m
@@ -33,7 +33,7 @@ tests:
           - exp_labels: {cluster: a, severity: critical}
             exp_annotations:
               summary: 40 partition(s) have only one replica node that is up.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragelastcopy
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragelastcopy
 
   - name: a rebuild takes long, then ends
     interval: 1m
@@ -47,7 +47,7 @@ tests:
           - exp_labels: {cluster: a, severity: warning}
             exp_annotations:
               summary: 500 partition(s) are under-replicated.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstorageunderreplicated
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstorageunderreplicated
       - {eval_time: 36m, alertname: DstorageUnderReplicated, exp_alerts: []}
 
   - name: the range leaders' queues are added
@@ -63,7 +63,7 @@ tests:
           - exp_labels: {cluster: a, severity: warning}
             exp_annotations:
               summary: 5 chunk copies await repair.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragecopiesmissing
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragecopiesmissing
 
   - name: a copy that was replaced, and one that was not
     interval: 1m
@@ -80,18 +80,18 @@ tests:
           - exp_labels: {cluster: a, node: s1, severity: warning}
             exp_annotations:
               summary: The disk of s1 returned corrupt data.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragecorruptchunks
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragecorruptchunks
           - exp_labels: {cluster: a, node: s2, severity: warning}
             exp_annotations:
               summary: The disk of s2 returned corrupt data.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragecorruptchunks
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragecorruptchunks
       - eval_time: 65m
         alertname: DstorageCorruptChunks
         exp_alerts:
           - exp_labels: {cluster: a, node: s2, severity: warning}
             exp_annotations:
               summary: The disk of s2 returned corrupt data.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragecorruptchunks
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragecorruptchunks
 
   - name: damage that was repaired between scrapes, and damage found at startup
     interval: 1m
@@ -107,14 +107,14 @@ tests:
           - exp_labels: {cluster: a, node: s2, severity: warning}
             exp_annotations:
               summary: Chunk files on s2 were deleted, truncated or replaced.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragediskdamage
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragediskdamage
       - eval_time: 6m
         alertname: DstorageDiskDamage
         exp_alerts:
           - exp_labels: {cluster: a, node: s1, severity: warning}
             exp_annotations:
               summary: Chunk files on s1 were deleted, truncated or replaced.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragediskdamage
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragediskdamage
       - {eval_time: 65m, alertname: DstorageDiskDamage, exp_alerts: []}
 
   - name: a comparison finds a difference
@@ -129,7 +129,7 @@ tests:
           - exp_labels: {cluster: a, severity: warning}
             exp_annotations:
               summary: A replica of the catalogue differed from the others.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragecataloguereplicadiffered
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragecataloguereplicadiffered
       - {eval_time: 65m, alertname: DstorageCatalogueReplicaDiffered, exp_alerts: []}
 
   - name: rebalancing does not relieve a node
@@ -147,7 +147,7 @@ tests:
           - exp_labels: {cluster: a, node: s1, severity: warning}
             exp_annotations:
               summary: Storage node s1 is 95% full.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragestoragenodenearlyfull
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragestoragenodenearlyfull
 
   - name: all nodes together fill up
     interval: 1m
@@ -164,7 +164,7 @@ tests:
           - exp_labels: {cluster: a, severity: critical}
             exp_annotations:
               summary: The storage nodes are 90% full.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstorageclusternearlyfull
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstorageclusternearlyfull
 
   - name: a hold is forgotten, then released
     interval: 1m
@@ -178,7 +178,7 @@ tests:
           - exp_labels: {cluster: a, severity: warning}
             exp_annotations:
               summary: The cluster is on hold and frees no space.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragehold
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragehold
       - {eval_time: 66m, alertname: DstorageHold, exp_alerts: []}
 
   - name: the brake engages
@@ -193,7 +193,7 @@ tests:
           - exp_labels: {cluster: a, node: s1, severity: warning}
             exp_annotations:
               summary: The sweep brake is engaged on s1.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragesweepbrake
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragesweepbrake
       - {eval_time: 2m, alertname: DstorageSweepBrake, exp_alerts: []}
 
   - name: old garbage counts unless the cluster is on hold
@@ -211,7 +211,7 @@ tests:
           - exp_labels: {cluster: a, severity: warning}
             exp_annotations:
               summary: Deleted data has awaited garbage collection for over a day.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragegarbagenotcollected
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragegarbagenotcollected
 
   - name: a census is late; with FSCK_INTERVAL off it never is
     interval: 1m
@@ -227,7 +227,7 @@ tests:
           - exp_labels: {cluster: a, severity: warning}
             exp_annotations:
               summary: No census has completed for twice FSCK_INTERVAL.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragefsckoverdue
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragefsckoverdue
 
   - name: the first census never completes
     interval: 1m
@@ -242,7 +242,7 @@ tests:
           - exp_labels: {cluster: a, severity: warning}
             exp_annotations:
               summary: No census has completed for twice FSCK_INTERVAL.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragefsckoverdue
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragefsckoverdue
 
   - name: a late round, a first round that never ends, and one on time
     interval: 1m
@@ -263,18 +263,18 @@ tests:
           - exp_labels: {cluster: a, instance: s1, node: s1, severity: warning}
             exp_annotations:
               summary: No scrub has completed on s1 for twice SCRUB_INTERVAL.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragescruboverdue
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragescruboverdue
       - eval_time: 181m
         alertname: DstorageScrubOverdue
         exp_alerts:
           - exp_labels: {cluster: a, instance: s1, node: s1, severity: warning}
             exp_annotations:
               summary: No scrub has completed on s1 for twice SCRUB_INTERVAL.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragescruboverdue
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragescruboverdue
           - exp_labels: {cluster: a, instance: s2, node: s2, severity: warning}
             exp_annotations:
               summary: No scrub has completed on s2 for twice SCRUB_INTERVAL.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragescruboverdue
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragescruboverdue
 
   - name: a node with all roles completes neither a census nor a scrub; another completes both
     interval: 1m
@@ -294,14 +294,14 @@ tests:
           - exp_labels: {cluster: a, severity: warning}
             exp_annotations:
               summary: No census has completed for twice FSCK_INTERVAL.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragefsckoverdue
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragefsckoverdue
       - eval_time: 181m
         alertname: DstorageScrubOverdue
         exp_alerts:
           - exp_labels: {cluster: a, instance: n1, node: n1-storage, severity: warning}
             exp_annotations:
               summary: No scrub has completed on n1-storage for twice SCRUB_INTERVAL.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragescruboverdue
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragescruboverdue
 
   - name: a backup fails
     interval: 1m
@@ -315,7 +315,7 @@ tests:
           - exp_labels: {cluster: a, severity: warning}
             exp_annotations:
               summary: A scheduled backup failed or is late, or its pin was released.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragebackupfailing
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragebackupfailing
 
   - name: an old backup, none at all, and a recent one
     interval: 1m
@@ -333,8 +333,8 @@ tests:
           - exp_labels: {cluster: a, severity: warning}
             exp_annotations:
               summary: The catalogue has no backup from the last two days.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragenorecentbackup
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragenorecentbackup
           - exp_labels: {cluster: b, severity: warning}
             exp_annotations:
               summary: The catalogue has no backup from the last two days.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragenorecentbackup
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragenorecentbackup
