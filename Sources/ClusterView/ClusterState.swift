@@ -28,8 +28,6 @@ package struct ClusterState: PartitionMap, Sendable {
         package var isMember: Bool { membership == .member }
     }
 
-    package typealias Partition = PartitionPlace
-
     package struct Liveness: Hashable, Sendable {
         package let state: ProtoNodeState
         package let usedBytes: UInt64

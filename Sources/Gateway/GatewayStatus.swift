@@ -1,7 +1,8 @@
-import ClusterClient
 import AdminServer
-import HTTPServer
+import ClusterClient
 import ClusterView
+import HTTPServer
+import Placement
 import Synchronization
 
 /// How the gateway is, in the words of `/health` and `/ready`.
@@ -61,7 +62,7 @@ final class GatewayStatus: Sendable {
             cluster.liveness[node.id]?.state == .up
         }
         let copies = cluster.partitions.lazy.map { cluster.requiredCopies(on: $0.nodes) }.min() ?? 0
-        guard living.count >= copies / 2 + 1 else {
+        guard living.count >= Redundancy.writeQuorum(of: copies) else {
             return .problem("\(living.count) storage nodes are up: too few for a write quorum")
         }
         guard heartbeats.isAccepted else {

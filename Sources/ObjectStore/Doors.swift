@@ -39,7 +39,6 @@ package protocol ClusterDoor: Sendable {
 
 /// One state of the cluster map and of the nodes' health. Copying costs three references.
 package struct ClusterSnapshot: PartitionMap, Sendable {
-    package typealias Partition = PartitionPlace
     package struct Health: Hashable, Sendable {
         package enum State: Int, Sendable, Comparable {
             case up, suspect, down

@@ -3,6 +3,7 @@ import Core
 import Logging
 import NIOPosix
 import ObjectStore
+import Placement
 import S3
 import Synchronization
 import Wire
@@ -162,7 +163,7 @@ private final class StillCluster: ClusterDoor {
         let nodes = (1...3).map { NodeID(high: 1, low: $0) }
         var snapshot = ClusterSnapshot(
             epoch: Epoch(rawValue: 1), replicationFactor: 3,
-            partitions: PartitionID.all.map { _ in ClusterSnapshot.Partition(nodes: nodes) },
+            partitions: PartitionID.all.map { _ in PartitionPlace(nodes: nodes) },
             health: Dictionary(
                 uniqueKeysWithValues: nodes.map {
                     ($0, ClusterSnapshot.Health(state: .up, acceptsWrites: true))

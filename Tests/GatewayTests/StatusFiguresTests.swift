@@ -2,6 +2,7 @@ import AdminAPI
 import ClusterView
 import Core
 import Messages
+import Placement
 import S3
 import Testing
 
@@ -29,8 +30,8 @@ import Testing
 
     @Test func `the weakest partition or chunk decides how many storage nodes may fail`() {
         let map = [
-            ClusterState.Partition(nodes: ids(1, 2, 3), next: ids(1, 2, 5)),
-            ClusterState.Partition(nodes: ids(2, 3, 4)),
+            PartitionPlace(nodes: ids(1, 2, 3), next: ids(1, 2, 5)),
+            PartitionPlace(nodes: ids(2, 3, 4)),
         ]
         func tolerated(_ live: [NodeID], lacking: [NodeID]...) -> Int? {
             let shortfalls = lacking.map { nodes in

@@ -2,6 +2,7 @@ import AdminAPI
 import ClusterView
 import Core
 import Messages
+import Placement
 
 /// How many more nodes may fail, whichever they are. Pure. A result of -1 means that too many have
 /// failed already.
@@ -23,18 +24,22 @@ enum FailureTolerance {
     /// - Parameter shortfalls: Each names the nodes that lack one same chunk of a partition.
     /// - Returns: `nil` before the partitions are assigned.
     static func storageNodes(
-        of partitions: [ClusterState.Partition], live: Set<NodeID>,
+        of partitions: [PartitionPlace], live: Set<NodeID>,
         shortfalls: [ProtoPartitionNodes] = []
     ) -> Int? {
-        let byMap = partitions.filter { !$0.nodes.isEmpty }
-            .map { $0.nodes.count(where: live.contains) }
-        guard !byMap.isEmpty else { return nil }
+        guard let byMap = weakest(of: partitions, live: live) else { return nil }
         let byChunk = shortfalls.filter { $0.partition < partitions.count }.map { shortfall in
-            partitions[Int(shortfall.partition)].nodes.count {
+            partitions[Int(shortfall.partition)].redundancy {
                 live.contains($0) && !shortfall.nodes.contains($0.data)
             }
         }
-        return (byMap + byChunk).min().map { $0 - 1 }
+        return ([byMap] + byChunk).map(\.lossesTolerated).min()
+    }
+
+    /// Of the assigned partition that can take the fewest losses.
+    static func weakest(of partitions: [PartitionPlace], live: Set<NodeID>) -> Redundancy? {
+        partitions.filter { !$0.nodes.isEmpty }.map { $0.redundancy(counting: live.contains) }
+            .min { $0.lossesTolerated < $1.lossesTolerated }
     }
 
     /// The most storage nodes that may fail, given what a census has found and is not repaired.
@@ -43,7 +48,7 @@ enum FailureTolerance {
         if census.damagedObjects > 0 { return 0 }
         let missing = census.missingCopies > 0 ? max(1, missingPerChunk) : 0
         // A chunk without any copy would have made its object unreadable.
-        return max(0, copies - 1 - missing)
+        return max(0, Redundancy(available: copies - missing).lossesTolerated)
     }
 
     /// An upper bound on the copies of one chunk that were found missing, over the ranges whose

@@ -29,7 +29,7 @@ struct ReplicationSurvey {
             return "\(factor) copies need \(factor) storage nodes that are up; start or wait for "
                 + absent.joined(separator: ", ")
         }
-        let places = state.partitions.map { PartitionPlace(nodes: $0.nodes) }
+        let places = state.partitions
         let (product, isHuge) = DiskUse.partitionBytes(of: places, on: disks)
             .multipliedReportingOverflow(by: UInt64(places.count))
         let stored = isHuge ? .max : product

@@ -56,7 +56,8 @@ enum RoomReport {
         let fullCount = disks.count {
             $0.usedBytes + $0.freeBytes > 0 && $0.freeBytes < PlacementLimits.refusalBytes
         }
-        if fullCount > 0, disks.count - fullCount <= state.replicationFactor / 2 {
+        let quorum = Redundancy.writeQuorum(of: state.replicationFactor)
+        if fullCount > 0, disks.count - fullCount < quorum {
             return "the cluster is full: add nodes or larger disks, or delete objects"
         }
         guard all > 0, free * 100 < all * AdminLimits.clusterFreePercentMin else { return nil }

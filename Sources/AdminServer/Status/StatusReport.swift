@@ -2,6 +2,7 @@ import AdminAPI
 import ClusterView
 import Core
 import Messages
+import Placement
 import Wire
 
 /// Puts together what the coordinators say of themselves.
@@ -112,8 +113,8 @@ package enum StatusReport {
         guard let tolerated, let census else { return tolerated }
         let unlisted = FailureTolerance.unlistedMissingCopies(in: survey.replies)
         // A missing copy that no shortfall lists may be on any of the live nodes.
-        let byMap = FailureTolerance.storageNodes(of: state.partitions, live: Set(live.map(\.id)))
-        let copies = unlisted > 0 ? (byMap ?? 0) + 1 : state.replicationFactor
+        let byMap = FailureTolerance.weakest(of: state.partitions, live: Set(live.map(\.id)))
+        let copies = unlisted > 0 ? byMap?.available ?? 0 : state.replicationFactor
         return min(
             tolerated, FailureTolerance.limit(by: census, copies: copies, missingPerChunk: unlisted)
         )

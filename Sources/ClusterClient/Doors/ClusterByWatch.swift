@@ -58,11 +58,7 @@ package final class ClusterByWatch: CatalogueLoadDoor {
             : cluster.revision != old.partitionsRevision
         if isNews || old.snapshot.partitions.isEmpty {
             let hasMap = cluster.partitions.contains { !$0.nodes.isEmpty }
-            new.snapshot.partitions =
-                hasMap
-                ? cluster.partitions.map {
-                    ClusterSnapshot.Partition(nodes: $0.nodes, next: $0.next)
-                } : []
+            new.snapshot.partitions = hasMap ? cluster.partitions : []
             new.partitionsRevision = cluster.revision
             new.buckets = cluster.bucketsByName
         }
