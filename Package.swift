@@ -177,7 +177,7 @@ let package = Package(
         module("Placement", ["Core"]),
         module("S3Base", ["Core"]),
         module("S3Lifecycle", ["Core", "S3Base"]),
-        module("S3", ["Core", "S3Base", "S3Lifecycle", crypto]),
+        module("S3", ["Core", "S3Base", crypto]),
         module("Provisioning", ["Core", "S3", "S3Lifecycle", "AdminAPI"]),
         module(
             "Wire",
@@ -186,12 +186,13 @@ let package = Package(
                 asn1, logging, collections,
             ]),
         module("Cloud", ["Core", "S3Base", asyncHTTPClient, nioCore, nioPosix, nioSSL, nioHTTP1]),
+        module("S3Client", ["Core", "S3Base", "Cloud", nioCore, nioSSL]),
         module("Discovery", ["Core", "Cloud", nioCore, nioPosix, logging]),
 
         // 2: what is on disk.
         module("RaftLog", ["Core", "Raft"]),
         module("ChunkStore", ["CCore", "Core", grdb]),
-        module("Backup", ["Core", "S3Base", "Cloud", nioCore]),
+        module("Backup", ["Core", "S3Base", "S3Client", "Cloud", nioCore]),
         module("Catalogue", ["Core", "Messages", "Placement", grdb]),
 
         // 3: operations on objects, without HTTP and without sockets; and how a node follows the
@@ -210,7 +211,10 @@ let package = Package(
             ]),
         module(
             "Access",
-            ["Core", "Messages", "S3", "ClusterView", "ObjectStore", "ClusterClient", logging]),
+            [
+                "Core", "Messages", "S3", "S3Lifecycle", "ClusterView", "ObjectStore",
+                "ClusterClient", logging,
+            ]),
         module(
             "HTTPServer",
             [
@@ -236,7 +240,8 @@ let package = Package(
         module(
             "Gateway",
             [
-                "CConsole", "Core", "Messages", "AdminAPI", "Placement", "S3", "Provisioning",
+                "CConsole", "Core", "Messages", "AdminAPI", "Placement", "S3", "S3Lifecycle",
+                "Provisioning",
                 "Wire", "ClusterView", "ObjectStore", "ClusterClient", "Access", "HTTPServer",
                 "Audit", "Jobs", "AdminServer", httpTypes, nioCore, nioHTTP1, logging, metrics,
                 lifecycle,
@@ -274,7 +279,8 @@ let package = Package(
                 "CAllocator", "CBuild", "CSQLite", "CTasks", "Core", "Messages", "Raft",
                 "Catalogue",
                 "ChunkStore", "Wire", "ClusterView", "Cloud", "Discovery",
-                "Gateway", "Coordinator", "StorageNode", "Simulation", "S3", "NodeConfiguration",
+                "Gateway", "Coordinator", "StorageNode", "Simulation", "S3", "S3Base", "S3Client",
+                "NodeConfiguration",
                 "AdminAPI", "Backup", "Access", "HTTPServer", "Audit", "Jobs", "AdminServer",
                 argumentParser,
                 asyncHTTPClient, histogram, lifecycle, unixSignals, logging, metrics,
@@ -292,11 +298,12 @@ let package = Package(
             "Wire",
             ["Wire", "Core", "Messages", nioEmbedded, nioCore, nioPosix, nioSSL, nioTLS, logging]),
         tests("Cloud", ["Cloud", "Core", nioCore, nioPosix, nioHTTP1]),
+        tests("S3Client", ["S3Client", "S3Base", "Cloud", nioCore, nioPosix, nioHTTP1]),
         tests("Discovery", ["Discovery", "Cloud", "Core", nioCore, nioPosix, logging]),
         tests("RaftLog", ["RaftLog", "Simulation"]),
         tests("ChunkStore", ["ChunkStore", "Simulation", grdb]),
         tests("Catalogue", ["Catalogue", "Simulation"]),
-        tests("Backup", ["Backup", "Cloud", "Core", nioCore]),
+        tests("Backup", ["Backup", "S3Client", "Cloud", "Core", nioCore]),
         tests("ClusterView", ["ClusterView"]),
         // What two test targets need: the catalogue as a dictionary.
         .target(
@@ -366,7 +373,7 @@ if isTested {
     let unoptimized: Set<String> = [
         "Access", "AdminServer", "Audit", "ClusterClient", "HTTPServer", "Jobs",
         "AdminAPI", "Backup", "Cloud", "Discovery", "Gateway", "NodeConfiguration",
-        "ObjectStoreModel", "Provisioning", "S3", "S3Base", "S3Lifecycle", "dstnode",
+        "ObjectStoreModel", "Provisioning", "S3", "S3Base", "S3Client", "S3Lifecycle", "dstnode",
     ]
     for target in package.targets where unoptimized.contains(target.name) {
         target.swiftSettings?.append(.unsafeFlags(["-Onone"]))

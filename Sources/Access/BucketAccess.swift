@@ -2,6 +2,7 @@ import Core
 import Messages
 import ObjectStore
 import S3
+import S3Lifecycle
 
 /// A bucket with its documents, all of one revision.
 ///

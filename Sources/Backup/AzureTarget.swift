@@ -1,34 +1,30 @@
-import Cloud
 import S3Base
+import S3Client
 
 /// Backups as block blobs under a prefix of a container (Azure Blob Storage REST API).
 struct AzureTarget: BackupTarget {
     let location: BackupLocation
     let container: String
     let prefix: String
-    let client: TargetClient
-
-    private static let pageEntries = 1000
+    let client: S3Client
 
     private func key(of name: String) -> String {
         [prefix, name].filter { !$0.isEmpty }.joined(separator: "/")
     }
 
     private func path(of name: String) -> String {
-        "/\(container)/" + PercentCoding.encoded(key(of: name), keepsSlash: true)
+        S3Client.path(bucket: container, key: key(of: name))
     }
 
     func list(_ directory: String) async throws -> TargetListing {
         let start = key(of: directory).isEmpty ? "" : key(of: directory) + "/"
         var query = "/\(container)?restype=container&comp=list&delimiter=%2F"
-        query += "&maxresults=\(Self.pageEntries)"
+        query += "&maxresults=\(S3Limits.pageMax)"
         if !start.isEmpty { query += "&prefix=\(PercentCoding.encoded(start))" }
         var listing = TargetListing()
-        var marker = ""
-        for _ in 0..<BackupLimits.entriesMax / Self.pageEntries {
-            let page = try client.document(of: try await client.send("GET", query + marker))
+        try await client.forEachPage(of: query, entriesMax: BackupLimits.entriesMax) { page in
             guard page.name == "EnumerationResults" else {
-                throw client.refusal("the response is not a list of blobs")
+                throw client.failure(.unusable("the response is not a list of blobs"))
             }
             for entry in page.child("Blobs")?.children ?? [] {
                 let key = entry.text(of: "Name") ?? ""
@@ -40,10 +36,10 @@ struct AzureTarget: BackupTarget {
                     listing.directories.append(String(name.dropLast()))
                 }
             }
-            guard let next = page.text(of: "NextMarker"), !next.isEmpty else { return listing }
-            marker = "&marker=\(PercentCoding.encoded(next))"
+            guard let next = page.text(of: "NextMarker"), !next.isEmpty else { return nil }
+            return "&marker=\(PercentCoding.encoded(next))"
         }
-        throw client.refusal("it has over \(BackupLimits.entriesMax) entries")
+        return listing
     }
 
     func read(_ name: String, _ range: Range<Int>) async throws -> [UInt8] {
@@ -71,11 +67,11 @@ struct AzureTarget: BackupTarget {
 
 /// Writes one blob by Put Block and Put Block List, or by Put Blob if it has one part.
 private actor BlockUpload: PartWriter {
-    private let client: TargetClient
+    private let client: S3Client
     private let path: String
     private var blockIDs: [String] = []
 
-    init(client: TargetClient, path: String) {
+    init(client: S3Client, path: String) {
         self.client = client
         self.path = path
     }

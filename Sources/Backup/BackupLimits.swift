@@ -16,13 +16,7 @@ package enum BackupLimits {
     static let entriesMax = 100_000
     static let locationBytesMax = 900
 
-    /// The smallest part of a multipart upload. Larger files use larger parts.
-    static let partBytesMin = 8 << 20
-    static let partsMax = 10_000
-    static let listingBytesMax = 4 << 20
     static let requestTimeout = Duration.seconds(50)
-    /// For the metadata service, which is on this machine or does not exist.
-    static let identityTimeout = Duration.seconds(4)
     static let requestAttemptsMax = 4
     /// Doubles after each attempt.
     static let retryPause = Duration.milliseconds(400)

@@ -2,6 +2,7 @@ import Cloud
 import Core
 import Foundation
 import S3Base
+import S3Client
 
 /// A directory or a prefix in an object store that holds backups, or one backup.
 ///
@@ -114,15 +115,15 @@ package enum BackupLocation: Equatable, Sendable, CustomStringConvertible {
         case .s3(let bucket, let prefix):
             S3Target(
                 location: self, bucket: bucket, prefix: prefix,
-                client: TargetClient(self, try .s3(settings, for: self)))
+                client: S3Client(self, try .s3(settings, for: self)))
         case .gcs(let bucket, let prefix):
             S3Target(
                 location: self, bucket: bucket, prefix: prefix,
-                client: TargetClient(self, try .instance(.gcs, settings.instance)))
+                client: S3Client(self, try .instance(.gcs, settings.instance)))
         case .azure(let host, let container, let prefix):
             AzureTarget(
                 location: self, container: container, prefix: prefix,
-                client: TargetClient(self, try .instance(.azureBlob(host), settings.instance)))
+                client: S3Client(self, try .instance(.azureBlob(host), settings.instance)))
         }
     }
 }

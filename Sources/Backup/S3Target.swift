@@ -1,46 +1,33 @@
-import Cloud
-import NIOCore
-import S3Base
+import S3Client
 
 /// Backups under a prefix of a bucket of S3, or of Google Cloud Storage, whose XML API is the same.
 struct S3Target: BackupTarget {
     let location: BackupLocation
     let bucket: String
     let prefix: String
-    let client: TargetClient
+    let client: S3Client
 
     func key(of name: String) -> String {
         [prefix, name].filter { !$0.isEmpty }.joined(separator: "/")
     }
 
     private func path(of name: String) -> String {
-        "/\(bucket)/" + PercentCoding.encoded(key(of: name), keepsSlash: true)
+        S3Client.path(bucket: bucket, key: key(of: name))
     }
 
     func list(_ directory: String) async throws -> TargetListing {
         let start = key(of: directory).isEmpty ? "" : key(of: directory) + "/"
-        let query = "/\(bucket)?list-type=2&delimiter=%2F&prefix=\(PercentCoding.encoded(start))"
-        func name(_ key: String?) -> String {
-            String(decoding: (key ?? "").utf8.dropFirst(start.utf8.count), as: UTF8.self)
+        func name(_ key: String) -> String {
+            String(decoding: key.utf8.dropFirst(start.utf8.count), as: UTF8.self)
         }
         var listing = TargetListing()
-        var continuation = ""
-        for _ in 0..<BackupLimits.entriesMax / 1000 {
-            let page = try client.document(of: try await client.send("GET", query + continuation))
-            for child in page.children {
-                if child.name == "Contents" {
-                    listing.files[name(child.text(of: "Key"))] = Int(child.text(of: "Size") ?? "")
-                } else if child.name == "CommonPrefixes" {
-                    listing.directories.append(String(name(child.text(of: "Prefix")).dropLast()))
-                }
+        try await client.list(bucket: bucket, prefix: start, entriesMax: BackupLimits.entriesMax) {
+            switch $0 {
+            case .object(let key, let bytes): listing.files[name(key)] = bytes
+            case .commonPrefix(let key): listing.directories.append(String(name(key).dropLast()))
             }
-            guard page.text(of: "IsTruncated") == "true" else { return listing }
-            guard let token = page.text(of: "NextContinuationToken") else {
-                throw client.refusal("the service does not support ListObjectsV2")
-            }
-            continuation = "&continuation-token=\(PercentCoding.encoded(token))"
         }
-        throw client.refusal("it has over \(BackupLimits.entriesMax) entries")
+        return listing
     }
 
     func read(_ name: String, _ range: Range<Int>) async throws -> [UInt8] {
@@ -48,7 +35,7 @@ struct S3Target: BackupTarget {
     }
 
     func create(_ name: String, bytes: Int) async throws -> any TargetUpload {
-        BufferedUpload(S3Upload(client: client, path: path(of: name)), fileBytes: bytes)
+        client.upload(path(of: name), bytes: bytes)
     }
 
     func write(_ name: String, _ bytes: [UInt8]) async throws {

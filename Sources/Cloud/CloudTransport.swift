@@ -2,6 +2,7 @@ import AsyncHTTPClient
 import Core
 import NIOCore
 import NIOHTTP1
+import NIOSSL
 
 /// The one door to a cloud's HTTP.
 package protocol CloudTransport: Sendable {
@@ -14,13 +15,23 @@ package protocol CloudTransport: Sendable {
     ) async throws(CloudError) -> CloudReply
 }
 
-/// HTTP over sockets: no proxy, no redirects, no decompression, nothing kept between requests but
-/// connections.
-package final class HTTPTransport: CloudTransport {
+/// HTTP over sockets.
+package struct HTTPTransport: CloudTransport {
+    /// Takes a response body piece by piece. The next piece is read when it returns.
+    package typealias Receiver = @Sendable (ByteBuffer) async throws -> Void
+
+    /// No proxy, no redirects, no decompression, nothing kept between requests but connections.
     /// For as long as the process lives. It starts when it is first used.
     package static let shared = HTTPTransport()
 
+    /// `nil`: the system's CAs.
+    package var tls: TLSConfiguration?
     private let client: HTTPClient
+
+    /// The transport must live as long as the process.
+    package init(_ configuration: HTTPClient.Configuration) {
+        client = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
+    }
 
     private init() {
         var configuration = HTTPClient.Configuration(
@@ -31,30 +42,55 @@ package final class HTTPTransport: CloudTransport {
             idleTimeout: .seconds(30), concurrentHTTP1ConnectionsPerHostSoftLimit: 4)
         // Who asks tries again in its own time; a name that does not exist is an answer at once.
         configuration.connectionPool.retryConnectionEstablishment = false
-        client = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
+        self.init(configuration)
     }
 
     package func send(
         _ request: CloudRequest, within limit: Duration
     ) async throws(CloudError) -> CloudReply {
+        do {
+            return try await exchange(request, within: limit)
+        } catch {
+            throw Self.translated(error, request)
+        }
+    }
+
+    /// - Parameters:
+    ///   - limit: Until the head of the response has arrived.
+    ///   - receive: Takes the body of a 2xx, which is then neither kept nor limited in size.
+    ///   - mapError: For the errors of the HTTP client, not those of `receive`.
+    package func exchange(
+        _ request: CloudRequest, within limit: Duration, receive: Receiver? = nil,
+        mapError: (any Error) -> any Error = { $0 }
+    ) async throws -> CloudReply {
         var outgoing = HTTPClientRequest(url: "\(request.endpoint)\(request.target)")
         outgoing.method = HTTPMethod(rawValue: request.method)
+        // Exactly as it was signed.
+        outgoing.headers.add(name: "host", value: request.endpoint.authority)
         for header in request.headers {
             outgoing.headers.add(name: header.name, value: header.value)
         }
         if !request.body.isEmpty { outgoing.body = .bytes(ByteBuffer(bytes: request.body)) }
-        let deadline = NIODeadline.now() + TimeAmount(limit)
+        outgoing.tlsConfiguration = tls
+        var isReceiving = false
         do {
-            let response = try await client.execute(outgoing, deadline: deadline)
-            let body = try await Self.body(of: response, request)
-            var headers: [String: String] = [:]
-            for (name, value) in response.headers where headers[name.lowercased()] == nil {
-                headers[name.lowercased()] = value
+            let response = try await client.execute(outgoing, timeout: TimeAmount(limit))
+            var reply = CloudReply(status: Int(response.status.code))
+            for (name, value) in response.headers where reply.headers[name.lowercased()] == nil {
+                reply.headers[name.lowercased()] = value
             }
-            return CloudReply(
-                status: Int(response.status.code), headers: headers, body: body)
+            if let receive, reply.isFine {
+                for try await piece in response.body {
+                    isReceiving = true
+                    try await receive(piece)
+                    isReceiving = false
+                }
+            } else {
+                reply.body = try await Self.body(of: response, request)
+            }
+            return reply
         } catch {
-            throw Self.translated(error, request)
+            throw isReceiving ? error : mapError(error)
         }
     }
 
@@ -64,7 +100,9 @@ package final class HTTPTransport: CloudTransport {
     ) async throws -> [UInt8] {
         let bytesMax = request.replyBytesMax
         var body: [UInt8] = []
-        if let length = response.headers.first(name: "content-length").flatMap({ Int($0) }) {
+        if request.method != "HEAD",
+            let length = response.headers.first(name: "content-length").flatMap({ Int($0) })
+        {
             guard length <= bytesMax else { throw NIOTooManyBytesError(maxBytes: bytesMax) }
             body.reserveCapacity(max(0, length))
         }
@@ -77,7 +115,7 @@ package final class HTTPTransport: CloudTransport {
         return body
     }
 
-    private static func translated(_ error: any Error, _ request: CloudRequest) -> CloudError {
+    package static func translated(_ error: any Error, _ request: CloudRequest) -> CloudError {
         switch error {
         case is CancellationError: .cancelled
         case is NIOTooManyBytesError:

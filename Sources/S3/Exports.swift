@@ -1,3 +1,2 @@
 // Nearly every declaration here takes an `S3RequestHead` or throws an `S3Error`.
 @_exported import S3Base
-@_exported import S3Lifecycle

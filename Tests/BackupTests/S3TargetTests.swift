@@ -1,12 +1,13 @@
 import Cloud
 import NIOCore
+import S3Client
 import Synchronization
 import Testing
 
 @testable import Backup
 
 /// Answers each request by a closure, and records it.
-private final class ScriptedTransport: CloudTransport {
+private final class ScriptedTransport: S3Transport {
     typealias Script = @Sendable (CloudRequest, _ number: Int) -> Result<CloudReply, CloudError>
 
     let requests = Mutex<[CloudRequest]>([])
@@ -16,7 +17,7 @@ private final class ScriptedTransport: CloudTransport {
 
     var lines: [String] { requests.withLock { $0.map { "\($0.method) \($0.target)" } } }
 
-    func send(_ request: CloudRequest, within limit: Duration) throws(CloudError) -> CloudReply {
+    func send(_ request: CloudRequest, receive: HTTPTransport.Receiver?) throws -> CloudReply {
         let number = requests.withLock {
             $0.append(request)
             return $0.count
@@ -28,9 +29,9 @@ private final class ScriptedTransport: CloudTransport {
         let settings = S3TargetSettings(
             endpoint: "http://127.0.0.1:1", accessKey: "a", secretKey: "s")
         let location = BackupLocation.s3(bucket: "bucket", prefix: "p q")
-        var client = TargetClient(location, try .s3(settings, for: location))
+        var client = S3Client(location, try .s3(settings, for: location))
         client.transport = self
-        client.retryPause = .zero
+        client.retryPauses = client.retryPauses.map { _ in .zero }
         return S3Target(location: location, bucket: "bucket", prefix: "p q", client: client)
     }
 }

@@ -106,7 +106,7 @@ import Testing
     /// They are elsewhere in each process, and so is the order of what is hashed by them: a seed
     /// would not play the same world twice.
     @Test func `what worlds play does not go by addresses in memory`() throws {
-        let unplayed = ["Sources/Gateway/HTTP/", "Sources/Wire/PortListener", "Sources/dstnode/"]
+        let unplayed = ["Sources/HTTPServer/", "Sources/Wire/PortListener", "Sources/dstnode/"]
         try check(["Sources"], "name it by an id or a number") { line in
             !line.code.contains("ObjectIdentifier") || unplayed.contains(where: line.place.contains)
         }

@@ -7,21 +7,12 @@ enum AWSSigning {
         _ request: CloudRequest, _ credentials: AWSCredentials, region: String, service: String,
         now: WallTime
     ) -> CloudRequest {
-        let own = request.headers.map { ($0.name, $0.value) }
-        var head = S3RequestHead(
-            method: request.method, target: request.target,
-            headers: S3Headers(
-                [("host", request.endpoint.authority)] + own
-                    + [("x-amz-security-token", credentials.token)]))
+        var request = request
+        request.headers.append(.init(name: "x-amz-security-token", value: credentials.token))
         let signer = SigV4Signer(
             accessKey: credentials.accessKey, secret: credentials.secret, region: region,
             service: service)
-        let hash = Hex.encode(Digest.of(request.body, .sha256))
-        signer.sign(&head, payload: hash, now: now)
-        var signed = request
-        signed.headers = head.headers.filter { $0.name != "host" }
-            .map { CloudRequest.Header(name: $0.name, value: $0.value) }
-        return signed
+        return request.signed(by: signer, now: now)
     }
 
     /// `name=value&…` as a form, percent-encoded.
@@ -38,5 +29,20 @@ enum AWSSigning {
             "POST", endpoint, "/",
             headers: [("content-type", "application/x-www-form-urlencoded; charset=utf-8")],
             body: form(parameters), replyBytesMax: replyBytesMax)
+    }
+}
+
+extension CloudRequest {
+    /// The signature covers the host, all headers and the body.
+    package func signed(by signer: SigV4Signer, now: WallTime) -> CloudRequest {
+        let own = headers.map { ($0.name, $0.value) }
+        var head = S3RequestHead(
+            method: method, target: target, headers: S3Headers([("host", endpoint.authority)] + own)
+        )
+        signer.sign(&head, payload: Hex.encode(Digest.of(body, .sha256)), now: now)
+        var signed = self
+        signed.headers = head.headers.filter { $0.name != "host" }
+            .map { Header(name: $0.name, value: $0.value) }
+        return signed
     }
 }

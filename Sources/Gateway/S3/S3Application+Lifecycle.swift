@@ -1,11 +1,12 @@
 import Access
-import HTTPServer
 import Core
 import Foundation
+import HTTPServer
 import HTTPTypes
 import Messages
 import ObjectStore
 import S3
+import S3Lifecycle
 
 /// A bucket's lifecycle configuration. The coordinators apply it.
 extension S3Application {

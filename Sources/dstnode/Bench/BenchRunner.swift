@@ -3,7 +3,8 @@ import Foundation
 import NIOCore
 import NIOPosix
 import NIOSSL
-import S3
+import S3Base
+import S3Client
 
 /// Runs phases on all lanes and measures around them.
 struct BenchRunner: Sendable {

@@ -1,6 +1,6 @@
 import Core
 import NIOCore
-import S3
+import S3Base
 
 /// What one lane sends: picks keys, signs, remembers what is stored. Confined to the lane's loop.
 struct BenchWork {

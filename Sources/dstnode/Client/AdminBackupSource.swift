@@ -3,7 +3,8 @@ import Backup
 import Core
 import Foundation
 import NIOCore
-import S3
+import S3Client
+import Synchronization
 
 /// A backup that a gateway produces for this process, through the admin API.
 struct AdminBackupSource: BackupSource {
@@ -42,19 +43,20 @@ struct AdminBackupSource: BackupSource {
     }
 
     func hasObject(bucket: String, key: String) async throws -> Bool {
-        let path = "/\(bucket)/" + PercentCoding.encoded(key, keepsSlash: true)
-        let response = try await client.send("HEAD", path)
+        let response = try await client.send("HEAD", S3Client.path(bucket: bucket, key: key))
         if response.status == 404 { return false }
         try Self.check(response, of: client)
         return true
     }
 
     func stream(_ emit: @escaping @Sendable (BackupEvent) async throws -> Void) async throws {
-        var buffer = ByteBuffer()
-        let response = try await client.stream("POST", path + "/stream") { piece in
-            buffer.writeImmutableBuffer(piece)
-            while let event = try BackupEvent.take(from: &buffer) { try await emit(event) }
-            buffer.discardReadBytes()
+        let buffer = Mutex(ByteBuffer())
+        let response = try await client.send("POST", path + "/stream") { piece in
+            buffer.withLock { _ = $0.writeImmutableBuffer(piece) }
+            while let event = try buffer.withLock({ try BackupEvent.take(from: &$0) }) {
+                try await emit(event)
+            }
+            buffer.withLock { _ = $0.discardReadBytes() }
         }
         try Self.check(response, of: client)
     }
@@ -82,11 +84,9 @@ struct AdminBackupSource: BackupSource {
 
     private func finish(_ outcome: BackupOutcome) async throws -> SignedClient.Response {
         let body = Array(try JSONEncoder().encode(outcome))
-        for _ in 1..<Self.finishAttemptsMax {
-            let response = try await client.send("POST", path + "/finish", body: body)
-            if response.status < 500 { return response }
-            try await Task.sleep(for: .seconds(1))
-        }
+        var client = client
+        client.s3.retryPauses = Array(repeating: .seconds(1), count: Self.finishAttemptsMax - 1)
+        client.s3.isRetried = { $0.status >= 500 }
         return try await client.send("POST", path + "/finish", body: body)
     }
 

@@ -2,6 +2,7 @@ import ArgumentParser
 import Core
 import Foundation
 import NodeConfiguration
+import S3Client
 
 /// Which cluster a tool talks to, and as whom: flags, else a dev cluster's `client.env`, else the
 /// variables that stock S3 clients read, else, in a gateway's container, that gateway as root.

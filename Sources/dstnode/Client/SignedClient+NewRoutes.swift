@@ -10,14 +10,7 @@ extension SignedClient {
     func jsonOfNewRoute<Answer: Decodable>(
         _ method: String, _ path: String, body: (any Encodable)? = nil, as type: Answer.Type
     ) async throws -> Answer {
-        let response = try await sendToNewRoute(method, path, body: body)
-        do {
-            return try JSONDecoder().decode(type, from: Data(response.body))
-        } catch {
-            throw CommandFailure(
-                "\(endpoint)\(path): the response is not from the admin API; check that the "
-                    + "endpoint is a dstorage gateway")
-        }
+        try decode(type, from: await sendToNewRoute(method, path, body: body), of: path)
     }
 
     /// As ``checked(_:_:body:)``, for a route that a gateway of release 0.1.0 does not have.

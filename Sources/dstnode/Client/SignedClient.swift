@@ -1,27 +1,20 @@
 import ArgumentParser
-import AsyncHTTPClient
+import Cloud
 import Core
 import Foundation
-import NIOCore
-import S3
+import S3Base
+import S3Client
 
 /// Signed requests to a gateway, one at a time: for the tools.
 struct SignedClient: Sendable {
-    struct Response: Sendable {
-        let status: Int
-        let body: [UInt8]
-
-        var text: String { String(decoding: body, as: UTF8.self) }
-        var isFine: Bool { (200..<300).contains(status) }
-    }
+    typealias Response = CloudReply
 
     /// `http://host:port` or `https://host:port`, without a slash at the end.
     let endpoint: String
     /// `nil` for plain HTTP.
     let tls: ClientTLS?
-    /// As the `Host` header says it.
-    let host: String
     let signer: SigV4Signer
+    var s3: S3Client
 
     init(endpoint: String, tls: ClientTLS?, accessKey: String, secret: String, region: String)
         throws
@@ -33,11 +26,11 @@ struct SignedClient: Sendable {
             throw ValidationError(
                 "'\(endpoint.printable)' is not a URL; use http://host:port or https://host:port")
         }
-        let port = components.port.map { ":\($0)" } ?? ""
-        self.host = (name.contains(":") && !name.hasPrefix("[") ? "[\(name)]" : name) + port
-        self.endpoint = "\(components.scheme ?? "http")://\(host)"
+        let connection = EndpointConnection(host: name, port: components.port, tls: tls)
+        self.endpoint = connection.endpoint
         self.tls = tls
         signer = SigV4Signer(accessKey: accessKey, secret: secret, region: region)
+        s3 = S3Client(.key(connection.address, signer), transport: connection)
     }
 
     /// The same credentials at another gateway.
@@ -48,44 +41,29 @@ struct SignedClient: Sendable {
             region: signer.region)
     }
 
-    /// - Parameter target: Percent-encoded path and perhaps `?query`.
+    /// - Parameters:
+    ///   - target: Percent-encoded path and perhaps `?query`.
+    ///   - receive: Takes the body of a successful response, piece by piece.
     /// - Throws: ``EndpointConnection/Unreachable``.
     func send(
-        _ method: String, _ target: String, body: [UInt8] = [], headers: [(String, String)] = []
+        _ method: String, _ target: String, body: [UInt8] = [],
+        receive: HTTPTransport.Receiver? = nil
     ) async throws -> Response {
-        try await EndpointConnection(endpoint: endpoint, tls: tls)
-            .execute(request(method, target, body: body, headers: headers))
-    }
-
-    /// Passes the body of a successful response to `receive`, piece by piece.
-    ///
-    /// - Returns: The status, and the body of an error.
-    func stream(
-        _ method: String, _ target: String, receive: (ByteBuffer) async throws -> Void
-    ) async throws -> Response {
-        try await EndpointConnection(endpoint: endpoint, tls: tls)
-            .stream(request(method, target, body: [], headers: []), receive: receive)
-    }
-
-    private func request(
-        _ method: String, _ target: String, body: [UInt8], headers: [(String, String)]
-    ) -> HTTPClientRequest {
-        var head = S3RequestHead(
-            method: method, target: target, headers: S3Headers([("host", host)] + headers))
-        let hash = Hex.encode(Digest.of(body, .sha256))
-        signer.sign(&head, payload: hash, now: SystemClocks().wall)
-        var request = HTTPClientRequest(url: endpoint + target)
-        request.method = .init(rawValue: method)
-        for (name, value) in head.headers { request.headers.add(name: name, value: value) }
-        if !body.isEmpty { request.body = .bytes(ByteBuffer(bytes: body)) }
-        return request
+        try await s3.response(
+            method, target, body: body, replyBytesMax: EndpointConnection.responseBytesMax,
+            receive: receive)
     }
 
     /// Sends and reads JSON; an S3 error ends the command with its words.
     func json<Answer: Decodable>(
         _ method: String, _ path: String, body: (any Encodable)? = nil, as type: Answer.Type
     ) async throws -> Answer {
-        let response = try await checked(method, path, body: body)
+        try decode(type, from: await checked(method, path, body: body), of: path)
+    }
+
+    func decode<Answer: Decodable>(_ type: Answer.Type, from response: Response, of path: String)
+        throws -> Answer
+    {
         do {
             return try JSONDecoder().decode(type, from: Data(response.body))
         } catch {
@@ -122,4 +100,8 @@ struct SignedClient: Sendable {
         guard let code = element("Code") else { return xml.prefix(500).printable }
         return "\(code): \(element("Message") ?? "")".printable
     }
+}
+
+extension CloudReply {
+    var text: String { String(decoding: body, as: UTF8.self) }
 }

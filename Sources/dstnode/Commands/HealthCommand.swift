@@ -2,6 +2,7 @@ import ArgumentParser
 import Core
 import Foundation
 import NodeConfiguration
+import S3Client
 
 /// `dstnode health`: asks nodes how they are, for container health checks and for scripts.
 struct HealthCommand: AsyncParsableCommand {
@@ -103,7 +104,7 @@ struct HealthCommand: AsyncParsableCommand {
         if let tls = node.tls {
             do {
                 let response = try await EndpointConnection(
-                    endpoint: "https://\(node.address)", tls: tls
+                    host: node.address.host, port: node.address.port, tls: tls
                 )
                 .get(path, within: limit)
                 let text = response.text.prefix(PlainGet.bytesMax).trimmed.printable

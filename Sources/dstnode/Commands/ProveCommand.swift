@@ -2,6 +2,7 @@ import ArgumentParser
 import Core
 import Foundation
 import NodeConfiguration
+import S3Client
 
 /// `dstnode prove`: stores an object through one gateway, reads it back through each, compares.
 struct ProveCommand: AsyncParsableCommand {

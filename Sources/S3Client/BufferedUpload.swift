@@ -1,7 +1,7 @@
 import NIOCore
 
 /// One object store's protocol for writing an object in parts. One call at a time.
-protocol PartWriter: Sendable {
+package protocol PartWriter: Sendable {
     func send(_ part: [UInt8]) async throws
     /// Sends the last part, which may be the only one, and makes the object visible.
     func finish(with part: [UInt8]) async throws
@@ -9,18 +9,22 @@ protocol PartWriter: Sendable {
 }
 
 /// Cuts a file into parts, holding one in memory.
-actor BufferedUpload: TargetUpload {
+package actor BufferedUpload {
+    /// The smallest part of a multipart upload. Larger files use larger parts.
+    private static let partBytesMin = 8 << 20
+    private static let partsMax = 10_000
+
     private let writer: any PartWriter
     private let partBytes: Int
     private var part: [UInt8] = []
 
-    init(_ writer: any PartWriter, fileBytes: Int) {
+    package init(_ writer: any PartWriter, fileBytes: Int) {
         self.writer = writer
-        partBytes = max(BackupLimits.partBytesMin, fileBytes / BackupLimits.partsMax + 1)
+        partBytes = max(Self.partBytesMin, fileBytes / Self.partsMax + 1)
     }
 
     /// All parts but the last have the same size, as some services require.
-    func append(_ bytes: ByteBuffer) async throws {
+    package func append(_ bytes: ByteBuffer) async throws {
         var bytes = bytes
         while bytes.readableBytes > 0 {
             if part.count == partBytes {
@@ -36,9 +40,9 @@ actor BufferedUpload: TargetUpload {
         }
     }
 
-    func finish() async throws { try await writer.finish(with: part) }
+    package func finish() async throws { try await writer.finish(with: part) }
 
-    func abort() async throws {
+    package func abort() async throws {
         part = []
         try await writer.abort()
     }

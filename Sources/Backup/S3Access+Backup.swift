@@ -1,16 +1,12 @@
 import Cloud
-import Core
 import S3Base
+import S3Client
 
-/// Where the requests of a target go, and the credentials that they carry.
-enum TargetAccess: Sendable {
-    /// Any S3 service, with the `BACKUP_S3_…` settings.
-    case key(CloudEndpoint, SigV4Signer)
-    case identity(StorageIdentity)
-
+/// Access to a target by the `BACKUP_S3_…` settings or the instance's identity.
+extension S3Access {
     static func s3(
         _ settings: S3TargetSettings, for location: BackupLocation
-    ) throws(BackupError) -> TargetAccess {
+    ) throws(BackupError) -> S3Access {
         if settings.usesInstanceRole {
             return try instance(.s3(region: settings.region), settings.instance)
         }
@@ -36,7 +32,7 @@ enum TargetAccess: Sendable {
 
     static func instance(
         _ service: StorageIdentity.Service, _ settings: InstanceIdentitySettings
-    ) throws(BackupError) -> TargetAccess {
+    ) throws(BackupError) -> S3Access {
         let endpoints: CloudEndpoints
         do {
             endpoints = try CloudEndpoints(environment: settings.endpoints)
@@ -46,32 +42,6 @@ enum TargetAccess: Sendable {
         let clients = CloudClients(
             shell: CloudShell(endpoints: endpoints), azureClientID: settings.azureClientID)
         return .identity(StorageIdentity(service, clients: clients))
-    }
-
-    func request(
-        _ method: String, _ target: String, headers: [(String, String)], body: [UInt8]
-    ) async throws(CloudError) -> CloudRequest {
-        switch self {
-        case .key(let endpoint, let signer):
-            var head = S3RequestHead(
-                method: method, target: target,
-                headers: S3Headers([("host", endpoint.authority)] + headers))
-            signer.sign(
-                &head, payload: Hex.encode(Digest.of(body, .sha256)), now: SystemClocks().wall)
-            return CloudRequest(
-                method, endpoint, target, headers: head.headers.filter { $0.name != "host" },
-                body: body)
-        case .identity(let identity):
-            return try await identity.request(
-                method, target, headers: headers, body: body, within: BackupLimits.identityTimeout)
-        }
-    }
-
-    /// - Returns: Whether the next request may carry other credentials.
-    func renewCredentials() -> Bool {
-        guard case .identity(let identity) = self else { return false }
-        identity.forgetCredentials()
-        return true
     }
 
     // MARK: For error messages

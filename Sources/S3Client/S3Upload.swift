@@ -3,13 +3,13 @@ import S3Base
 
 /// Writes one object by S3's multipart protocol.
 actor S3Upload: PartWriter {
-    private let client: TargetClient
+    private let client: S3Client
     private let path: String
     /// The path with the upload's ID, once the multipart upload exists.
     private var uploadPath: String?
     private var etags: [String] = []
 
-    init(client: TargetClient, path: String) {
+    init(client: S3Client, path: String) {
         self.client = client
         self.path = path
     }
@@ -17,7 +17,7 @@ actor S3Upload: PartWriter {
     func send(_ part: [UInt8]) async throws {
         let target = try await begin() + "&partNumber=\(etags.count + 1)"
         guard let etag = try await client.send("PUT", target, body: part).headers["etag"] else {
-            throw client.refusal("the response to UploadPart has no ETag")
+            throw client.failure(.unusable("the response to UploadPart has no ETag"))
         }
         etags.append(etag)
     }
@@ -37,8 +37,7 @@ actor S3Upload: PartWriter {
             document.close("Part")
         }
         document.close("CompleteMultipartUpload")
-        // A retry finds no upload if the first attempt completed it. The writer checks the sizes
-        // of all files before it writes the manifest.
+        // A retry finds no upload if the first attempt completed it.
         _ = try await client.send(
             "POST", uploadPath, headers: [("content-type", "application/xml")],
             body: document.bytes, tolerating: ["NoSuchUpload"])
@@ -54,7 +53,8 @@ actor S3Upload: PartWriter {
         if let uploadPath { return uploadPath }
         let reply = try await client.send("POST", path + "?uploads")
         guard let id = try client.document(of: reply).text(of: "UploadId") else {
-            throw client.refusal("the response to CreateMultipartUpload has no upload ID")
+            throw client.failure(
+                .unusable("the response to CreateMultipartUpload has no upload ID"))
         }
         let created = path + "?uploadId=\(PercentCoding.encoded(id))"
         uploadPath = created

@@ -1,0 +1,39 @@
+import Cloud
+import S3Client
+
+extension S3Client {
+    /// The client of a target. It throws ``BackupError``.
+    init(_ location: BackupLocation, _ access: S3Access) {
+        let name = "\(location)" + (access.configuredEndpoint.map { " at \($0)" } ?? "")
+        let retries = 0..<BackupLimits.requestAttemptsMax - 1
+        self.init(
+            access, transport: TimedTransport(limit: BackupLimits.requestTimeout, tls: nil),
+            retryPauses: retries.map { BackupLimits.retryPause * (1 << $0) },
+            failure: { Self.backupError($0, at: name, access) })
+    }
+
+    private static func backupError(_ error: S3ClientError, at name: String, _ access: S3Access)
+        -> BackupError
+    {
+        func refusal(_ reason: String) -> BackupError { .refused(location: name, reason: reason) }
+        switch error {
+        case .noCredentials(let cause):
+            return refusal("no instance credentials: \(cause); \(access.identityAdvice)")
+        case .unreachable(let cause):
+            let reason = if case .unreachable(_, let text) = cause { text } else { "\(cause)" }
+            return .unreachable(
+                location: name, reason: "\(reason); check \(access.endpointAdvice) and the network")
+        case .refused(let fault):
+            if fault.isFull { return .full(location: name) }
+            return refusal(
+                "\(fault.status) \(fault.code): \(fault.message)"
+                    + (access.advice(status: fault.status).map { " (\($0))" } ?? ""))
+        case .notXML:
+            return refusal(
+                "the response is not from an object store; check \(access.endpointAdvice)")
+        case .unusable(let reason): return refusal(reason)
+        }
+    }
+}
+
+extension BufferedUpload: TargetUpload {}
