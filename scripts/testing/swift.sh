@@ -3,7 +3,7 @@
 
 # These use sockets or wait for real time.
 SOCKETS='^(GatewayTests|WireTests|CoordinatorTests|ObjectStoreTests|CloudTests|StorageNodeTests)\.'
-SOCKETS+='|^DiscoveryTests\.DNS(Transport|Resolver)Tests'
+SOCKETS+='|^S3ClientTests\.|^DiscoveryTests\.DNS(Transport|Resolver)Tests'
 SOCKETS+='|^NodeTests\.(BenchRunner|NotifySocket|Departure|LaunchWatch|OwnWatchdog)Tests'
 # These share process-wide state: SQLite's random numbers, and the active mutation.
 SIMULATIONS='^SimulationTests\.|\.CrashMutationTests'
