@@ -303,7 +303,8 @@ let package = Package(
         tests("RaftLog", ["RaftLog", "Simulation"]),
         tests("ChunkStore", ["ChunkStore", "Simulation", grdb]),
         tests("Catalogue", ["Catalogue", "Simulation"]),
-        tests("Backup", ["Backup", "S3Client", "Cloud", "Core", nioCore]),
+        tests("Jobs", ["Jobs", "AdminAPI", "ClusterView", "Core", "Messages", "ObjectStore"]),
+        tests("Backup", ["Backup", "Jobs", "S3Client", "Cloud", "Core", nioCore]),
         tests("ClusterView", ["ClusterView"]),
         // What two test targets need: the catalogue as a dictionary.
         .target(

@@ -42,6 +42,12 @@ package protocol TargetUpload: Sendable {
 }
 
 extension BackupTarget {
+    /// Where an `s3://` target stores a file; `nil` for other targets.
+    package func s3Object(named name: String) -> (bucket: String, key: String)? {
+        guard case .s3 = location, let s3 = self as? S3Target else { return nil }
+        return (s3.bucket, s3.key(of: name))
+    }
+
     /// The IDs of all backups, complete or not, oldest first.
     package func backupIDs() async throws -> [BackupID] {
         try await list("").directories.compactMap(BackupID.init).sorted()

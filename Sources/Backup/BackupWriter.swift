@@ -3,7 +3,10 @@ import NIOCore
 
 /// Writes the events of one backup to a target. It needs no key, and writes the manifest only
 /// after it has compared the files with it.
-actor BackupWriter {
+package actor BackupWriter {
+    /// Receives the bytes written and the bytes in all, of one range.
+    package typealias Progress = @Sendable (RangeID, _ done: Int, _ total: Int) -> Void
+
     private struct OpenFile {
         let range: RangeID
         let upload: any TargetUpload
@@ -14,19 +17,19 @@ actor BackupWriter {
 
     private let target: any BackupTarget
     private let id: BackupID
-    private let progress: BackupJob.Progress
+    private let progress: Progress
     private var open: OpenFile?
     private var checksums: [UInt32: UInt32] = [:]
     private var hasBegun = false
     private var manifestBytes: [UInt8]?
 
-    init(target: any BackupTarget, id: BackupID, progress: @escaping BackupJob.Progress) {
+    package init(target: any BackupTarget, id: BackupID, progress: @escaping Progress) {
         self.target = target
         self.id = id
         self.progress = progress
     }
 
-    func accept(_ event: BackupEvent) async throws {
+    package func accept(_ event: BackupEvent) async throws {
         switch event {
         case .waiting: break
         case .failure(let reason): throw BackupError.source(reason)
@@ -50,7 +53,7 @@ actor BackupWriter {
         }
     }
 
-    func finish() async throws -> BackupManifest {
+    package func finish() async throws -> BackupManifest {
         guard let manifestBytes else {
             throw BackupError.source("the gateway ended the backup before it was complete")
         }
@@ -66,7 +69,7 @@ actor BackupWriter {
     }
 
     /// Removes all that was written.
-    func discard() async throws {
+    package func discard() async throws {
         guard hasBegun else { return }
         try await open?.upload.abort()
         try await target.removeBackup(id)

@@ -54,7 +54,7 @@ struct BackupScheduler: Sendable {
         let job = BackupJob(
             source: producer, target: target,
             leftovers: known.filter { $0.state == .failed }.compactMap { BackupID($0.id) },
-            progress: { _, _, _ in },
+            clocks: context.clocks,
             warn: { context.logger.warning("\($0)", metadata: ["error": "\($1)"]) })
         do {
             let manifest = try await job.run()

@@ -46,7 +46,7 @@ package final class BackupStarter: Sendable {
                 "backup": "\(producer.id)", "target": "\(target.location)",
             ]
             let job = BackupJob(
-                source: producer, target: target, progress: { _, _, _ in },
+                source: producer, target: target, clocks: context.clocks,
                 warn: { logger.warning("\($0)", metadata: ["error": "\($1)"]) })
             do {
                 let manifest = try await job.run()

@@ -8,17 +8,10 @@ import Synchronization
 /// The state of one salvage between the requests of its client. The salvage runs only while the
 /// client polls, and waits when a page of results has not been fetched.
 final class SalvageJob: SalvageObserver {
-    struct Stopped: Error, CustomStringConvertible {
-        let description: String
-    }
-
     private struct State {
-        var summary: SalvageSummary
-        var polledAt: MonotonicTime
         /// Results that the client has not confirmed, and how many came before them.
         var pending: [SalvagedObject] = []
         var confirmedCount = 0
-        var isReplaced = false
         var hasEnded = false
     }
 
@@ -29,10 +22,10 @@ final class SalvageJob: SalvageObserver {
     private static let pause = Duration.milliseconds(25)
 
     let id: String
-    private let timeline: UInt64
+    let control: JobControl<SalvageSummary>
     private let cluster: @Sendable () -> ClusterState
     private let clocks: any Clocks
-    private let state: Mutex<State>
+    private let state = Mutex(State())
 
     init(
         _ summary: SalvageSummary, clocks: any Clocks,
@@ -40,17 +33,23 @@ final class SalvageJob: SalvageObserver {
     ) {
         var random = Randomness.system
         id = CommandID.random(using: &random).hex
-        timeline = cluster().timeline
         self.cluster = cluster
         self.clocks = clocks
-        state = Mutex(State(summary: summary, polledAt: clocks.monotonic))
+        control = JobControl(
+            summary, lease: .client(termMilliseconds: Self.leaseMilliseconds), clocks: clocks,
+            obstacle: { [timeline = cluster().timeline] in
+                let now = cluster()
+                if now.timeline != timeline { return "the catalogue was restored" }
+                return now.hold.isSet ? nil : "the hold was released"
+            })
     }
 
-    var summary: SalvageSummary { state.withLock { $0.summary } }
-
-    func replace() { state.withLock { $0.isReplaced = true } }
-
-    func end(error: String?) { state.withLock { ($0.hasEnded, $0.summary.error) = (true, error) } }
+    func end(error: String?) {
+        state.withLock { state in
+            state.hasEnded = true
+            control.update { $0.error = error }
+        }
+    }
 
     /// Repeating a poll returns the same objects again.
     func page(after received: Int) async throws -> SalvagePage {
@@ -60,7 +59,8 @@ final class SalvageJob: SalvageObserver {
                 max(received, state.confirmedCount) - state.confirmedCount, state.pending.count)
             state.pending.removeFirst(count)
             state.confirmedCount += count
-            state.polledAt = now
+            control.renewLease()
+            if count > 0 { control.resume() }
         }
         while clocks.monotonic.milliseconds < now.milliseconds + Self.pollMilliseconds,
             state.withLock({ !$0.hasEnded && $0.pending.count < Self.pageObjectsMax })
@@ -69,62 +69,57 @@ final class SalvageJob: SalvageObserver {
         }
         return state.withLock { state in
             var page = SalvagePage(id: id, state: state.hasEnded ? .ended : .running)
-            (page.objects, page.summary) = (state.pending, state.summary)
+            (page.objects, page.summary) = (state.pending, control.progress)
             return page
         }
     }
 
     // MARK: SalvageObserver
 
-    func checkRunning() throws {
-        let (isReplaced, polledAt) = state.withLock { ($0.isReplaced, $0.polledAt) }
-        if isReplaced { throw Stopped(description: "another salvage was started") }
-        if clocks.monotonic.milliseconds >= polledAt.milliseconds + Self.leaseMilliseconds {
-            throw Stopped(description: "its client stopped polling")
-        }
-        let now = cluster()
-        if now.timeline != timeline { throw Stopped(description: "the catalogue was restored") }
-        if !now.hold.isSet { throw Stopped(description: "the hold was released") }
-    }
+    func checkRunning() throws { try control.checkRunning() }
 
     func report(_ result: SalvageResult) async throws {
-        while !offer(result) {
-            try checkRunning()
-            try await clocks.sleep(for: Self.pause)
-        }
+        while !offer(result) { try await control.checkpoint() }
+        try await control.checkpoint()
     }
 
     private func offer(_ result: SalvageResult) -> Bool {
         state.withLock { state in
-            guard state.pending.count < Self.pageObjectsMax else { return false }
+            guard state.pending.count < Self.pageObjectsMax else {
+                control.pause()
+                return false
+            }
             state.pending.append(SalvagedObject(result))
-            if result.completeness == .incomplete { state.summary.incomplete += 1 }
-            switch result.action {
-            case .copied, .wouldCopy:
-                state.summary.copied += 1
-                state.summary.copiedBytes += result.size
-            case .alreadyCopied: state.summary.alreadyCopied += 1
-            case .failed: state.summary.failed += 1
-            case .skipped: break
+            control.update { summary in
+                if result.completeness == .incomplete { summary.incomplete += 1 }
+                switch result.action {
+                case .copied, .wouldCopy:
+                    summary.copied += 1
+                    summary.copiedBytes += result.size
+                case .alreadyCopied: summary.alreadyCopied += 1
+                case .failed: summary.failed += 1
+                case .skipped: break
+                }
             }
             return true
         }
     }
 
     func note(_ event: SalvageEvent) {
-        state.withLock { state in
+        if case .copied(let bytes) = event { control.charge(bytes: bytes) }
+        control.update { summary in
             switch event {
             case .passBegan:
-                state.summary.passes += 1
-                state.summary.scannedChunks = 0
-            case .scanned(let count): state.summary.scannedChunks += count
-            case .copied(let bytes): state.summary.transferredBytes += bytes
-            case .leftOut: state.summary.leftOut += 1
+                summary.passes += 1
+                summary.scannedChunks = 0
+            case .scanned(let count): summary.scannedChunks += count
+            case .copied(let bytes): summary.transferredBytes += bytes
+            case .leftOut: summary.leftOut += 1
             case .unreadableChunk(let reason):
-                state.summary.unreadableChunks += 1
-                state.summary.unreadableReason = state.summary.unreadableReason ?? reason
+                summary.unreadableChunks += 1
+                summary.unreadableReason = summary.unreadableReason ?? reason
             case .nodeSkipped(let node, let reason):
-                state.summary.skippedNodes[cluster().nodes[node]?.label ?? "\(node)"] = reason
+                summary.skippedNodes[cluster().nodes[node]?.label ?? "\(node)"] = reason
             }
         }
     }

@@ -47,7 +47,7 @@ package final class SalvageService: Sendable {
             settings, objects: context.objects,
             door: SalvageOverWire(pool: context.pool, follower: follower), observer: job)
         current.withLock { current in
-            current?.job.replace()
+            current?.job.control.stop(because: "another salvage was started")
             // It outlives this request, and ends soon after its client stops polling.
             let task = Task { [earlier = current?.task, logger = context.logger] in
                 await earlier?.value
@@ -83,12 +83,12 @@ package final class SalvageService: Sendable {
 
     private static func run(_ salvage: Salvage, as job: SalvageJob, logger: Logger) async {
         do {
-            try await salvage.run()
+            try await job.control.run { try await salvage.run() }
             job.end(error: nil)
         } catch {
             job.end(error: Salvage.text(error))
         }
-        let summary = job.summary
+        let summary = job.control.progress
         logger.notice(
             "salvage ended",
             metadata: [

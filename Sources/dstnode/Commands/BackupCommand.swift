@@ -2,6 +2,7 @@ import AdminAPI
 import ArgumentParser
 import Backup
 import Core
+import Jobs
 import Foundation
 import NodeConfiguration
 import UnixSignals

@@ -1,24 +1,17 @@
+import Backup
 import Core
-
-/// The cluster's side of a backup that has begun: direct in a gateway, by the admin API in the CLI.
-package protocol BackupSource: Sendable {
-    var id: BackupID { get }
-    /// Whether the cluster itself stores this object.
-    func hasObject(bucket: String, key: String) async throws -> Bool
-    /// Pins the chunks and produces the backup. Stops at the first error of `emit`.
-    func stream(_ emit: @escaping @Sendable (BackupEvent) async throws -> Void) async throws
-    /// - Throws: ``BackupError/leaseEnded`` if the writer must stop.
-    func renewLease() async throws
-    func complete(bytes: Int) async throws
-    /// Releases the lease and the pin.
-    func fail(reason: String) async throws
-}
 
 /// Takes one backup from a source to a target, and cleans up both after a failure.
 package struct BackupJob: Sendable {
-    /// Receives the bytes written and the bytes in all, of one range.
-    package typealias Progress = @Sendable (RangeID, _ done: Int, _ total: Int) -> Void
+    /// Of the range that is being written.
+    typealias Progress = (range: RangeID, done: Int, total: Int)
 
+    /// For each step that ends a backup.
+    private static let cleanUpTimeout = Duration.seconds(15)
+    /// How often the writer of a backup renews its lease.
+    private static let leaseRenewal = Duration.seconds(10)
+
+    let control: JobControl<Progress>
     private let source: any BackupSource
     private let target: any BackupTarget
     private let leftovers: [BackupID]
@@ -30,20 +23,35 @@ package struct BackupJob: Sendable {
     ///   - warn: Receives failures that do not decide the outcome.
     package init(
         source: any BackupSource, target: any BackupTarget, leftovers: [BackupID] = [],
-        progress: @escaping Progress,
+        clocks: any Clocks = SystemClocks(),
+        progress: @escaping BackupWriter.Progress = { _, _, _ in },
         warn: @escaping @Sendable (String, any Error) -> Void
     ) {
         self.source = source
         self.target = target
         self.leftovers = leftovers
         self.warn = warn
-        writer = BackupWriter(target: target, id: source.id, progress: progress)
+        let lease = JobLease.catalogue(renewEvery: Self.leaseRenewal) {
+            do {
+                try await source.renewLease()
+            } catch {
+                if case .leaseEnded? = error as? BackupError { throw error }
+                try Task.checkCancellation()
+                warn("cannot renew the backup's lease", error)
+            }
+        }
+        control = JobControl(
+            (.system, 0, 0), lease: lease, clocks: clocks,
+            observer: { progress($0.range, $0.done, $0.total) })
+        writer = BackupWriter(target: target, id: source.id) { [control] range, done, total in
+            control.update { $0 = (range, done, total) }
+        }
     }
 
     package func run() async throws -> BackupManifest {
         let manifest: BackupManifest
         do {
-            manifest = try await writeWhileRenewing()
+            manifest = try await control.run { try await write() }
         } catch {
             let reason = Task.isCancelled ? "it was interrupted" : "\(error)"
             await cleanUp(reason: reason)
@@ -59,36 +67,15 @@ package struct BackupJob: Sendable {
         return manifest
     }
 
-    private func writeWhileRenewing() async throws -> BackupManifest {
-        try await withThrowingTaskGroup(of: BackupManifest.self) { group in
-            group.addTask {
-                try await renewLeaseUntilItEnds()
-                throw BackupError.leaseEnded
-            }
-            group.addTask {
-                await removeLeftovers()
-                try await probe()
-                try await source.stream { try await writer.accept($0) }
-                return try await writer.finish()
-            }
-            defer { group.cancelAll() }
-            guard let manifest = try await group.next() else { throw CancellationError() }
-            return manifest
+    private func write() async throws -> BackupManifest {
+        await removeLeftovers()
+        try await probe()
+        try await source.stream { event in
+            try await control.checkpoint()
+            try await writer.accept(event)
+            if case .data(let bytes) = event { control.charge(bytes: bytes.readableBytes) }
         }
-    }
-
-    private func renewLeaseUntilItEnds() async throws {
-        while true {
-            try await Task.sleep(for: BackupLimits.leaseRenewal)
-            do {
-                try await source.renewLease()
-            } catch BackupError.leaseEnded {
-                return
-            } catch {
-                try Task.checkCancellation()
-                warn("cannot renew the backup's lease", error)
-            }
-        }
+        return try await writer.finish()
     }
 
     /// Writes a small file, so that a bad target fails before any snapshot is taken. If the file
@@ -97,10 +84,9 @@ package struct BackupJob: Sendable {
         let name = ".dstorage-probe-\(source.id)"
         try await target.write(name, Array("dstorage tests this backup target\n".utf8))
         var isOwn = Result<Bool, any Error>.success(false)
-        if case .s3 = target.location, let s3 = target as? S3Target {
+        if let (bucket, key) = target.s3Object(named: name) {
             do {
-                isOwn = .success(
-                    try await source.hasObject(bucket: s3.bucket, key: s3.key(of: name)))
+                isOwn = .success(try await source.hasObject(bucket: bucket, key: key))
             } catch {
                 isOwn = .failure(error)
             }
@@ -130,7 +116,7 @@ package struct BackupJob: Sendable {
     {
         let work = Task { try await body() }
         let timer = Task {
-            try await Task.sleep(for: BackupLimits.cleanUpTimeout)
+            try await Task.sleep(for: Self.cleanUpTimeout)
             work.cancel()
         }
         defer { timer.cancel() }
