@@ -25,9 +25,4 @@ package enum BackupLimits {
     static let fileCallTimeout = Duration.seconds(30)
     /// The same after a cancellation: a healthy target finishes, so its files can be removed.
     static let cancelledFileCallTimeout = Duration.seconds(2)
-
-    /// For each step that ends a backup.
-    static let cleanUpTimeout = Duration.seconds(15)
-    /// How often the writer of a backup renews its lease.
-    static let leaseRenewal = Duration.seconds(10)
 }

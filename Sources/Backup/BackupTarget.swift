@@ -48,11 +48,6 @@ extension BackupTarget {
         return (s3.bucket, s3.key(of: name))
     }
 
-    /// The IDs of all backups, complete or not, oldest first.
-    package func backupIDs() async throws -> [BackupID] {
-        try await list("").directories.compactMap(BackupID.init).sorted()
-    }
-
     /// Removes the manifest first, so that an interrupted removal leaves no backup that looks
     /// complete. Files that no backup would contain stay.
     ///

@@ -26,15 +26,3 @@ package struct BufferSource: ByteSource {
         return buffer
     }
 }
-
-/// A body as an asynchronous sequence.
-package struct SequenceSource<Base: AsyncSequence>: ByteSource where Base.Element == ByteBuffer {
-    private var iterator: Base.AsyncIterator
-    package init(_ base: Base) { iterator = base.makeAsyncIterator() }
-    package mutating func next() async throws -> ByteBuffer? {
-        while let piece = try await iterator.next() {
-            if piece.readableBytes > 0 { return piece }
-        }
-        return nil
-    }
-}
