@@ -241,10 +241,9 @@ let package = Package(
             "Gateway",
             [
                 "CConsole", "Core", "Messages", "AdminAPI", "Placement", "S3", "S3Lifecycle",
-                "Provisioning",
-                "Wire", "ClusterView", "ObjectStore", "ClusterClient", "Access", "HTTPServer",
-                "Audit", "Jobs", "AdminServer", httpTypes, nioCore, nioHTTP1, logging, metrics,
-                lifecycle,
+                "Provisioning", "Wire", "ClusterView", "ObjectStore", "ClusterClient", "Access",
+                "HTTPServer", "Audit", "Jobs", "AdminServer", httpTypes, nioCore, nioHTTP1, logging,
+                metrics, lifecycle,
             ]),
         module(
             "Coordinator",
@@ -263,8 +262,7 @@ let package = Package(
             name: "Simulation",
             dependencies: [
                 "CCore", "CTasks", "Core", "Messages", "Raft", "RaftLog", "Catalogue", "ChunkStore",
-                "ClusterView", "Wire", "Coordinator", "StorageNode", "ObjectStore", "Gateway",
-                "ClusterClient",
+                "ClusterView", "Wire", "Coordinator", "StorageNode", "ObjectStore", "ClusterClient",
                 collections, grdb, logging, lifecycle, nioCore, protobuf,
             ],
             swiftSettings: settings + (isTested || isFuzzed ? [] : [uncheckedAccess])),
@@ -277,14 +275,11 @@ let package = Package(
             name: "dstnode",
             dependencies: [
                 "CAllocator", "CBuild", "CSQLite", "CTasks", "Core", "Messages", "Raft",
-                "Catalogue",
-                "ChunkStore", "Wire", "ClusterView", "Cloud", "Discovery",
-                "Gateway", "Coordinator", "StorageNode", "Simulation", "S3", "S3Base", "S3Client",
-                "NodeConfiguration",
-                "AdminAPI", "Backup", "Access", "HTTPServer", "Audit", "Jobs", "AdminServer",
-                argumentParser,
-                asyncHTTPClient, histogram, lifecycle, unixSignals, logging, metrics,
-                coreMetrics, nioCore, nioPosix, nioHTTP1, nioSSL,
+                "Catalogue", "ChunkStore", "Wire", "ClusterView", "Cloud", "Discovery", "Gateway",
+                "Coordinator", "StorageNode", "Simulation", "S3", "S3Base", "S3Client",
+                "NodeConfiguration", "AdminAPI", "Backup", "HTTPServer", "Audit", "Jobs",
+                "AdminServer", argumentParser, asyncHTTPClient, histogram, lifecycle, unixSignals,
+                logging, metrics, coreMetrics, nioCore, nioPosix, nioHTTP1, nioSSL,
             ] + pinnedOnly,
             swiftSettings: settings
                 + (isTested ? [] : [.unsafeFlags(standalone, isStandalone)]),
@@ -315,9 +310,8 @@ let package = Package(
             "Gateway",
             [
                 "Gateway", "AdminAPI", "ClusterView", "ObjectStore", "ObjectStoreModel",
-                "ClusterClient", "Access", "HTTPServer", "Audit", "Jobs", "AdminServer",
-                "Backup", "Messages", "S3", "Wire", "Core",
-                nioEmbedded,
+                "ClusterClient", "Access", "HTTPServer", "Audit", "Jobs", "AdminServer", "Backup",
+                "Messages", "S3", "Wire", "Core", nioEmbedded,
             ]),
         tests(
             "Coordinator", ["Coordinator", "ClusterView", "S3Lifecycle", "Wire", nioPosix, logging]),
@@ -346,9 +340,8 @@ let package = Package(
 // other, as a source belongs to one target.
 let fuzzed: [Target.Dependency] = [
     "Core", "Messages", "Raft", "S3", "S3Lifecycle", "Wire", "Cloud", "Discovery", "RaftLog",
-    "ChunkStore",
-    "Catalogue", "Coordinator", "ObjectStore", "NodeConfiguration", nioCore, nioEmbedded, nioTLS,
-    protobuf, logging,
+    "ChunkStore", "Catalogue", "Coordinator", "ObjectStore", "NodeConfiguration", nioCore,
+    nioEmbedded, nioTLS, protobuf, logging,
 ]
 
 if isFuzzed {
@@ -372,9 +365,9 @@ if isFuzzed {
 // Simulations spend little time in these, so optimizing them for tests costs more than it saves.
 if isTested {
     let unoptimized: Set<String> = [
-        "Access", "AdminServer", "Audit", "ClusterClient", "HTTPServer", "Jobs",
-        "AdminAPI", "Backup", "Cloud", "Discovery", "Gateway", "NodeConfiguration",
-        "ObjectStoreModel", "Provisioning", "S3", "S3Base", "S3Client", "S3Lifecycle", "dstnode",
+        "Access", "AdminServer", "Audit", "ClusterClient", "HTTPServer", "Jobs", "AdminAPI",
+        "Backup", "Cloud", "Discovery", "Gateway", "NodeConfiguration", "ObjectStoreModel",
+        "Provisioning", "S3", "S3Base", "S3Client", "S3Lifecycle", "dstnode",
     ]
     for target in package.targets where unoptimized.contains(target.name) {
         target.swiftSettings?.append(.unsafeFlags(["-Onone"]))
