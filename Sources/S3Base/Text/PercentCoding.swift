@@ -1,6 +1,6 @@
 /// Percent-encoding (RFC 3986 section 2.1) in the dialect of AWS signatures: everything but
 /// `A-Z a-z 0-9 - . _ ~` is encoded, with upper-case digits.
-package enum PercentCoding {
+@usableFromInline package enum PercentCoding {
     private static let digits = Array("0123456789ABCDEF".utf8)
 
     package static func isUnreserved(_ byte: UInt8) -> Bool {
@@ -13,6 +13,7 @@ package enum PercentCoding {
         }
     }
 
+    @usableFromInline
     package static func append(_ byte: UInt8, to output: inout [UInt8], keepsSlash: Bool) {
         if isUnreserved(byte) || keepsSlash && byte == UInt8(ascii: "/") {
             output.append(byte)
@@ -23,6 +24,7 @@ package enum PercentCoding {
         }
     }
 
+    @inlinable
     package static func encode(_ bytes: some Sequence<UInt8>, keepsSlash: Bool = false) -> [UInt8] {
         var output: [UInt8] = []
         output.reserveCapacity(bytes.underestimatedCount * 2)
@@ -36,6 +38,7 @@ package enum PercentCoding {
 
     /// - Parameter plusIsSpace: True in queries.
     /// - Returns: `nil` for a `%` that is not followed by two hex digits.
+    @inlinable
     package static func decode(_ bytes: some Sequence<UInt8>, plusIsSpace: Bool = false)
         -> [UInt8]?
     {
@@ -55,7 +58,7 @@ package enum PercentCoding {
         return output
     }
 
-    private static func value(of digit: UInt8) -> UInt8? {
+    @inlinable static func value(of digit: UInt8) -> UInt8? {
         switch digit {
         case UInt8(ascii: "0")...UInt8(ascii: "9"): digit - UInt8(ascii: "0")
         case UInt8(ascii: "a")...UInt8(ascii: "f"): digit - UInt8(ascii: "a") + 10
