@@ -362,6 +362,14 @@ if isFuzzed {
             exclude: ["README.md", "CFuzzer", "Program"], swiftSettings: testSettings))
 }
 
+// S3 re-exports S3Base, but SwiftPM rebuilds a target only when a direct dependency changes.
+for target in package.targets {
+    let names = target.dependencies.compactMap { dependency -> String? in
+        if case .byNameItem(let name, _) = dependency { name } else { nil }
+    }
+    if names.contains("S3"), !names.contains("S3Base") { target.dependencies.append("S3Base") }
+}
+
 // Simulations spend little time in these, so optimizing them for tests costs more than it saves.
 if isTested {
     let unoptimized: Set<String> = [
