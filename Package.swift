@@ -166,6 +166,7 @@ let package = Package(
         .target(name: "CSQLite", linkerSettings: [.linkedLibrary("sqlite3")]),
         .systemLibrary(
             name: "CLibCrypto", pkgConfig: "libcrypto", providers: [.apt(["libssl-dev"])]),
+        .systemLibrary(name: "CISAL", pkgConfig: "libisal", providers: [.apt(["libisal-dev"])]),
         module("Core", ["CCore", "CLibCrypto"]),
 
         // 1: pure rules, and the doors to the network.
@@ -175,6 +176,7 @@ let package = Package(
         module("AdminAPI", []),
         module("Raft", ["Core", collections]),
         module("Placement", ["Core"]),
+        module("ErasureCoding", ["Core", "CISAL", nioCore]),
         module("S3Base", ["Core"]),
         module("S3Lifecycle", ["Core", "S3Base"]),
         module("S3", ["Core", "S3Base", crypto]),
@@ -200,7 +202,7 @@ let package = Package(
         module(
             "ClusterView",
             ["Core", "Messages", "Placement", "Wire", nioCore, logging, protobuf]),
-        module("ObjectStore", ["Core", "Messages", "Placement", "S3", nioCore]),
+        module("ObjectStore", ["Core", "Messages", "Placement", "ErasureCoding", "S3", nioCore]),
 
         // 4: the parts of a gateway. Each may use those before it.
         module(
@@ -255,7 +257,8 @@ let package = Package(
         module(
             "StorageNode",
             [
-                "Core", "Messages", "Placement", "ClusterView", "Wire", "ChunkStore", lifecycle,
+                "Core", "Messages", "Placement", "ErasureCoding", "ClusterView", "Wire",
+                "ChunkStore", lifecycle,
                 logging, metrics, nioCore, nioPosix,
             ]),
         .target(
@@ -288,6 +291,7 @@ let package = Package(
         tests("Core", ["Core"]),
         tests("Raft", ["Raft", "Simulation"]),
         tests("Placement", ["Placement"]),
+        tests("ErasureCoding", ["ErasureCoding", "Core", nioCore]),
         tests("S3", ["S3", "S3Lifecycle", crypto]),
         tests(
             "Wire",

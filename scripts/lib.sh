@@ -105,7 +105,7 @@ install_build_packages() {
     command -v swift >/dev/null ||
         die "no swift on the PATH: install the Swift 6.3 toolchain (https://swift.org/install)"
     install_packages ca-certificates git pkg-config libsqlite3-dev libssl-dev libxxhash-dev libyaml-dev \
-        zlib1g-dev
+        libisal-dev zlib1g-dev
 }
 
 # boto3, in an environment of its own unless the machine has it; what runs it in PYTHON.

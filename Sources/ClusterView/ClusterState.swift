@@ -23,6 +23,10 @@ package struct ClusterState: PartitionMap, Sendable {
         package let joinedMilliseconds: Int64
         /// Of a coordinator: since when all nodes have supported the next feature version, or 0.
         package let upgradeReadyMilliseconds: Int64
+        /// Nodes with the same value fail together. Empty: a machine of its own.
+        package let machine: String
+        /// Its entry of DATA_PATHS, if any.
+        package let disk: String
 
         /// Not drained, not given up, not removed.
         package var isMember: Bool { membership == .member }
@@ -80,8 +84,10 @@ package struct ClusterState: PartitionMap, Sendable {
     package private(set) var partitions = [PartitionPlace](
         repeating: PartitionPlace(), count: PartitionID.count)
     /// By partition: the map's epoch when its last change was heard of.
-    private var partitionEpochs = [Epoch](
-        repeating: Epoch(rawValue: 0), count: PartitionID.count)
+    private var partitionEpochs: [PartitionID: Epoch] = [:]
+    package private(set) var codedPartitions: [ErasureProfile: [PartitionPlace]] = [:]
+    /// For large chunks, unless their bucket has its own; `nil`: copies.
+    package private(set) var erasureProfile: ErasureProfile?
     package private(set) var bucketsByName: [String: ProtoBucket] = [:]
     package private(set) var accessKeys: [String: ProtoAccessKey] = [:]
     /// By name, without the built-in user.
@@ -96,15 +102,10 @@ package struct ClusterState: PartitionMap, Sendable {
 
     package init() {}
 
-    /// For work on a whole partition. For one chunk, use `place(of:)`.
-    package subscript(partition: PartitionID) -> PartitionPlace {
-        partitions[Int(partition.rawValue)]
-    }
-
     /// Greater after every change of the partition, also where several lead back to the same nodes;
     /// not less than the epoch of the change itself.
     package func epoch(of partition: PartitionID) -> Epoch {
-        partitionEpochs[Int(partition.rawValue)]
+        partitionEpochs[partition] ?? Epoch(rawValue: 0)
     }
 
     /// The range that a key belongs to: the last one that starts at or before it.
@@ -123,7 +124,7 @@ package struct ClusterState: PartitionMap, Sendable {
 
     /// Partitions of which the node holds a copy, or will. Goes through all of them.
     package func partitionCount(of node: NodeID) -> Int {
-        partitions.count {
+        allPlaces.count {
             $0.nodes.contains(node) && ($0.next.isEmpty || !Mutation.isOn(.drainIgnoresMoves))
                 || $0.next.contains(node)
         }
@@ -132,7 +133,7 @@ package struct ClusterState: PartitionMap, Sendable {
     /// ``partitionCount(of:)`` of every node that has any, in one pass.
     package var partitionCounts: [NodeID: Int] {
         var counts: [NodeID: Int] = [:]
-        for partition in partitions {
+        for partition in allPlaces {
             for node in Set(partition.nodes + partition.next) { counts[node, default: 0] += 1 }
         }
         return counts
@@ -155,12 +156,8 @@ package struct ClusterState: PartitionMap, Sendable {
             guard let node = Node(node) else { return false }
             nodes[node.id] = node
         }
-        for partition in changes.partitions {
-            guard partition.partition < PartitionID.count else { return false }
-            partitions[Int(partition.partition)] = PartitionPlace(
-                nodes: partition.nodes.compactMap { NodeID(bytes: $0) },
-                next: partition.next.compactMap { NodeID(bytes: $0) })
-            partitionEpochs[Int(partition.partition)] = Epoch(rawValue: changes.epoch)
+        guard setPlaces(changes.partitions, at: Epoch(rawValue: changes.epoch)) else {
+            return false
         }
         for id in changes.deletedBuckets {
             if let name = bucketNames.removeValue(forKey: BucketID(rawValue: id)) {
@@ -181,6 +178,7 @@ package struct ClusterState: PartitionMap, Sendable {
             targetReplicationFactor = max(
                 replicationFactor, Int(changes.settings.targetReplicationFactor))
             replicationEpoch = Epoch(rawValue: changes.settings.replicationEpoch)
+            erasureProfile = ErasureProfile(code: changes.settings.erasureProfile)
             repairDelayMilliseconds = changes.settings.repairDelayMs
             configuredRepairDelayMilliseconds = changes.settings.lastConfiguredRepairDelayMs
             wasRepairDelayChanged = changes.settings.configuredRepairDelayMs != 0
@@ -217,6 +215,31 @@ package struct ClusterState: PartitionMap, Sendable {
         var copy = self
         copy.liveness = Mutation.isOn(.fullStateForgetsHealth) ? [:] : liveness
         return copy
+    }
+
+    /// - Returns: `false` for a partition that does not exist.
+    private mutating func setPlaces(_ list: [ProtoPartitionNodes], at epoch: Epoch) -> Bool {
+        for entry in list {
+            guard let id = PartitionID(rawValue: UInt16(clamping: entry.partition)) else {
+                return false
+            }
+            let place = PartitionPlace(
+                nodes: entry.nodes.compactMap { NodeID(bytes: $0) },
+                next: entry.next.compactMap { NodeID(bytes: $0) }, profile: id.profile)
+            partitionEpochs[id] = epoch
+            guard let profile = id.profile else {
+                partitions[id.number] = place
+                continue
+            }
+            if codedPartitions[profile] == nil {
+                codedPartitions[profile] = Array(
+                    repeating: PartitionPlace(profile: profile),
+                    count: PartitionID.count(of: profile))
+            }
+            codedPartitions[profile]?[id.number] = place
+        }
+        codedPartitions = codedPartitions.filter { !$0.value.allSatisfy(\.nodes.isEmpty) }
+        return true
     }
 
     private mutating func setRanges(_ list: [ProtoRangeBounds]) {
@@ -263,7 +286,8 @@ extension ClusterState.Node {
             membership: message.membership, version: message.version,
             rules: max(role == .coordinator ? 1 : FeatureVersion.firstRelease, Int(message.rules)),
             wasDraining: message.wasDraining, joinedMilliseconds: message.joinedMs,
-            upgradeReadyMilliseconds: message.upgradeReadyMs)
+            upgradeReadyMilliseconds: message.upgradeReadyMs, machine: message.machine,
+            disk: message.disk)
     }
 }
 

@@ -14,6 +14,7 @@ extension ProtoChunkStatus {
             case .stopping: "not accepting requests"
             case .invalid: "invalid request"
             case .diskFailed: "disk failed"
+            case .otherSlot: "another fragment is stored"
             case .unknown, .UNRECOGNIZED: "unknown status \(rawValue)"
             }
         return detail.isEmpty ? text : "\(text): \(detail)"

@@ -1,5 +1,3 @@
-import CCore
-
 /// The names of things. A type per meaning, so that the compiler catches a swapped argument.
 ///
 /// All 128-bit identifiers are sixteen bytes, compared and ordered as bytes (big-endian).
@@ -130,7 +128,7 @@ package struct UploadID: Identifier128 {
 /// One chunk. Never reused.
 ///
 /// ```
-/// | partition 12 | zeros 4 | born 32 | random 80 |
+/// | partition 12 | profile 4 | born 32 | random 80 |
 /// ```
 ///
 /// `born` is what makes it safe to sweep chunks that nothing names: see decision 7.
@@ -149,37 +147,18 @@ package struct ChunkID: Identifier128 {
     ) {
         let bits: UInt64 = random.next()
         let born = UInt32(clamping: time.milliseconds / 1000)
-        self.high = UInt64(partition.rawValue) << 52 | UInt64(born) << 16 | bits >> 48
+        self.high = UInt64(partition.idPrefix) << 48 | UInt64(born) << 16 | bits >> 48
         self.low = random.next()
     }
 
-    package var partition: PartitionID { PartitionID(rawValue: UInt16(high >> 52))! }
+    package var partition: PartitionID { PartitionID(idPrefix: UInt16(high >> 48)) }
+
+    /// `nil` for a chunk that is stored as copies. All fragments of a chunk have the chunk's id.
+    package var profile: ErasureProfile? { partition.profile }
 
     /// Seconds since 1970 when its first writer drew the id, by that writer's clock. Within a
     /// partition, ids are in the order of it.
     package var born: UInt32 { UInt32(truncatingIfNeeded: high >> 16) }
-}
-
-/// One of the 4,096 parts that the chunk space is cut into: the unit of placement.
-package struct PartitionID: Hashable, Sendable, Comparable, CustomStringConvertible {
-    /// 4,096; simulated nodes have fewer, or most of a world's time went into those that hold
-    /// nothing.
-    package static var count: Int { Int(dst_partitions()) }
-    package let rawValue: UInt16
-
-    /// - Returns: `nil` for ``count`` and above.
-    package init?(rawValue: UInt16) {
-        guard rawValue < Self.count else { return nil }
-        self.rawValue = rawValue
-    }
-
-    package static var all: some Sequence<PartitionID> {
-        (0..<UInt16(count)).lazy.map { PartitionID(rawValue: $0)! }
-    }
-
-    package var description: String { "p\(rawValue)" }
-
-    package static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
 }
 
 /// One bucket: random, so that buckets spread over the ranges; never reused after a delete.

@@ -37,7 +37,7 @@ package protocol ClusterDoor: Sendable {
     func bucket(named name: String) -> BucketInfo?
 }
 
-/// One state of the cluster map and of the nodes' health. Copying costs three references.
+/// One state of the cluster map and of the nodes' health. Copying costs a few references.
 package struct ClusterSnapshot: PartitionMap, Sendable {
     package struct Health: Hashable, Sendable {
         package enum State: Int, Sendable, Comparable {
@@ -69,6 +69,11 @@ package struct ClusterSnapshot: PartitionMap, Sendable {
     package var replicationFactor: Int
     /// ``PartitionID/count`` of them, by number; none before the map exists.
     package var partitions: [PartitionPlace]
+    package var codedPartitions: [ErasureProfile: [PartitionPlace]] = [:]
+    /// For large chunks; `nil`: copies.
+    package var erasureProfile: ErasureProfile?
+    /// The buckets that override it.
+    package var bucketProfiles: [BucketID: ErasureProfile?] = [:]
     package var health: [NodeID: Health]
     /// The catalogue went on from an older state, and so did the map: partitions may have moved
     /// since, to nodes that it does not name for them.
@@ -90,6 +95,11 @@ package struct ClusterSnapshot: PartitionMap, Sendable {
         self.replicationFactor = replicationFactor
         self.partitions = partitions
         self.health = health
+    }
+
+    /// How the bucket's large chunks should be stored; `nil`: as copies.
+    package func erasureProfile(of bucket: BucketID) -> ErasureProfile? {
+        bucketProfiles[bucket] ?? erasureProfile
     }
 }
 

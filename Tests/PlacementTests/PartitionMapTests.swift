@@ -3,7 +3,10 @@ import Placement
 import Testing
 
 struct PartitionMapTests {
-    private struct Map: PartitionMap { let partitions: [PartitionPlace] }
+    private struct Map: PartitionMap {
+        let partitions: [PartitionPlace]
+        var codedPartitions: [ErasureProfile: [PartitionPlace]] = [:]
+    }
 
     private func ids(_ numbers: UInt64...) -> [NodeID] { numbers.map { NodeID(high: 0, low: $0) } }
 

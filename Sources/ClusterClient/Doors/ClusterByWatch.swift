@@ -59,6 +59,12 @@ package final class ClusterByWatch: CatalogueLoadDoor {
         if isNews || old.snapshot.partitions.isEmpty {
             let hasMap = cluster.partitions.contains { !$0.nodes.isEmpty }
             new.snapshot.partitions = hasMap ? cluster.partitions : []
+            new.snapshot.codedPartitions = cluster.codedPartitions
+            new.snapshot.erasureProfile = cluster.erasureProfile
+            new.snapshot.bucketProfiles = Dictionary(
+                cluster.bucketsByName.values.lazy.filter(\.hasErasureProfile).map {
+                    (BucketID(rawValue: $0.id), cluster.erasureProfile(of: $0))
+                }, uniquingKeysWith: { first, _ in first })
             new.partitionsRevision = cluster.revision
             new.buckets = cluster.bucketsByName
         }

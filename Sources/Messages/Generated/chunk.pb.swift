@@ -51,6 +51,9 @@ package nonisolated enum ProtoChunkStatus: SwiftProtobuf.Enum, Swift.CaseIterabl
   /// breaks a limit or the length announced
   case invalid // = 8
   case diskFailed // = 9
+
+  /// the node has another fragment of this chunk
+  case otherSlot // = 10
   case UNRECOGNIZED(Int)
 
   package init() {
@@ -69,6 +72,7 @@ package nonisolated enum ProtoChunkStatus: SwiftProtobuf.Enum, Swift.CaseIterabl
     case 7: self = .stopping
     case 8: self = .invalid
     case 9: self = .diskFailed
+    case 10: self = .otherSlot
     default: self = .UNRECOGNIZED(rawValue)
     }
   }
@@ -85,6 +89,7 @@ package nonisolated enum ProtoChunkStatus: SwiftProtobuf.Enum, Swift.CaseIterabl
     case .stopping: return 7
     case .invalid: return 8
     case .diskFailed: return 9
+    case .otherSlot: return 10
     case .UNRECOGNIZED(let i): return i
     }
   }
@@ -101,6 +106,7 @@ package nonisolated enum ProtoChunkStatus: SwiftProtobuf.Enum, Swift.CaseIterabl
     .stopping,
     .invalid,
     .diskFailed,
+    .otherSlot,
   ]
 
 }
@@ -143,6 +149,23 @@ package nonisolated enum ProtoChunkPresence: SwiftProtobuf.Enum, Swift.CaseItera
 
 }
 
+/// Of a chunk whose id names an erasure profile. Sizes, blocks and checksums in the same message are
+/// then the fragment's. Since feature version 4.
+package nonisolated struct ProtoFragmentInfo: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var slot: UInt32 = 0
+
+  /// encrypted bytes of the whole chunk
+  package var chunkBytes: UInt32 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
 /// chunk.write: followed by `bytes` raw bytes on the stream, in sealed blocks. Acknowledged when on
 /// stable storage. Writing the same chunk again with the same bytes is acknowledged.
 package nonisolated struct ProtoWriteChunkRequest: Sendable {
@@ -164,9 +187,20 @@ package nonisolated struct ProtoWriteChunkRequest: Sendable {
   /// Four more bytes follow the chunk: its CRC-32C, big-endian. Only since feature version 3.
   package var isChecksummed: Bool = false
 
+  package var fragment: ProtoFragmentInfo {
+    get {_fragment ?? ProtoFragmentInfo()}
+    set {_fragment = newValue}
+  }
+  /// Returns true if `fragment` has been explicitly set.
+  package var hasFragment: Bool {self._fragment != nil}
+  /// Clears the value of `fragment`. Subsequent reads from it will return its default value.
+  package mutating func clearFragment() {self._fragment = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
+
+  fileprivate var _fragment: ProtoFragmentInfo? = nil
 }
 
 package nonisolated struct ProtoWriteChunkReply: Sendable {
@@ -201,9 +235,21 @@ package nonisolated struct ProtoReadChunkRequest: Sendable {
   /// from a storage node: it knows of no other source
   package var isLastCopy: Bool = false
 
+  /// OTHER_SLOT, and no bytes, if the node has another; absent: any
+  package var slot: UInt32 {
+    get {_slot ?? 0}
+    set {_slot = newValue}
+  }
+  /// Returns true if `slot` has been explicitly set.
+  package var hasSlot: Bool {self._slot != nil}
+  /// Clears the value of `slot`. Subsequent reads from it will return its default value.
+  package mutating func clearSlot() {self._slot = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
+
+  fileprivate var _slot: UInt32? = nil
 }
 
 package nonisolated struct ProtoReadChunkReply: Sendable {
@@ -224,9 +270,21 @@ package nonisolated struct ProtoReadChunkReply: Sendable {
   /// to a storage node: how long the repair budget delays the last byte
   package var throttleMs: UInt64 = 0
 
+  /// with DONE and OTHER_SLOT
+  package var fragment: ProtoFragmentInfo {
+    get {_fragment ?? ProtoFragmentInfo()}
+    set {_fragment = newValue}
+  }
+  /// Returns true if `fragment` has been explicitly set.
+  package var hasFragment: Bool {self._fragment != nil}
+  /// Clears the value of `fragment`. Subsequent reads from it will return its default value.
+  package mutating func clearFragment() {self._fragment = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
+
+  fileprivate var _fragment: ProtoFragmentInfo? = nil
 }
 
 /// chunk.delete: tombstones, also for chunks that are not there.
@@ -410,6 +468,9 @@ package nonisolated struct ProtoProbeChunksReply: Sendable {
   /// the node's clock, if the request names no chunk
   package var timeMs: Int64 = 0
 
+  /// In the same order, if any chunk is erasure-coded: the slot of a fragment that is present, or 0.
+  package var slots: [UInt32] = []
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -473,16 +534,51 @@ package nonisolated struct ProtoChunkOwnersReply: Sendable {
 fileprivate nonisolated let _protobuf_package = "dst.v1"
 
 nonisolated extension ProtoChunkStatus: SwiftProtobuf._ProtoNameProviding {
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0CHUNK_STATUS_UNKNOWN\0\u{1}CHUNK_STATUS_DONE\0\u{1}CHUNK_STATUS_NOT_FOUND\0\u{1}CHUNK_STATUS_CORRUPT\0\u{1}CHUNK_STATUS_FULL\0\u{1}CHUNK_STATUS_STALE_EPOCH\0\u{1}CHUNK_STATUS_DELETED\0\u{1}CHUNK_STATUS_STOPPING\0\u{1}CHUNK_STATUS_INVALID\0\u{1}CHUNK_STATUS_DISK_FAILED\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0CHUNK_STATUS_UNKNOWN\0\u{1}CHUNK_STATUS_DONE\0\u{1}CHUNK_STATUS_NOT_FOUND\0\u{1}CHUNK_STATUS_CORRUPT\0\u{1}CHUNK_STATUS_FULL\0\u{1}CHUNK_STATUS_STALE_EPOCH\0\u{1}CHUNK_STATUS_DELETED\0\u{1}CHUNK_STATUS_STOPPING\0\u{1}CHUNK_STATUS_INVALID\0\u{1}CHUNK_STATUS_DISK_FAILED\0\u{1}CHUNK_STATUS_OTHER_SLOT\0")
 }
 
 nonisolated extension ProtoChunkPresence: SwiftProtobuf._ProtoNameProviding {
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0CHUNK_PRESENCE_ABSENT\0\u{1}CHUNK_PRESENCE_PRESENT\0\u{1}CHUNK_PRESENCE_TOMBSTONE\0")
 }
 
+nonisolated extension ProtoFragmentInfo: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".FragmentInfo"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}slot\0\u{3}chunk_bytes\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt32Field(value: &self.slot) }()
+      case 2: try { try decoder.decodeSingularUInt32Field(value: &self.chunkBytes) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.slot != 0 {
+      try visitor.visitSingularUInt32Field(value: self.slot, fieldNumber: 1)
+    }
+    if self.chunkBytes != 0 {
+      try visitor.visitSingularUInt32Field(value: self.chunkBytes, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoFragmentInfo, rhs: ProtoFragmentInfo) -> Bool {
+    if lhs.slot != rhs.slot {return false}
+    if lhs.chunkBytes != rhs.chunkBytes {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
 nonisolated extension ProtoWriteChunkRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".WriteChunkRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}chunk\0\u{1}bytes\0\u{1}owner\0\u{1}epoch\0\u{3}is_checksummed\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}chunk\0\u{1}bytes\0\u{1}owner\0\u{1}epoch\0\u{3}is_checksummed\0\u{1}fragment\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -495,12 +591,17 @@ nonisolated extension ProtoWriteChunkRequest: SwiftProtobuf.Message, SwiftProtob
       case 3: try { try decoder.decodeSingularBytesField(value: &self.owner) }()
       case 4: try { try decoder.decodeSingularUInt64Field(value: &self.epoch) }()
       case 5: try { try decoder.decodeSingularBoolField(value: &self.isChecksummed) }()
+      case 6: try { try decoder.decodeSingularMessageField(value: &self._fragment) }()
       default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
     if !self.chunk.isEmpty {
       try visitor.visitSingularBytesField(value: self.chunk, fieldNumber: 1)
     }
@@ -516,6 +617,9 @@ nonisolated extension ProtoWriteChunkRequest: SwiftProtobuf.Message, SwiftProtob
     if self.isChecksummed != false {
       try visitor.visitSingularBoolField(value: self.isChecksummed, fieldNumber: 5)
     }
+    try { if let v = self._fragment {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -525,6 +629,7 @@ nonisolated extension ProtoWriteChunkRequest: SwiftProtobuf.Message, SwiftProtob
     if lhs.owner != rhs.owner {return false}
     if lhs.epoch != rhs.epoch {return false}
     if lhs.isChecksummed != rhs.isChecksummed {return false}
+    if lhs._fragment != rhs._fragment {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -572,7 +677,7 @@ nonisolated extension ProtoWriteChunkReply: SwiftProtobuf.Message, SwiftProtobuf
 
 nonisolated extension ProtoReadChunkRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ReadChunkRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}chunk\0\u{3}first_block\0\u{3}block_count\0\u{3}is_last_copy\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}chunk\0\u{3}first_block\0\u{3}block_count\0\u{3}is_last_copy\0\u{1}slot\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -584,12 +689,17 @@ nonisolated extension ProtoReadChunkRequest: SwiftProtobuf.Message, SwiftProtobu
       case 2: try { try decoder.decodeSingularUInt32Field(value: &self.firstBlock) }()
       case 3: try { try decoder.decodeSingularUInt32Field(value: &self.blockCount) }()
       case 4: try { try decoder.decodeSingularBoolField(value: &self.isLastCopy) }()
+      case 5: try { try decoder.decodeSingularUInt32Field(value: &self._slot) }()
       default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
     if !self.chunk.isEmpty {
       try visitor.visitSingularBytesField(value: self.chunk, fieldNumber: 1)
     }
@@ -602,6 +712,9 @@ nonisolated extension ProtoReadChunkRequest: SwiftProtobuf.Message, SwiftProtobu
     if self.isLastCopy != false {
       try visitor.visitSingularBoolField(value: self.isLastCopy, fieldNumber: 4)
     }
+    try { if let v = self._slot {
+      try visitor.visitSingularUInt32Field(value: v, fieldNumber: 5)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -610,6 +723,7 @@ nonisolated extension ProtoReadChunkRequest: SwiftProtobuf.Message, SwiftProtobu
     if lhs.firstBlock != rhs.firstBlock {return false}
     if lhs.blockCount != rhs.blockCount {return false}
     if lhs.isLastCopy != rhs.isLastCopy {return false}
+    if lhs._slot != rhs._slot {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -617,7 +731,7 @@ nonisolated extension ProtoReadChunkRequest: SwiftProtobuf.Message, SwiftProtobu
 
 nonisolated extension ProtoReadChunkReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ReadChunkReply"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}detail\0\u{3}chunk_bytes\0\u{1}owner\0\u{3}throttle_ms\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}detail\0\u{3}chunk_bytes\0\u{1}owner\0\u{3}throttle_ms\0\u{1}fragment\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -630,12 +744,17 @@ nonisolated extension ProtoReadChunkReply: SwiftProtobuf.Message, SwiftProtobuf.
       case 3: try { try decoder.decodeSingularUInt32Field(value: &self.chunkBytes) }()
       case 4: try { try decoder.decodeSingularBytesField(value: &self.owner) }()
       case 5: try { try decoder.decodeSingularUInt64Field(value: &self.throttleMs) }()
+      case 6: try { try decoder.decodeSingularMessageField(value: &self._fragment) }()
       default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
     if self.status != .unknown {
       try visitor.visitSingularEnumField(value: self.status, fieldNumber: 1)
     }
@@ -651,6 +770,9 @@ nonisolated extension ProtoReadChunkReply: SwiftProtobuf.Message, SwiftProtobuf.
     if self.throttleMs != 0 {
       try visitor.visitSingularUInt64Field(value: self.throttleMs, fieldNumber: 5)
     }
+    try { if let v = self._fragment {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -660,6 +782,7 @@ nonisolated extension ProtoReadChunkReply: SwiftProtobuf.Message, SwiftProtobuf.
     if lhs.chunkBytes != rhs.chunkBytes {return false}
     if lhs.owner != rhs.owner {return false}
     if lhs.throttleMs != rhs.throttleMs {return false}
+    if lhs._fragment != rhs._fragment {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1037,7 +1160,7 @@ nonisolated extension ProtoProbeChunksRequest: SwiftProtobuf.Message, SwiftProto
 
 nonisolated extension ProtoProbeChunksReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ProbeChunksReply"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}detail\0\u{1}presence\0\u{3}time_ms\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}detail\0\u{1}presence\0\u{3}time_ms\0\u{1}slots\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1049,6 +1172,7 @@ nonisolated extension ProtoProbeChunksReply: SwiftProtobuf.Message, SwiftProtobu
       case 2: try { try decoder.decodeSingularStringField(value: &self.detail) }()
       case 3: try { try decoder.decodeRepeatedEnumField(value: &self.presence) }()
       case 4: try { try decoder.decodeSingularInt64Field(value: &self.timeMs) }()
+      case 5: try { try decoder.decodeRepeatedUInt32Field(value: &self.slots) }()
       default: break
       }
     }
@@ -1067,6 +1191,9 @@ nonisolated extension ProtoProbeChunksReply: SwiftProtobuf.Message, SwiftProtobu
     if self.timeMs != 0 {
       try visitor.visitSingularInt64Field(value: self.timeMs, fieldNumber: 4)
     }
+    if !self.slots.isEmpty {
+      try visitor.visitPackedUInt32Field(value: self.slots, fieldNumber: 5)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1075,6 +1202,7 @@ nonisolated extension ProtoProbeChunksReply: SwiftProtobuf.Message, SwiftProtobu
     if lhs.detail != rhs.detail {return false}
     if lhs.presence != rhs.presence {return false}
     if lhs.timeMs != rhs.timeMs {return false}
+    if lhs.slots != rhs.slots {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

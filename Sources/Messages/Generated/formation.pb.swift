@@ -250,32 +250,41 @@ package nonisolated struct ProtoProposalRequest: Sendable {
   fileprivate var _proposal: ProtoFormationProposal? = nil
 }
 
-package nonisolated struct ProtoProposalReply: Sendable {
+package nonisolated struct ProtoProposalReply: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var isAccepted: Bool = false
+  package var isAccepted: Bool {
+    get {_storage._isAccepted}
+    set {_uniqueStorage()._isAccepted = newValue}
+  }
 
-  package var phase: ProtoFormationPhase = .unknown
+  package var phase: ProtoFormationPhase {
+    get {_storage._phase}
+    set {_uniqueStorage()._phase = newValue}
+  }
 
   /// what stands in the way
   package var proposal: ProtoFormationProposal {
-    get {_proposal ?? ProtoFormationProposal()}
-    set {_proposal = newValue}
+    get {_storage._proposal ?? ProtoFormationProposal()}
+    set {_uniqueStorage()._proposal = newValue}
   }
   /// Returns true if `proposal` has been explicitly set.
-  package var hasProposal: Bool {self._proposal != nil}
+  package var hasProposal: Bool {_storage._proposal != nil}
   /// Clears the value of `proposal`. Subsequent reads from it will return its default value.
-  package mutating func clearProposal() {self._proposal = nil}
+  package mutating func clearProposal() {_uniqueStorage()._proposal = nil}
 
-  package var detail: String = String()
+  package var detail: String {
+    get {_storage._detail}
+    set {_uniqueStorage()._detail = newValue}
+  }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _proposal: ProtoFormationProposal? = nil
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 /// formation.decide: the proposer has decided.
@@ -655,46 +664,88 @@ nonisolated extension ProtoProposalReply: SwiftProtobuf.Message, SwiftProtobuf._
   package static let protoMessageName: String = _protobuf_package + ".ProposalReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}is_accepted\0\u{1}phase\0\u{1}proposal\0\u{1}detail\0")
 
+  fileprivate class _StorageClass {
+    var _isAccepted: Bool = false
+    var _phase: ProtoFormationPhase = .unknown
+    var _proposal: ProtoFormationProposal? = nil
+    var _detail: String = String()
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _isAccepted = source._isAccepted
+      _phase = source._phase
+      _proposal = source._proposal
+      _detail = source._detail
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
+
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularBoolField(value: &self.isAccepted) }()
-      case 2: try { try decoder.decodeSingularEnumField(value: &self.phase) }()
-      case 3: try { try decoder.decodeSingularMessageField(value: &self._proposal) }()
-      case 4: try { try decoder.decodeSingularStringField(value: &self.detail) }()
-      default: break
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularBoolField(value: &_storage._isAccepted) }()
+        case 2: try { try decoder.decodeSingularEnumField(value: &_storage._phase) }()
+        case 3: try { try decoder.decodeSingularMessageField(value: &_storage._proposal) }()
+        case 4: try { try decoder.decodeSingularStringField(value: &_storage._detail) }()
+        default: break
+        }
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if self.isAccepted != false {
-      try visitor.visitSingularBoolField(value: self.isAccepted, fieldNumber: 1)
-    }
-    if self.phase != .unknown {
-      try visitor.visitSingularEnumField(value: self.phase, fieldNumber: 2)
-    }
-    try { if let v = self._proposal {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
-    } }()
-    if !self.detail.isEmpty {
-      try visitor.visitSingularStringField(value: self.detail, fieldNumber: 4)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      if _storage._isAccepted != false {
+        try visitor.visitSingularBoolField(value: _storage._isAccepted, fieldNumber: 1)
+      }
+      if _storage._phase != .unknown {
+        try visitor.visitSingularEnumField(value: _storage._phase, fieldNumber: 2)
+      }
+      try { if let v = _storage._proposal {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+      } }()
+      if !_storage._detail.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._detail, fieldNumber: 4)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoProposalReply, rhs: ProtoProposalReply) -> Bool {
-    if lhs.isAccepted != rhs.isAccepted {return false}
-    if lhs.phase != rhs.phase {return false}
-    if lhs._proposal != rhs._proposal {return false}
-    if lhs.detail != rhs.detail {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._isAccepted != rhs_storage._isAccepted {return false}
+        if _storage._phase != rhs_storage._phase {return false}
+        if _storage._proposal != rhs_storage._proposal {return false}
+        if _storage._detail != rhs_storage._detail {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -378,6 +378,13 @@ package nonisolated struct ProtoNode: Sendable {
   /// Coordinators: since when all nodes have supported the next feature version; 0: they do not.
   package var upgradeReadyMs: Int64 = 0
 
+  /// Nodes with the same value fail together, such as the disks of one server. Empty: it shares its
+  /// machine with no other node. Since feature version 4, like `disk`.
+  package var machine: String = String()
+
+  /// the entry of DATA_PATHS that holds this node's files; may be empty
+  package var disk: String = String()
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -388,9 +395,10 @@ package nonisolated struct ProtoPartitionNodes: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
+  /// erasure profile code << 12 | number
   package var partition: UInt32 = 0
 
-  /// NodeIDs in order of preference
+  /// NodeIDs in order of preference; with a profile, by slot
   package var nodes: [Data] = []
 
   /// While the partition moves: the nodes it will have. No new chunks go to it until it is done.
@@ -430,9 +438,21 @@ package nonisolated struct ProtoBucket: Sendable {
   /// it has a lifecycle configuration
   package var hasLifecycle_p: Bool = false
 
+  /// Overrides the cluster's; 0: copies. Since feature version 4.
+  package var erasureProfile: UInt32 {
+    get {_erasureProfile ?? 0}
+    set {_erasureProfile = newValue}
+  }
+  /// Returns true if `erasureProfile` has been explicitly set.
+  package var hasErasureProfile: Bool {self._erasureProfile != nil}
+  /// Clears the value of `erasureProfile`. Subsequent reads from it will return its default value.
+  package mutating func clearErasureProfile() {self._erasureProfile = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
+
+  fileprivate var _erasureProfile: UInt32? = nil
 }
 
 /// Owns buckets and access keys. Since feature version 3, like documents and the commands of both.
@@ -581,6 +601,9 @@ package nonisolated struct ProtoSettings: Sendable {
 
   /// of the map when the last raise finished
   package var replicationEpoch: UInt64 = 0
+
+  /// The code of the profile for large chunks; 0: copies. Since feature version 4.
+  package var erasureProfile: UInt32 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1008,35 +1031,47 @@ package nonisolated struct ProtoReleaseHold: Sendable {
 
 /// The catalogue goes on from an older state: sets the hold, and moves revision and epoch to
 /// `timeline` or beyond, so that every follower reloads. No effect unless `timeline` is higher.
-package nonisolated struct ProtoBeginTimeline: Sendable {
+package nonisolated struct ProtoBeginTimeline: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var timeline: UInt64 = 0
+  package var timeline: UInt64 {
+    get {_storage._timeline}
+    set {_uniqueStorage()._timeline = newValue}
+  }
 
-  package var cause: ProtoHoldCause = .operator
+  package var cause: ProtoHoldCause {
+    get {_storage._cause}
+    set {_uniqueStorage()._cause = newValue}
+  }
 
-  package var reason: String = String()
+  package var reason: String {
+    get {_storage._reason}
+    set {_uniqueStorage()._reason = newValue}
+  }
 
   /// NodeIDs of coordinators to mark as left
-  package var remove: [Data] = []
+  package var remove: [Data] {
+    get {_storage._remove}
+    set {_uniqueStorage()._remove = newValue}
+  }
 
   /// restore and recover: added, and all others are marked as left
   package var soleCoordinator: ProtoNode {
-    get {_soleCoordinator ?? ProtoNode()}
-    set {_soleCoordinator = newValue}
+    get {_storage._soleCoordinator ?? ProtoNode()}
+    set {_uniqueStorage()._soleCoordinator = newValue}
   }
   /// Returns true if `soleCoordinator` has been explicitly set.
-  package var hasSoleCoordinator: Bool {self._soleCoordinator != nil}
+  package var hasSoleCoordinator: Bool {_storage._soleCoordinator != nil}
   /// Clears the value of `soleCoordinator`. Subsequent reads from it will return its default value.
-  package mutating func clearSoleCoordinator() {self._soleCoordinator = nil}
+  package mutating func clearSoleCoordinator() {_uniqueStorage()._soleCoordinator = nil}
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _soleCoordinator: ProtoNode? = nil
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 /// The leaders of the data ranges remove every garbage pin that has no record in PIN_STATE_HELD.
@@ -1350,301 +1385,292 @@ package nonisolated struct ProtoRaiseDiskMarks: Sendable {
   package init() {}
 }
 
-package nonisolated struct ProtoSystemCommand: @unchecked Sendable {
+package nonisolated struct ProtoSystemCommand: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   /// CommandID
-  package var id: Data {
-    get {_storage._id}
-    set {_uniqueStorage()._id = newValue}
-  }
+  package var id: Data = Data()
 
-  package var timeMs: Int64 {
-    get {_storage._timeMs}
-    set {_uniqueStorage()._timeMs = newValue}
-  }
+  package var timeMs: Int64 = 0
 
-  package var kind: OneOf_Kind? {
-    get {return _storage._kind}
-    set {_uniqueStorage()._kind = newValue}
-  }
+  package var kind: ProtoSystemCommand.OneOf_Kind? = nil
 
   package var initialize: ProtoInitializeCluster {
     get {
-      if case .initialize(let v)? = _storage._kind {return v}
+      if case .initialize(let v)? = kind {return v}
       return ProtoInitializeCluster()
     }
-    set {_uniqueStorage()._kind = .initialize(newValue)}
+    set {kind = .initialize(newValue)}
   }
 
   package var putNode: ProtoPutNode {
     get {
-      if case .putNode(let v)? = _storage._kind {return v}
+      if case .putNode(let v)? = kind {return v}
       return ProtoPutNode()
     }
-    set {_uniqueStorage()._kind = .putNode(newValue)}
+    set {kind = .putNode(newValue)}
   }
 
   package var setMembership: ProtoSetMembership {
     get {
-      if case .setMembership(let v)? = _storage._kind {return v}
+      if case .setMembership(let v)? = kind {return v}
       return ProtoSetMembership()
     }
-    set {_uniqueStorage()._kind = .setMembership(newValue)}
+    set {kind = .setMembership(newValue)}
   }
 
   package var createBucket: ProtoCreateBucket {
     get {
-      if case .createBucket(let v)? = _storage._kind {return v}
+      if case .createBucket(let v)? = kind {return v}
       return ProtoCreateBucket()
     }
-    set {_uniqueStorage()._kind = .createBucket(newValue)}
+    set {kind = .createBucket(newValue)}
   }
 
   package var deleteBucket: ProtoDeleteBucket {
     get {
-      if case .deleteBucket(let v)? = _storage._kind {return v}
+      if case .deleteBucket(let v)? = kind {return v}
       return ProtoDeleteBucket()
     }
-    set {_uniqueStorage()._kind = .deleteBucket(newValue)}
+    set {kind = .deleteBucket(newValue)}
   }
 
   package var putAccessKey: ProtoPutAccessKey {
     get {
-      if case .putAccessKey(let v)? = _storage._kind {return v}
+      if case .putAccessKey(let v)? = kind {return v}
       return ProtoPutAccessKey()
     }
-    set {_uniqueStorage()._kind = .putAccessKey(newValue)}
+    set {kind = .putAccessKey(newValue)}
   }
 
   package var setAccessKeyEnabled: ProtoSetAccessKeyEnabled {
     get {
-      if case .setAccessKeyEnabled(let v)? = _storage._kind {return v}
+      if case .setAccessKeyEnabled(let v)? = kind {return v}
       return ProtoSetAccessKeyEnabled()
     }
-    set {_uniqueStorage()._kind = .setAccessKeyEnabled(newValue)}
+    set {kind = .setAccessKeyEnabled(newValue)}
   }
 
   package var deleteAccessKey: ProtoDeleteAccessKey {
     get {
-      if case .deleteAccessKey(let v)? = _storage._kind {return v}
+      if case .deleteAccessKey(let v)? = kind {return v}
       return ProtoDeleteAccessKey()
     }
-    set {_uniqueStorage()._kind = .deleteAccessKey(newValue)}
+    set {kind = .deleteAccessKey(newValue)}
   }
 
   package var changePartitions: ProtoChangePartitions {
     get {
-      if case .changePartitions(let v)? = _storage._kind {return v}
+      if case .changePartitions(let v)? = kind {return v}
       return ProtoChangePartitions()
     }
-    set {_uniqueStorage()._kind = .changePartitions(newValue)}
+    set {kind = .changePartitions(newValue)}
   }
 
   package var putJoinToken: ProtoPutJoinToken {
     get {
-      if case .putJoinToken(let v)? = _storage._kind {return v}
+      if case .putJoinToken(let v)? = kind {return v}
       return ProtoPutJoinToken()
     }
-    set {_uniqueStorage()._kind = .putJoinToken(newValue)}
+    set {kind = .putJoinToken(newValue)}
   }
 
   package var revokeJoinToken: ProtoRevokeJoinToken {
     get {
-      if case .revokeJoinToken(let v)? = _storage._kind {return v}
+      if case .revokeJoinToken(let v)? = kind {return v}
       return ProtoRevokeJoinToken()
     }
-    set {_uniqueStorage()._kind = .revokeJoinToken(newValue)}
+    set {kind = .revokeJoinToken(newValue)}
   }
 
   package var raiseRules: ProtoRaiseRules {
     get {
-      if case .raiseRules(let v)? = _storage._kind {return v}
+      if case .raiseRules(let v)? = kind {return v}
       return ProtoRaiseRules()
     }
-    set {_uniqueStorage()._kind = .raiseRules(newValue)}
+    set {kind = .raiseRules(newValue)}
   }
 
   package var setHold: ProtoSetHold {
     get {
-      if case .setHold(let v)? = _storage._kind {return v}
+      if case .setHold(let v)? = kind {return v}
       return ProtoSetHold()
     }
-    set {_uniqueStorage()._kind = .setHold(newValue)}
+    set {kind = .setHold(newValue)}
   }
 
   package var releaseHold: ProtoReleaseHold {
     get {
-      if case .releaseHold(let v)? = _storage._kind {return v}
+      if case .releaseHold(let v)? = kind {return v}
       return ProtoReleaseHold()
     }
-    set {_uniqueStorage()._kind = .releaseHold(newValue)}
+    set {kind = .releaseHold(newValue)}
   }
 
   package var beginTimeline: ProtoBeginTimeline {
     get {
-      if case .beginTimeline(let v)? = _storage._kind {return v}
+      if case .beginTimeline(let v)? = kind {return v}
       return ProtoBeginTimeline()
     }
-    set {_uniqueStorage()._kind = .beginTimeline(newValue)}
+    set {kind = .beginTimeline(newValue)}
   }
 
   package var beginBackup: ProtoBeginBackup {
     get {
-      if case .beginBackup(let v)? = _storage._kind {return v}
+      if case .beginBackup(let v)? = kind {return v}
       return ProtoBeginBackup()
     }
-    set {_uniqueStorage()._kind = .beginBackup(newValue)}
+    set {kind = .beginBackup(newValue)}
   }
 
   package var changeBackup: ProtoChangeBackup {
     get {
-      if case .changeBackup(let v)? = _storage._kind {return v}
+      if case .changeBackup(let v)? = kind {return v}
       return ProtoChangeBackup()
     }
-    set {_uniqueStorage()._kind = .changeBackup(newValue)}
+    set {kind = .changeBackup(newValue)}
   }
 
   package var endBackupSchedule: ProtoEndBackupSchedule {
     get {
-      if case .endBackupSchedule(let v)? = _storage._kind {return v}
+      if case .endBackupSchedule(let v)? = kind {return v}
       return ProtoEndBackupSchedule()
     }
-    set {_uniqueStorage()._kind = .endBackupSchedule(newValue)}
+    set {kind = .endBackupSchedule(newValue)}
   }
 
   package var requestCensus: ProtoRequestCensus {
     get {
-      if case .requestCensus(let v)? = _storage._kind {return v}
+      if case .requestCensus(let v)? = kind {return v}
       return ProtoRequestCensus()
     }
-    set {_uniqueStorage()._kind = .requestCensus(newValue)}
+    set {kind = .requestCensus(newValue)}
   }
 
   package var setRepairDelay: ProtoSetRepairDelay {
     get {
-      if case .setRepairDelay(let v)? = _storage._kind {return v}
+      if case .setRepairDelay(let v)? = kind {return v}
       return ProtoSetRepairDelay()
     }
-    set {_uniqueStorage()._kind = .setRepairDelay(newValue)}
+    set {kind = .setRepairDelay(newValue)}
   }
 
   package var raiseDiskMarks: ProtoRaiseDiskMarks {
     get {
-      if case .raiseDiskMarks(let v)? = _storage._kind {return v}
+      if case .raiseDiskMarks(let v)? = kind {return v}
       return ProtoRaiseDiskMarks()
     }
-    set {_uniqueStorage()._kind = .raiseDiskMarks(newValue)}
+    set {kind = .raiseDiskMarks(newValue)}
   }
 
   package var digestSpan: ProtoDigestSpan {
     get {
-      if case .digestSpan(let v)? = _storage._kind {return v}
+      if case .digestSpan(let v)? = kind {return v}
       return ProtoDigestSpan()
     }
-    set {_uniqueStorage()._kind = .digestSpan(newValue)}
+    set {kind = .digestSpan(newValue)}
   }
 
   /// PRECONDITION_FAILED unless its generation is the next one
   package var putKeyRing: ProtoKeyRing {
     get {
-      if case .putKeyRing(let v)? = _storage._kind {return v}
+      if case .putKeyRing(let v)? = kind {return v}
       return ProtoKeyRing()
     }
-    set {_uniqueStorage()._kind = .putKeyRing(newValue)}
+    set {kind = .putKeyRing(newValue)}
   }
 
   package var setAccessKeyExpiry: ProtoSetAccessKeyExpiry {
     get {
-      if case .setAccessKeyExpiry(let v)? = _storage._kind {return v}
+      if case .setAccessKeyExpiry(let v)? = kind {return v}
       return ProtoSetAccessKeyExpiry()
     }
-    set {_uniqueStorage()._kind = .setAccessKeyExpiry(newValue)}
+    set {kind = .setAccessKeyExpiry(newValue)}
   }
 
   package var recordAccessKeyUses: ProtoAccessKeyUses {
     get {
-      if case .recordAccessKeyUses(let v)? = _storage._kind {return v}
+      if case .recordAccessKeyUses(let v)? = kind {return v}
       return ProtoAccessKeyUses()
     }
-    set {_uniqueStorage()._kind = .recordAccessKeyUses(newValue)}
+    set {kind = .recordAccessKeyUses(newValue)}
   }
 
   package var createUser: ProtoCreateUser {
     get {
-      if case .createUser(let v)? = _storage._kind {return v}
+      if case .createUser(let v)? = kind {return v}
       return ProtoCreateUser()
     }
-    set {_uniqueStorage()._kind = .createUser(newValue)}
+    set {kind = .createUser(newValue)}
   }
 
   package var setUserEnabled: ProtoSetUserEnabled {
     get {
-      if case .setUserEnabled(let v)? = _storage._kind {return v}
+      if case .setUserEnabled(let v)? = kind {return v}
       return ProtoSetUserEnabled()
     }
-    set {_uniqueStorage()._kind = .setUserEnabled(newValue)}
+    set {kind = .setUserEnabled(newValue)}
   }
 
   package var deleteUser: ProtoDeleteUser {
     get {
-      if case .deleteUser(let v)? = _storage._kind {return v}
+      if case .deleteUser(let v)? = kind {return v}
       return ProtoDeleteUser()
     }
-    set {_uniqueStorage()._kind = .deleteUser(newValue)}
+    set {kind = .deleteUser(newValue)}
   }
 
   package var createAccessKey: ProtoCreateAccessKey {
     get {
-      if case .createAccessKey(let v)? = _storage._kind {return v}
+      if case .createAccessKey(let v)? = kind {return v}
       return ProtoCreateAccessKey()
     }
-    set {_uniqueStorage()._kind = .createAccessKey(newValue)}
+    set {kind = .createAccessKey(newValue)}
   }
 
   package var changeBucketDocuments: ProtoChangeBucketDocuments {
     get {
-      if case .changeBucketDocuments(let v)? = _storage._kind {return v}
+      if case .changeBucketDocuments(let v)? = kind {return v}
       return ProtoChangeBucketDocuments()
     }
-    set {_uniqueStorage()._kind = .changeBucketDocuments(newValue)}
+    set {kind = .changeBucketDocuments(newValue)}
   }
 
   package var setPublicAccessBlocked: ProtoSetPublicAccessBlocked {
     get {
-      if case .setPublicAccessBlocked(let v)? = _storage._kind {return v}
+      if case .setPublicAccessBlocked(let v)? = kind {return v}
       return ProtoSetPublicAccessBlocked()
     }
-    set {_uniqueStorage()._kind = .setPublicAccessBlocked(newValue)}
+    set {kind = .setPublicAccessBlocked(newValue)}
   }
 
   /// feature version 4
   package var setDefaultOwnership: ProtoSetDefaultOwnership {
     get {
-      if case .setDefaultOwnership(let v)? = _storage._kind {return v}
+      if case .setDefaultOwnership(let v)? = kind {return v}
       return ProtoSetDefaultOwnership()
     }
-    set {_uniqueStorage()._kind = .setDefaultOwnership(newValue)}
+    set {kind = .setDefaultOwnership(newValue)}
   }
 
   /// feature version 4
   package var raiseReplication: ProtoRaiseReplication {
     get {
-      if case .raiseReplication(let v)? = _storage._kind {return v}
+      if case .raiseReplication(let v)? = kind {return v}
       return ProtoRaiseReplication()
     }
-    set {_uniqueStorage()._kind = .raiseReplication(newValue)}
+    set {kind = .raiseReplication(newValue)}
   }
 
   /// feature version 4
   package var finishReplication: ProtoFinishReplication {
     get {
-      if case .finishReplication(let v)? = _storage._kind {return v}
+      if case .finishReplication(let v)? = kind {return v}
       return ProtoFinishReplication()
     }
-    set {_uniqueStorage()._kind = .finishReplication(newValue)}
+    set {kind = .finishReplication(newValue)}
   }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -1692,8 +1718,6 @@ package nonisolated struct ProtoSystemCommand: @unchecked Sendable {
   }
 
   package init() {}
-
-  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 package nonisolated struct ProtoSystemResult: Sendable {
@@ -2348,7 +2372,7 @@ nonisolated extension ProtoPinState: SwiftProtobuf._ProtoNameProviding {
 
 nonisolated extension ProtoNode: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Node"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}label\0\u{1}role\0\u{1}address\0\u{1}zone\0\u{3}capacity_bytes\0\u{1}membership\0\u{3}joined_ms\0\u{1}version\0\u{1}rules\0\u{3}was_draining\0\u{3}upgrade_ready_ms\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}label\0\u{1}role\0\u{1}address\0\u{1}zone\0\u{3}capacity_bytes\0\u{1}membership\0\u{3}joined_ms\0\u{1}version\0\u{1}rules\0\u{3}was_draining\0\u{3}upgrade_ready_ms\0\u{1}machine\0\u{1}disk\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2368,6 +2392,8 @@ nonisolated extension ProtoNode: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
       case 10: try { try decoder.decodeSingularUInt32Field(value: &self.rules) }()
       case 11: try { try decoder.decodeSingularBoolField(value: &self.wasDraining) }()
       case 12: try { try decoder.decodeSingularInt64Field(value: &self.upgradeReadyMs) }()
+      case 13: try { try decoder.decodeSingularStringField(value: &self.machine) }()
+      case 14: try { try decoder.decodeSingularStringField(value: &self.disk) }()
       default: break
       }
     }
@@ -2410,6 +2436,12 @@ nonisolated extension ProtoNode: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
     if self.upgradeReadyMs != 0 {
       try visitor.visitSingularInt64Field(value: self.upgradeReadyMs, fieldNumber: 12)
     }
+    if !self.machine.isEmpty {
+      try visitor.visitSingularStringField(value: self.machine, fieldNumber: 13)
+    }
+    if !self.disk.isEmpty {
+      try visitor.visitSingularStringField(value: self.disk, fieldNumber: 14)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -2426,6 +2458,8 @@ nonisolated extension ProtoNode: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
     if lhs.rules != rhs.rules {return false}
     if lhs.wasDraining != rhs.wasDraining {return false}
     if lhs.upgradeReadyMs != rhs.upgradeReadyMs {return false}
+    if lhs.machine != rhs.machine {return false}
+    if lhs.disk != rhs.disk {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2473,7 +2507,7 @@ nonisolated extension ProtoPartitionNodes: SwiftProtobuf.Message, SwiftProtobuf.
 
 nonisolated extension ProtoBucket: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Bucket"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}name\0\u{3}created_ms\0\u{1}owner\0\u{3}documents_revision\0\u{3}is_configured\0\u{3}omits_default_ownership\0\u{3}omits_default_block\0\u{3}has_lifecycle\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}name\0\u{3}created_ms\0\u{1}owner\0\u{3}documents_revision\0\u{3}is_configured\0\u{3}omits_default_ownership\0\u{3}omits_default_block\0\u{3}has_lifecycle\0\u{3}erasure_profile\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2490,12 +2524,17 @@ nonisolated extension ProtoBucket: SwiftProtobuf.Message, SwiftProtobuf._Message
       case 7: try { try decoder.decodeSingularBoolField(value: &self.omitsDefaultOwnership) }()
       case 8: try { try decoder.decodeSingularBoolField(value: &self.omitsDefaultBlock) }()
       case 9: try { try decoder.decodeSingularBoolField(value: &self.hasLifecycle_p) }()
+      case 10: try { try decoder.decodeSingularUInt32Field(value: &self._erasureProfile) }()
       default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
     if self.id != 0 {
       try visitor.visitSingularFixed64Field(value: self.id, fieldNumber: 1)
     }
@@ -2523,6 +2562,9 @@ nonisolated extension ProtoBucket: SwiftProtobuf.Message, SwiftProtobuf._Message
     if self.hasLifecycle_p != false {
       try visitor.visitSingularBoolField(value: self.hasLifecycle_p, fieldNumber: 9)
     }
+    try { if let v = self._erasureProfile {
+      try visitor.visitSingularUInt32Field(value: v, fieldNumber: 10)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -2536,6 +2578,7 @@ nonisolated extension ProtoBucket: SwiftProtobuf.Message, SwiftProtobuf._Message
     if lhs.omitsDefaultOwnership != rhs.omitsDefaultOwnership {return false}
     if lhs.omitsDefaultBlock != rhs.omitsDefaultBlock {return false}
     if lhs.hasLifecycle_p != rhs.hasLifecycle_p {return false}
+    if lhs._erasureProfile != rhs._erasureProfile {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2803,7 +2846,7 @@ nonisolated extension ProtoRangeBounds: SwiftProtobuf.Message, SwiftProtobuf._Me
 
 nonisolated extension ProtoSettings: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Settings"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}replication_factor\0\u{3}partition_count\0\u{3}repair_delay_ms\0\u{3}configured_repair_delay_ms\0\u{3}blocks_public_access\0\u{3}default_object_ownership\0\u{3}target_replication_factor\0\u{3}replication_epoch\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}replication_factor\0\u{3}partition_count\0\u{3}repair_delay_ms\0\u{3}configured_repair_delay_ms\0\u{3}blocks_public_access\0\u{3}default_object_ownership\0\u{3}target_replication_factor\0\u{3}replication_epoch\0\u{3}erasure_profile\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2819,6 +2862,7 @@ nonisolated extension ProtoSettings: SwiftProtobuf.Message, SwiftProtobuf._Messa
       case 6: try { try decoder.decodeSingularStringField(value: &self.defaultObjectOwnership) }()
       case 7: try { try decoder.decodeSingularUInt32Field(value: &self.targetReplicationFactor) }()
       case 8: try { try decoder.decodeSingularUInt64Field(value: &self.replicationEpoch) }()
+      case 9: try { try decoder.decodeSingularUInt32Field(value: &self.erasureProfile) }()
       default: break
       }
     }
@@ -2849,6 +2893,9 @@ nonisolated extension ProtoSettings: SwiftProtobuf.Message, SwiftProtobuf._Messa
     if self.replicationEpoch != 0 {
       try visitor.visitSingularUInt64Field(value: self.replicationEpoch, fieldNumber: 8)
     }
+    if self.erasureProfile != 0 {
+      try visitor.visitSingularUInt32Field(value: self.erasureProfile, fieldNumber: 9)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -2861,6 +2908,7 @@ nonisolated extension ProtoSettings: SwiftProtobuf.Message, SwiftProtobuf._Messa
     if lhs.defaultObjectOwnership != rhs.defaultObjectOwnership {return false}
     if lhs.targetReplicationFactor != rhs.targetReplicationFactor {return false}
     if lhs.replicationEpoch != rhs.replicationEpoch {return false}
+    if lhs.erasureProfile != rhs.erasureProfile {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -3749,51 +3797,95 @@ nonisolated extension ProtoBeginTimeline: SwiftProtobuf.Message, SwiftProtobuf._
   package static let protoMessageName: String = _protobuf_package + ".BeginTimeline"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}timeline\0\u{1}cause\0\u{1}reason\0\u{1}remove\0\u{3}sole_coordinator\0")
 
+  fileprivate class _StorageClass {
+    var _timeline: UInt64 = 0
+    var _cause: ProtoHoldCause = .operator
+    var _reason: String = String()
+    var _remove: [Data] = []
+    var _soleCoordinator: ProtoNode? = nil
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _timeline = source._timeline
+      _cause = source._cause
+      _reason = source._reason
+      _remove = source._remove
+      _soleCoordinator = source._soleCoordinator
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
+
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.timeline) }()
-      case 2: try { try decoder.decodeSingularEnumField(value: &self.cause) }()
-      case 3: try { try decoder.decodeSingularStringField(value: &self.reason) }()
-      case 4: try { try decoder.decodeRepeatedBytesField(value: &self.remove) }()
-      case 5: try { try decoder.decodeSingularMessageField(value: &self._soleCoordinator) }()
-      default: break
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularUInt64Field(value: &_storage._timeline) }()
+        case 2: try { try decoder.decodeSingularEnumField(value: &_storage._cause) }()
+        case 3: try { try decoder.decodeSingularStringField(value: &_storage._reason) }()
+        case 4: try { try decoder.decodeRepeatedBytesField(value: &_storage._remove) }()
+        case 5: try { try decoder.decodeSingularMessageField(value: &_storage._soleCoordinator) }()
+        default: break
+        }
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if self.timeline != 0 {
-      try visitor.visitSingularUInt64Field(value: self.timeline, fieldNumber: 1)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      if _storage._timeline != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._timeline, fieldNumber: 1)
+      }
+      if _storage._cause != .operator {
+        try visitor.visitSingularEnumField(value: _storage._cause, fieldNumber: 2)
+      }
+      if !_storage._reason.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._reason, fieldNumber: 3)
+      }
+      if !_storage._remove.isEmpty {
+        try visitor.visitRepeatedBytesField(value: _storage._remove, fieldNumber: 4)
+      }
+      try { if let v = _storage._soleCoordinator {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
+      } }()
     }
-    if self.cause != .operator {
-      try visitor.visitSingularEnumField(value: self.cause, fieldNumber: 2)
-    }
-    if !self.reason.isEmpty {
-      try visitor.visitSingularStringField(value: self.reason, fieldNumber: 3)
-    }
-    if !self.remove.isEmpty {
-      try visitor.visitRepeatedBytesField(value: self.remove, fieldNumber: 4)
-    }
-    try { if let v = self._soleCoordinator {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
-    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoBeginTimeline, rhs: ProtoBeginTimeline) -> Bool {
-    if lhs.timeline != rhs.timeline {return false}
-    if lhs.cause != rhs.cause {return false}
-    if lhs.reason != rhs.reason {return false}
-    if lhs.remove != rhs.remove {return false}
-    if lhs._soleCoordinator != rhs._soleCoordinator {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._timeline != rhs_storage._timeline {return false}
+        if _storage._cause != rhs_storage._cause {return false}
+        if _storage._reason != rhs_storage._reason {return false}
+        if _storage._remove != rhs_storage._remove {return false}
+        if _storage._soleCoordinator != rhs_storage._soleCoordinator {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -4385,658 +4477,618 @@ nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._
   package static let protoMessageName: String = _protobuf_package + ".SystemCommand"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{1}initialize\0\u{3}put_node\0\u{3}set_membership\0\u{3}create_bucket\0\u{3}delete_bucket\0\u{3}put_access_key\0\u{3}set_access_key_enabled\0\u{3}delete_access_key\0\u{3}change_partitions\0\u{3}put_join_token\0\u{3}revoke_join_token\0\u{3}raise_rules\0\u{3}set_hold\0\u{3}release_hold\0\u{3}begin_timeline\0\u{3}begin_backup\0\u{3}change_backup\0\u{3}end_backup_schedule\0\u{3}request_census\0\u{3}set_repair_delay\0\u{4}\u{2}raise_disk_marks\0\u{3}digest_span\0\u{3}put_key_ring\0\u{3}set_access_key_expiry\0\u{3}record_access_key_uses\0\u{3}create_user\0\u{3}set_user_enabled\0\u{3}delete_user\0\u{3}create_access_key\0\u{3}change_bucket_documents\0\u{3}set_public_access_blocked\0\u{3}set_default_ownership\0\u{3}raise_replication\0\u{3}finish_replication\0\u{c}\u{17}\u{1}")
 
-  fileprivate class _StorageClass {
-    var _id: Data = Data()
-    var _timeMs: Int64 = 0
-    var _kind: ProtoSystemCommand.OneOf_Kind?
-
-      // This property is used as the initial default value for new instances of the type.
-      // The type itself is protecting the reference to its storage via CoW semantics.
-      // This will force a copy to be made of this reference when the first mutation occurs;
-      // hence, it is safe to mark this as `nonisolated(unsafe)`.
-      static nonisolated(unsafe) let defaultInstance = _StorageClass()
-
-    private init() {}
-
-    init(copying source: _StorageClass) {
-      _id = source._id
-      _timeMs = source._timeMs
-      _kind = source._kind
-    }
-  }
-
-  fileprivate mutating func _uniqueStorage() -> _StorageClass {
-    if !isKnownUniquelyReferenced(&_storage) {
-      _storage = _StorageClass(copying: _storage)
-    }
-    return _storage
-  }
-
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    _ = _uniqueStorage()
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      while let fieldNumber = try decoder.nextFieldNumber() {
-        // The use of inline closures is to circumvent an issue where the compiler
-        // allocates stack space for every case branch when no optimizations are
-        // enabled. https://github.com/apple/swift-protobuf/issues/1034
-        switch fieldNumber {
-        case 1: try { try decoder.decodeSingularBytesField(value: &_storage._id) }()
-        case 2: try { try decoder.decodeSingularInt64Field(value: &_storage._timeMs) }()
-        case 3: try {
-          var v: ProtoInitializeCluster?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .initialize(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .initialize(v)
-          }
-        }()
-        case 4: try {
-          var v: ProtoPutNode?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .putNode(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .putNode(v)
-          }
-        }()
-        case 5: try {
-          var v: ProtoSetMembership?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .setMembership(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .setMembership(v)
-          }
-        }()
-        case 6: try {
-          var v: ProtoCreateBucket?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .createBucket(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .createBucket(v)
-          }
-        }()
-        case 7: try {
-          var v: ProtoDeleteBucket?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .deleteBucket(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .deleteBucket(v)
-          }
-        }()
-        case 8: try {
-          var v: ProtoPutAccessKey?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .putAccessKey(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .putAccessKey(v)
-          }
-        }()
-        case 9: try {
-          var v: ProtoSetAccessKeyEnabled?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .setAccessKeyEnabled(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .setAccessKeyEnabled(v)
-          }
-        }()
-        case 10: try {
-          var v: ProtoDeleteAccessKey?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .deleteAccessKey(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .deleteAccessKey(v)
-          }
-        }()
-        case 11: try {
-          var v: ProtoChangePartitions?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .changePartitions(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .changePartitions(v)
-          }
-        }()
-        case 12: try {
-          var v: ProtoPutJoinToken?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .putJoinToken(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .putJoinToken(v)
-          }
-        }()
-        case 13: try {
-          var v: ProtoRevokeJoinToken?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .revokeJoinToken(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .revokeJoinToken(v)
-          }
-        }()
-        case 14: try {
-          var v: ProtoRaiseRules?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .raiseRules(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .raiseRules(v)
-          }
-        }()
-        case 15: try {
-          var v: ProtoSetHold?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .setHold(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .setHold(v)
-          }
-        }()
-        case 16: try {
-          var v: ProtoReleaseHold?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .releaseHold(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .releaseHold(v)
-          }
-        }()
-        case 17: try {
-          var v: ProtoBeginTimeline?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .beginTimeline(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .beginTimeline(v)
-          }
-        }()
-        case 18: try {
-          var v: ProtoBeginBackup?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .beginBackup(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .beginBackup(v)
-          }
-        }()
-        case 19: try {
-          var v: ProtoChangeBackup?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .changeBackup(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .changeBackup(v)
-          }
-        }()
-        case 20: try {
-          var v: ProtoEndBackupSchedule?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .endBackupSchedule(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .endBackupSchedule(v)
-          }
-        }()
-        case 21: try {
-          var v: ProtoRequestCensus?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .requestCensus(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .requestCensus(v)
-          }
-        }()
-        case 22: try {
-          var v: ProtoSetRepairDelay?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .setRepairDelay(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .setRepairDelay(v)
-          }
-        }()
-        case 24: try {
-          var v: ProtoRaiseDiskMarks?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .raiseDiskMarks(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .raiseDiskMarks(v)
-          }
-        }()
-        case 25: try {
-          var v: ProtoDigestSpan?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .digestSpan(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .digestSpan(v)
-          }
-        }()
-        case 26: try {
-          var v: ProtoKeyRing?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .putKeyRing(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .putKeyRing(v)
-          }
-        }()
-        case 27: try {
-          var v: ProtoSetAccessKeyExpiry?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .setAccessKeyExpiry(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .setAccessKeyExpiry(v)
-          }
-        }()
-        case 28: try {
-          var v: ProtoAccessKeyUses?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .recordAccessKeyUses(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .recordAccessKeyUses(v)
-          }
-        }()
-        case 29: try {
-          var v: ProtoCreateUser?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .createUser(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .createUser(v)
-          }
-        }()
-        case 30: try {
-          var v: ProtoSetUserEnabled?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .setUserEnabled(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .setUserEnabled(v)
-          }
-        }()
-        case 31: try {
-          var v: ProtoDeleteUser?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .deleteUser(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .deleteUser(v)
-          }
-        }()
-        case 32: try {
-          var v: ProtoCreateAccessKey?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .createAccessKey(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .createAccessKey(v)
-          }
-        }()
-        case 33: try {
-          var v: ProtoChangeBucketDocuments?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .changeBucketDocuments(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .changeBucketDocuments(v)
-          }
-        }()
-        case 34: try {
-          var v: ProtoSetPublicAccessBlocked?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .setPublicAccessBlocked(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .setPublicAccessBlocked(v)
-          }
-        }()
-        case 35: try {
-          var v: ProtoSetDefaultOwnership?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .setDefaultOwnership(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .setDefaultOwnership(v)
-          }
-        }()
-        case 36: try {
-          var v: ProtoRaiseReplication?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .raiseReplication(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .raiseReplication(v)
-          }
-        }()
-        case 37: try {
-          var v: ProtoFinishReplication?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .finishReplication(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .finishReplication(v)
-          }
-        }()
-        default: break
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularBytesField(value: &self.id) }()
+      case 2: try { try decoder.decodeSingularInt64Field(value: &self.timeMs) }()
+      case 3: try {
+        var v: ProtoInitializeCluster?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .initialize(let m) = current {v = m}
         }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .initialize(v)
+        }
+      }()
+      case 4: try {
+        var v: ProtoPutNode?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .putNode(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .putNode(v)
+        }
+      }()
+      case 5: try {
+        var v: ProtoSetMembership?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .setMembership(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .setMembership(v)
+        }
+      }()
+      case 6: try {
+        var v: ProtoCreateBucket?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .createBucket(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .createBucket(v)
+        }
+      }()
+      case 7: try {
+        var v: ProtoDeleteBucket?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .deleteBucket(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .deleteBucket(v)
+        }
+      }()
+      case 8: try {
+        var v: ProtoPutAccessKey?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .putAccessKey(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .putAccessKey(v)
+        }
+      }()
+      case 9: try {
+        var v: ProtoSetAccessKeyEnabled?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .setAccessKeyEnabled(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .setAccessKeyEnabled(v)
+        }
+      }()
+      case 10: try {
+        var v: ProtoDeleteAccessKey?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .deleteAccessKey(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .deleteAccessKey(v)
+        }
+      }()
+      case 11: try {
+        var v: ProtoChangePartitions?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .changePartitions(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .changePartitions(v)
+        }
+      }()
+      case 12: try {
+        var v: ProtoPutJoinToken?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .putJoinToken(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .putJoinToken(v)
+        }
+      }()
+      case 13: try {
+        var v: ProtoRevokeJoinToken?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .revokeJoinToken(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .revokeJoinToken(v)
+        }
+      }()
+      case 14: try {
+        var v: ProtoRaiseRules?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .raiseRules(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .raiseRules(v)
+        }
+      }()
+      case 15: try {
+        var v: ProtoSetHold?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .setHold(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .setHold(v)
+        }
+      }()
+      case 16: try {
+        var v: ProtoReleaseHold?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .releaseHold(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .releaseHold(v)
+        }
+      }()
+      case 17: try {
+        var v: ProtoBeginTimeline?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .beginTimeline(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .beginTimeline(v)
+        }
+      }()
+      case 18: try {
+        var v: ProtoBeginBackup?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .beginBackup(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .beginBackup(v)
+        }
+      }()
+      case 19: try {
+        var v: ProtoChangeBackup?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .changeBackup(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .changeBackup(v)
+        }
+      }()
+      case 20: try {
+        var v: ProtoEndBackupSchedule?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .endBackupSchedule(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .endBackupSchedule(v)
+        }
+      }()
+      case 21: try {
+        var v: ProtoRequestCensus?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .requestCensus(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .requestCensus(v)
+        }
+      }()
+      case 22: try {
+        var v: ProtoSetRepairDelay?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .setRepairDelay(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .setRepairDelay(v)
+        }
+      }()
+      case 24: try {
+        var v: ProtoRaiseDiskMarks?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .raiseDiskMarks(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .raiseDiskMarks(v)
+        }
+      }()
+      case 25: try {
+        var v: ProtoDigestSpan?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .digestSpan(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .digestSpan(v)
+        }
+      }()
+      case 26: try {
+        var v: ProtoKeyRing?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .putKeyRing(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .putKeyRing(v)
+        }
+      }()
+      case 27: try {
+        var v: ProtoSetAccessKeyExpiry?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .setAccessKeyExpiry(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .setAccessKeyExpiry(v)
+        }
+      }()
+      case 28: try {
+        var v: ProtoAccessKeyUses?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .recordAccessKeyUses(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .recordAccessKeyUses(v)
+        }
+      }()
+      case 29: try {
+        var v: ProtoCreateUser?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .createUser(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .createUser(v)
+        }
+      }()
+      case 30: try {
+        var v: ProtoSetUserEnabled?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .setUserEnabled(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .setUserEnabled(v)
+        }
+      }()
+      case 31: try {
+        var v: ProtoDeleteUser?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .deleteUser(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .deleteUser(v)
+        }
+      }()
+      case 32: try {
+        var v: ProtoCreateAccessKey?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .createAccessKey(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .createAccessKey(v)
+        }
+      }()
+      case 33: try {
+        var v: ProtoChangeBucketDocuments?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .changeBucketDocuments(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .changeBucketDocuments(v)
+        }
+      }()
+      case 34: try {
+        var v: ProtoSetPublicAccessBlocked?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .setPublicAccessBlocked(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .setPublicAccessBlocked(v)
+        }
+      }()
+      case 35: try {
+        var v: ProtoSetDefaultOwnership?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .setDefaultOwnership(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .setDefaultOwnership(v)
+        }
+      }()
+      case 36: try {
+        var v: ProtoRaiseReplication?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .raiseReplication(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .raiseReplication(v)
+        }
+      }()
+      case 37: try {
+        var v: ProtoFinishReplication?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .finishReplication(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .finishReplication(v)
+        }
+      }()
+      default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every if/case branch local when no optimizations
-      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-      // https://github.com/apple/swift-protobuf/issues/1182
-      if !_storage._id.isEmpty {
-        try visitor.visitSingularBytesField(value: _storage._id, fieldNumber: 1)
-      }
-      if _storage._timeMs != 0 {
-        try visitor.visitSingularInt64Field(value: _storage._timeMs, fieldNumber: 2)
-      }
-      switch _storage._kind {
-      case .initialize?: try {
-        guard case .initialize(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
-      }()
-      case .putNode?: try {
-        guard case .putNode(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
-      }()
-      case .setMembership?: try {
-        guard case .setMembership(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
-      }()
-      case .createBucket?: try {
-        guard case .createBucket(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
-      }()
-      case .deleteBucket?: try {
-        guard case .deleteBucket(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
-      }()
-      case .putAccessKey?: try {
-        guard case .putAccessKey(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
-      }()
-      case .setAccessKeyEnabled?: try {
-        guard case .setAccessKeyEnabled(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 9)
-      }()
-      case .deleteAccessKey?: try {
-        guard case .deleteAccessKey(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 10)
-      }()
-      case .changePartitions?: try {
-        guard case .changePartitions(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
-      }()
-      case .putJoinToken?: try {
-        guard case .putJoinToken(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 12)
-      }()
-      case .revokeJoinToken?: try {
-        guard case .revokeJoinToken(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
-      }()
-      case .raiseRules?: try {
-        guard case .raiseRules(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 14)
-      }()
-      case .setHold?: try {
-        guard case .setHold(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 15)
-      }()
-      case .releaseHold?: try {
-        guard case .releaseHold(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 16)
-      }()
-      case .beginTimeline?: try {
-        guard case .beginTimeline(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 17)
-      }()
-      case .beginBackup?: try {
-        guard case .beginBackup(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 18)
-      }()
-      case .changeBackup?: try {
-        guard case .changeBackup(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 19)
-      }()
-      case .endBackupSchedule?: try {
-        guard case .endBackupSchedule(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 20)
-      }()
-      case .requestCensus?: try {
-        guard case .requestCensus(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 21)
-      }()
-      case .setRepairDelay?: try {
-        guard case .setRepairDelay(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 22)
-      }()
-      case .raiseDiskMarks?: try {
-        guard case .raiseDiskMarks(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 24)
-      }()
-      case .digestSpan?: try {
-        guard case .digestSpan(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 25)
-      }()
-      case .putKeyRing?: try {
-        guard case .putKeyRing(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 26)
-      }()
-      case .setAccessKeyExpiry?: try {
-        guard case .setAccessKeyExpiry(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 27)
-      }()
-      case .recordAccessKeyUses?: try {
-        guard case .recordAccessKeyUses(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 28)
-      }()
-      case .createUser?: try {
-        guard case .createUser(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 29)
-      }()
-      case .setUserEnabled?: try {
-        guard case .setUserEnabled(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 30)
-      }()
-      case .deleteUser?: try {
-        guard case .deleteUser(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 31)
-      }()
-      case .createAccessKey?: try {
-        guard case .createAccessKey(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 32)
-      }()
-      case .changeBucketDocuments?: try {
-        guard case .changeBucketDocuments(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 33)
-      }()
-      case .setPublicAccessBlocked?: try {
-        guard case .setPublicAccessBlocked(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 34)
-      }()
-      case .setDefaultOwnership?: try {
-        guard case .setDefaultOwnership(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 35)
-      }()
-      case .raiseReplication?: try {
-        guard case .raiseReplication(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 36)
-      }()
-      case .finishReplication?: try {
-        guard case .finishReplication(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 37)
-      }()
-      case nil: break
-      }
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if !self.id.isEmpty {
+      try visitor.visitSingularBytesField(value: self.id, fieldNumber: 1)
+    }
+    if self.timeMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.timeMs, fieldNumber: 2)
+    }
+    switch self.kind {
+    case .initialize?: try {
+      guard case .initialize(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+    }()
+    case .putNode?: try {
+      guard case .putNode(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
+    }()
+    case .setMembership?: try {
+      guard case .setMembership(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
+    }()
+    case .createBucket?: try {
+      guard case .createBucket(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
+    }()
+    case .deleteBucket?: try {
+      guard case .deleteBucket(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
+    }()
+    case .putAccessKey?: try {
+      guard case .putAccessKey(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
+    }()
+    case .setAccessKeyEnabled?: try {
+      guard case .setAccessKeyEnabled(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 9)
+    }()
+    case .deleteAccessKey?: try {
+      guard case .deleteAccessKey(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 10)
+    }()
+    case .changePartitions?: try {
+      guard case .changePartitions(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
+    }()
+    case .putJoinToken?: try {
+      guard case .putJoinToken(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 12)
+    }()
+    case .revokeJoinToken?: try {
+      guard case .revokeJoinToken(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
+    }()
+    case .raiseRules?: try {
+      guard case .raiseRules(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 14)
+    }()
+    case .setHold?: try {
+      guard case .setHold(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 15)
+    }()
+    case .releaseHold?: try {
+      guard case .releaseHold(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 16)
+    }()
+    case .beginTimeline?: try {
+      guard case .beginTimeline(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 17)
+    }()
+    case .beginBackup?: try {
+      guard case .beginBackup(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 18)
+    }()
+    case .changeBackup?: try {
+      guard case .changeBackup(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 19)
+    }()
+    case .endBackupSchedule?: try {
+      guard case .endBackupSchedule(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 20)
+    }()
+    case .requestCensus?: try {
+      guard case .requestCensus(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 21)
+    }()
+    case .setRepairDelay?: try {
+      guard case .setRepairDelay(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 22)
+    }()
+    case .raiseDiskMarks?: try {
+      guard case .raiseDiskMarks(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 24)
+    }()
+    case .digestSpan?: try {
+      guard case .digestSpan(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 25)
+    }()
+    case .putKeyRing?: try {
+      guard case .putKeyRing(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 26)
+    }()
+    case .setAccessKeyExpiry?: try {
+      guard case .setAccessKeyExpiry(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 27)
+    }()
+    case .recordAccessKeyUses?: try {
+      guard case .recordAccessKeyUses(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 28)
+    }()
+    case .createUser?: try {
+      guard case .createUser(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 29)
+    }()
+    case .setUserEnabled?: try {
+      guard case .setUserEnabled(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 30)
+    }()
+    case .deleteUser?: try {
+      guard case .deleteUser(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 31)
+    }()
+    case .createAccessKey?: try {
+      guard case .createAccessKey(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 32)
+    }()
+    case .changeBucketDocuments?: try {
+      guard case .changeBucketDocuments(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 33)
+    }()
+    case .setPublicAccessBlocked?: try {
+      guard case .setPublicAccessBlocked(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 34)
+    }()
+    case .setDefaultOwnership?: try {
+      guard case .setDefaultOwnership(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 35)
+    }()
+    case .raiseReplication?: try {
+      guard case .raiseReplication(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 36)
+    }()
+    case .finishReplication?: try {
+      guard case .finishReplication(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 37)
+    }()
+    case nil: break
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoSystemCommand, rhs: ProtoSystemCommand) -> Bool {
-    if lhs._storage !== rhs._storage {
-      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
-        let _storage = _args.0
-        let rhs_storage = _args.1
-        if _storage._id != rhs_storage._id {return false}
-        if _storage._timeMs != rhs_storage._timeMs {return false}
-        if _storage._kind != rhs_storage._kind {return false}
-        return true
-      }
-      if !storagesAreEqual {return false}
-    }
+    if lhs.id != rhs.id {return false}
+    if lhs.timeMs != rhs.timeMs {return false}
+    if lhs.kind != rhs.kind {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

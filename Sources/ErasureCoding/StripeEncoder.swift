@@ -1,0 +1,48 @@
+import Core
+import NIOCore
+
+/// Turns the encrypted bytes of one chunk into its fragments as they arrive. Data is passed on as
+/// slices of the input, and at most one stripe of it is retained.
+package struct StripeEncoder: Sendable {
+    package let layout: StripeLayout
+    private let code: ReedSolomon
+    /// The data blocks of the incomplete stripe.
+    private var blocks: [ByteBuffer] = []
+    private var consumedBytes = 0
+
+    package init(_ layout: StripeLayout) {
+        self.layout = layout
+        code = .encoder(for: layout.profile)
+    }
+
+    /// - Parameter bytes: The next whole blocks of the chunk.
+    /// - Returns: By slot, the bytes that continue each fragment.
+    package mutating func encode(_ bytes: ByteBuffer) -> [[ByteBuffer]] {
+        var bytes = bytes
+        var fragments = [[ByteBuffer]](repeating: [], count: layout.profile.width)
+        while bytes.readableBytes > 0 {
+            let length = min(Limits.sealedBlockBytes, layout.chunkBytes - consumedBytes)
+            guard length > 0, let block = bytes.readSlice(length: length) else {
+                preconditionFailure("the input is whole blocks of the chunk")
+            }
+            fragments[blocks.count].append(block)
+            blocks.append(block)
+            consumedBytes += length
+            let absent = layout.profile.dataCount - blocks.count
+            guard absent == 0 || consumedBytes == layout.chunkBytes else { continue }
+            blocks += repeatElement(ByteBuffer(), count: absent)
+            let parity = code.computed(count: blocks[0].readableBytes, from: blocks)
+            for (slot, block) in zip(code.targets, parity) { fragments[slot].append(block) }
+            blocks.removeAll(keepingCapacity: true)
+        }
+        return fragments
+    }
+
+    /// All fragments of a chunk that is in memory, by slot.
+    package static func fragments(of chunk: ByteBuffer, _ layout: StripeLayout) -> [ByteBuffer] {
+        var encoder = StripeEncoder(layout)
+        return encoder.encode(chunk).map { blocks in
+            blocks.reduce(into: ByteBuffer()) { $0.writeImmutableBuffer($1) }
+        }
+    }
+}
