@@ -1,3 +1,5 @@
+import Foundation
+
 /// A Reed-Solomon geometry, written K+M: a chunk is stored as K data and M parity fragments, and
 /// any K of them restore it. Where a profile is optional, `nil` means full copies.
 package struct ErasureProfile: Hashable, Sendable, Comparable, CustomStringConvertible {
@@ -12,7 +14,12 @@ package struct ErasureProfile: Hashable, Sendable, Comparable, CustomStringConve
 
     /// Plaintext bytes below which a chunk is stored as copies: fragments would cost more disk
     /// operations than the space is worth.
-    package static var codedBytesMin: Int { ProcessDoors.limit(1 << 20, tight: 1) }
+    package static var codedBytesMin: Int { ProcessDoors.limit(usualBytesMin, tight: 1) }
+
+    /// Tests lower it to convert the release fixtures, which hold only small chunks.
+    private static let usualBytesMin =
+        ProcessInfo.processInfo.environment["DST_TEST_CODED_BYTES_MIN"].flatMap { Int($0) }
+        ?? 1 << 20
 
     /// 1...15. Ids and messages use 0 for copies.
     package let code: UInt8
