@@ -15,7 +15,7 @@ ARG RUNTIME_IMAGE=debian:bookworm-slim
 FROM ${RUNTIME_IMAGE} AS root
 RUN apt-get update \
     && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
-        ca-certificates curl libsqlite3-0 libssl3 libstdc++6 zlib1g \
+        ca-certificates curl libisal2 libsqlite3-0 libssl3 libstdc++6 zlib1g \
     && groupadd --gid 10001 dstorage \
     && useradd --uid 10001 --gid dstorage --no-create-home --home-dir /var/lib/dstorage \
         --shell /usr/sbin/nologin dstorage \
@@ -71,7 +71,7 @@ RUN [ -x /usr/bin/dstnode ] || [ -z "$TARGETARCH" ] \
 FROM ${BUILD_IMAGE} AS build
 RUN apt-get update \
     && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
-        libsqlite3-dev libssl-dev libxxhash-dev pkg-config zlib1g-dev \
+        libisal-dev libsqlite3-dev libssl-dev libxxhash-dev pkg-config zlib1g-dev \
     && rm -rf /var/lib/apt/lists/*
 WORKDIR /build
 COPY Package.swift ./

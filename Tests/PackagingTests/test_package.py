@@ -37,11 +37,12 @@ class Package(unittest.TestCase):
     def test_dependencies(self):
         """what it depends on is in Debian 12 and in Ubuntu 22.04"""
         depends = call("dpkg-deb", "--field", str(package()), "Depends")
-        # Ubuntu 22.04: libc 2.35, sqlite 3.37.2, OpenSSL 3.0.2, libstdc++ 12.
+        # Ubuntu 22.04: libc 2.35, sqlite 3.37.2, OpenSSL 3.0.2, libstdc++ 12, ISA-L 2.30.
         newest = {
-            "libc6": (2, 35), "libsqlite3-0": (3, 37, 2), "libssl3": (3, 0, 2),
+            "libc6": (2, 35), "libsqlite3-0": (3, 37, 2), "libssl3": (3, 0, 2), "libisal2": (2, 30, 0),
             "libstdc++6": (12,), "libgcc-s1": (12,), "zlib1g": (1, 2, 11), "systemd": (249,),
         }
+        self.assertIn("libisal2", depends)
         for entry in depends.split(", "):
             name, _, rest = entry.strip().partition(" ")
             if name in ("ca-certificates",):

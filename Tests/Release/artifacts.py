@@ -30,6 +30,21 @@ def check_serves(test, name):
     test.assertIn("equal", docker("exec", name, "dstnode", "prove", *home))
 
 
+def check_tarball_upgrade(test, name):
+    """The script replaces a running binary, but not with one that does not start."""
+
+    def shell(script, **options):
+        return run("docker", "exec", "--workdir", "/release", name, "bash", "-ec", script, **options)
+
+    test.assertIn("Intel Corporation", shell("cat /usr/lib/dstnode/copyright.isa-l").stdout)
+    version = shell("dstnode-*/bin/dstnode --version").stdout
+    shell("sh dstnode-*/install")
+    refused = shell("truncate --size 0 dstnode-*/bin/libisal.so.2; sh dstnode-*/install", check=False)
+    test.assertEqual(refused.returncode, 1)
+    test.assertIn("nothing was replaced", refused.stderr)
+    test.assertEqual(shell("dstnode --version").stdout, version)
+
+
 def check_release(test, directory):
     """The checksums cover all three files, and each serves an object."""
     verified = run("bash", "-ec", documented("verify"), cwd=directory).stdout
@@ -42,8 +57,10 @@ def check_release(test, directory):
             docker("exec", "--workdir", "/release", name, "bash", "-ec", documented(kind))
             check_serves(test, name)
             binary = directory.parent / f"dstnode-of-{kind}"
-            docker("cp", f"{name}:{docker('exec', name, 'which', 'dstnode')}", binary)
+            docker("cp", "--follow-link", f"{name}:{docker('exec', name, 'which', 'dstnode')}", binary)
             test.assertNotIn(".symtab", run("readelf", "--sections", binary).stdout)
+            if kind == "tarball":
+                check_tarball_upgrade(test, name)
 
     (archive,) = directory.glob("dstorage-image-*")
     tag = "dstorage:" + re.fullmatch(r"dstorage-image-(.+)-\w+\.tar\.gz", archive.name)[1]
@@ -51,3 +68,4 @@ def check_release(test, directory):
     run("bash", "-ec", documented("image"), cwd=directory)
     with test.subTest("image"), container(tag) as name:
         check_serves(test, name)
+        test.assertIn("Intel Corporation", docker("exec", name, "cat", "/usr/share/doc/libisal2/copyright"))

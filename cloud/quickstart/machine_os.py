@@ -15,6 +15,7 @@ VERSIONS = {
     "libatomic1": "14.2.0",
     "libc6": "2.39",
     "libgcc-s1": "14.2.0",
+    "libisal2": "2.31.0",
     "libsqlite3-0": "3.45.1",
     "libssl3": "3.0.13",
     "libssl3t64": "3.0.13",

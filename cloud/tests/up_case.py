@@ -18,7 +18,7 @@ from botocore.credentials import Credentials
 
 CLOUD = Path(__file__).resolve().parent.parent
 ADDRESS = "192.0.2.7"
-DEPENDS = "ca-certificates, systemd (>= 247), libc6 (>= 2.35), libssl3 (>= 3.0.0)"
+DEPENDS = "ca-certificates, systemd (>= 247), libc6 (>= 2.35), libisal2 (>= 2.15.0), libssl3 (>= 3.0.0)"
 COUNTS = {"coordinator": 3, "storage": 3, "gateway": 2}
 
 
