@@ -158,6 +158,8 @@ package struct ClusterReport: Codable, Sendable, Equatable {
     package var failuresTolerated: FailuresTolerated?
     /// `nil` if the gateway cannot tell.
     package var backup: BackupStatus?
+    /// Absent in a cluster without erasure coding.
+    package var conversion: ConversionStatus?
     /// The last comparison of the catalogue with the storage nodes; `nil` if none is known.
     package var census: CensusReport?
     /// `nil`: no hold is set.

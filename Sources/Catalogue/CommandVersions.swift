@@ -12,6 +12,7 @@ enum CommandVersions {
             .setAccessKeyEnabled, .deleteAccessKey, .changePartitions, .putJoinToken,
             .revokeJoinToken, .raiseRules:
             1
+        case .controlConversion: FeatureVersion.interoperability
         case .setHold, .releaseHold, .beginTimeline, .beginBackup, .changeBackup,
             .endBackupSchedule, .requestCensus, .setRepairDelay, .putKeyRing,
             .raiseDiskMarks, .digestSpan, .setAccessKeyExpiry, .recordAccessKeyUses, .createUser,
@@ -33,6 +34,7 @@ enum CommandVersions {
             .setObjectAccess, .setQuota, .countUsage, .setVersioning, .setObjectLock,
             .deleteVersions, .updateVersion, .expireVersions:
             FeatureVersion.recovery
+        case .setConversionPolicy, .swapChunk, .advanceConversion: FeatureVersion.interoperability
         }
     }
 }

@@ -64,6 +64,7 @@ extension RangeChange {
             .bind(6, (try? value.serializedBytes()) ?? [])
             .bind(7, (try? command.part.body.serializedBytes()) ?? []).run()
         try queueRepairs(command.missing)
+        try prepareConversion(for: command.part.body.chunked.chunks)
         return .done
     }
 
@@ -103,6 +104,7 @@ extension RangeChange {
             $0.multipart.partCount = UInt32(command.parts.count)
         }
         let result = try change.commit(write, head: command.head, tags: command.tags, body: body)
+        try queueConversion(of: command)
         try moveDamage(
             ofUpload: ProtoBodyAddress(
                 bucket: command.bucket, key: command.key, upload: command.upload))

@@ -33,6 +33,7 @@ struct RangeChange {
             let result = try change.commit(
                 write, head: command.head, tags: command.tags, body: command.body)
             try queueRepairs(command.missing)
+            try queueConversion(of: command.body.chunked.chunks, command.bucket, command.key)
             return result
         }
     }

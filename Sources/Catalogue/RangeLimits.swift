@@ -47,6 +47,9 @@ enum RangeLimits {
                 ? "too many findings" : command.findings.lazy.compactMap(finding).first
         case .finishCensus(let record):
             return record.nodes.count > CatalogueLimits.nodeRowsMax ? "too many nodes" : nil
+        case .setConversionPolicy(let command): return ConversionLimits.broken(by: command)
+        case .swapChunk(let command): return ConversionLimits.broken(by: command)
+        case .advanceConversion(let command): return ConversionLimits.broken(by: command)
         case .setObjectAccess(let command): return key(command.key)
         case .setQuota(let command):
             return max(command.quota.bytes, command.quota.objects) <= Int64.max

@@ -30,6 +30,12 @@ struct RangeReader {
         case .walk(let query):
             let page = try RangeWalk.page(query, on: connection)
             return Self.bytes { $0.page = page }
+        case .walkConversion(let task):
+            let page = try RangeWalk.page(of: task, on: connection)
+            return Self.bytes { $0.conversionPage = page }
+        case .getConversionQueue(let query):
+            let queue = try ConversionTables(connection: connection).queue(query)
+            return Self.bytes { $0.conversionQueue = queue }
         case .getCensus: return try census()
         case .listDamaged(let query): return try damaged(query)
         case .findQueued(let query): return try queued(query)

@@ -14,6 +14,9 @@ struct RangeWalk {
     private let query: ProtoWalkObjects
     /// `nil` while nothing is recorded.
     private let damaged: DamagedTable?
+    /// Limits the walk to a bucket or a key, and its entries to the chunks that need conversion.
+    private var task: ProtoConversionTask?
+    private var examinedBytes: UInt64 = 0
     private var page = ProtoWalkPage()
     private var isPastUploads: Bool
     /// Of the version that is being visited.
@@ -32,6 +35,24 @@ struct RangeWalk {
         return walk.page
     }
 
+    static func page(
+        of task: ProtoConversionTask, on connection: SQLiteConnection
+    ) throws(SQLiteError) -> ProtoConversionPage {
+        var query = ProtoWalkObjects()
+        (query.from, query.withBodies, query.skipsInline) = (task.cursor, true, true)
+        if !task.hasCursor {
+            query.from.address = ProtoBodyAddress(bucket: task.bucket, key: task.key)
+        }
+        query.from.isPastUploads = true
+        var walk = try RangeWalk(query, connection)
+        walk.task = task
+        try walk.objects()
+        var page = ProtoConversionPage()
+        (page.entries, page.examinedBytes) = (walk.page.entries, walk.examinedBytes)
+        if walk.page.hasNext { page.next = walk.page.next }
+        return page
+    }
+
     private init(_ query: ProtoWalkObjects, _ connection: SQLiteConnection) throws(SQLiteError) {
         self.connection = connection
         self.query = query
@@ -46,6 +67,7 @@ struct RangeWalk {
 
     private var isFull: Bool {
         rowsLeft <= 0 || chunksLeft <= 0 || contentBytesLeft <= 0 || answerBytesLeft <= 0
+            || task != nil && page.entries.count >= ConversionLimits.chunksPerPageMax
     }
 
     private mutating func stop(at address: ProtoBodyAddress, chunk: Int) {
@@ -66,7 +88,10 @@ struct RangeWalk {
     }
 
     private func isBeyondScope(_ address: ProtoBodyAddress) -> Bool {
-        query.hasScope
+        if let task {
+            return address.bucket != task.bucket || !task.key.isEmpty && address.key != task.key
+        }
+        return query.hasScope
             && (address.bucket != query.scope.bucket
                 || !address.key.starts(with: query.scope.prefix))
     }
@@ -191,6 +216,7 @@ struct RangeWalk {
         let start = start(of: address)
         if start == (0, 0) { page.objectCount += 1 }
         let isInline = version.kind == .inline
+        if isInline { examinedBytes += UInt64(clamping: version.size) }
         if isInline, query.skipsInline { return }
         let body = isInline && !query.withBodies ? ProtoBody() : try table.body(of: version)
         if case .multipart(let multipart) = body.kind {
@@ -237,10 +263,26 @@ struct RangeWalk {
         }
     }
 
+    private mutating func select(
+        _ entry: ProtoWalkEntry, _ body: ProtoChunkedBody, from first: Int, profile: UInt32
+    ) {
+        for (position, chunk) in body.chunks.enumerated().dropFirst(first) {
+            if isFull { return stop(at: entry.address, chunk: position) }
+            chunksLeft -= 1
+            examinedBytes += UInt64(chunk.bytes)
+            guard chunk.needsConversion(to: ErasureProfile(code: profile)) else { continue }
+            var entry = entry
+            entry.firstChunk = UInt32(position)
+            entry.body.chunked = .with { ($0.key, $0.chunks) = (body.key, [chunk]) }
+            page.entries.append(entry)
+        }
+    }
+
     /// Takes at least one chunk, so that every page advances.
     private mutating func add(
         _ entry: ProtoWalkEntry, _ body: ProtoBody, from first: Int
     ) throws(SQLiteError) {
+        if let task { return select(entry, body.chunked, from: first, profile: task.profile) }
         var entry = entry
         if query.withBodies { entry.body = body }
         if case .chunked(let chunked) = body.kind {

@@ -52,6 +52,24 @@ struct Registers {
         /// With those of deleted users.
         case userNameCount = 42
         case documentBytes = 43
+        // Conversion, in a range of the object index.
+        /// 1 once the tables of ``ConversionTables`` exist.
+        case hasConversionTables = 50
+        case conversionProfile = 51
+        case conversionRevision = 52
+        case conversionTaskCount = 53
+        case lastConversionRow = 54
+        case convertedChunks = 55
+        case convertedBytes = 56
+        case examinedBytes = 57
+        // Conversion, in the system range.
+        case isConversionPaused = 58
+        case conversionRate = 59
+        case conversionResumed = 60
+        /// The two halves of the lease holder's id; both 0 without one.
+        case conversionHolderHigh = 61
+        case conversionHolderLow = 62
+        case conversionRenewals = 63
     }
 
     private static let count = 64

@@ -35,6 +35,7 @@ struct SystemChange {
         case .beginBackup(let command): return try beginBackup(command)
         case .changeBackup(let command): return try changeBackup(command)
         case .endBackupSchedule: return try endBackupSchedule()
+        case .controlConversion(let command): return controlConversion(command)
         case .requestCensus(let command): return requestCensus(isByOperator: command.isByOperator)
         case .setRepairDelay(let command): return try setRepairDelay(command)
         case .putKeyRing(let ring): return try putKeyRing(ring)

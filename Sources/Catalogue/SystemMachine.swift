@@ -91,6 +91,7 @@ enum SystemLimits {
             return command.marks.count > Limits.nodeCountMax
                 ? "too many nodes" : command.marks.lazy.compactMap { id($0.node) }.first
         case .digestSpan(let command): return SpanDigest.broken(by: command)
+        case .controlConversion(let command): return ConversionLimits.broken(by: command)
         case .beginBackup(let command): return backup(command.record)
         case .changeBackup(let command): return backup(command)
         case .setHold(let command): return text(command.reason)

@@ -24,6 +24,9 @@ struct SystemReader {
             let hasTable = try Registers.read(.rules, on: connection) >= FeatureVersion.recovery
             let records = hasTable ? try StoredBackups.read(on: connection) : []
             return bytes { $0.backups.backups = records }
+        case .getConversionControl:
+            let control = try conversionControl()
+            return bytes { $0.conversionControl = control }
         case .getDiskMark(let query):
             let hasTable = try Registers.read(.rules, on: connection) >= FeatureVersion.recovery
             let mark = hasTable ? try StoredDiskMarks.read(query.node, on: connection) : 0

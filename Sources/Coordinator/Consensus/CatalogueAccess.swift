@@ -47,6 +47,7 @@ enum CatalogueAccess {
         // Only the leader releases a pin, because of its expiry or for space.
         case .changeBackup(let command):
             if case .releasePin = command.change { [] } else { [.gateway] }
+        case .controlConversion: [.gateway]
         // The leader of a range finishes a bucket deletion that a gateway began.
         case .deleteBucket, .requestCensus: [.gateway, .coordinator]
         // Drain, undrain and remove, for the admin API. Only the leader marks a node lost.
@@ -63,7 +64,7 @@ enum CatalogueAccess {
         case .putObject, .deleteObjects, .replaceHead, .createUpload, .putPart, .completeUpload,
             .abortUpload, .fenceBucket, .confirmFence, .pinGarbage, .recordFindings,
             .setObjectAccess, .setQuota, .setVersioning, .setObjectLock, .deleteVersions,
-            .updateVersion:
+            .updateVersion, .setConversionPolicy, .swapChunk, .advanceConversion:
             [.gateway]
         // The system leader raises the data ranges before its own.
         case .raiseRules: [.coordinator]
@@ -76,6 +77,7 @@ enum CatalogueAccess {
     private static func senders(of kind: ProtoSystemQuery.OneOf_Kind?) -> [NodeRole] {
         switch kind {
         case .getBucket, .listBuckets, .listJoinTokens, .listAccessKeyUses, .findDeleted: [.gateway]
+        case .getConversionControl: [.gateway]
         // The leader of a range reads lifecycle rules.
         case .getDocuments: [.gateway, .coordinator]
         // The leader of a range reads the newest cluster map.
@@ -89,7 +91,7 @@ enum CatalogueAccess {
         switch kind {
         case .getObject, .listObjects, .getUpload, .listParts, .readParts, .listUploads, .listPins,
             .usage, .walk, .listDamaged, .getBucketUsage, .checkQuota, .getBucketSettings,
-            .listVersions:
+            .listVersions, .getConversionQueue, .walkConversion:
             [.gateway]
         case .listGarbage, .listRepairs, .listFences, .findUnnamed, .listStaleUploads, .getCensus,
             .findQueued, nil:

@@ -1082,6 +1082,30 @@ package nonisolated struct ProtoRangeCommand: @unchecked Sendable {
     set {_uniqueStorage()._kind = .expireVersions(newValue)}
   }
 
+  package var setConversionPolicy: ProtoConversionPolicy {
+    get {
+      if case .setConversionPolicy(let v)? = _storage._kind {return v}
+      return ProtoConversionPolicy()
+    }
+    set {_uniqueStorage()._kind = .setConversionPolicy(newValue)}
+  }
+
+  package var swapChunk: ProtoSwapChunk {
+    get {
+      if case .swapChunk(let v)? = _storage._kind {return v}
+      return ProtoSwapChunk()
+    }
+    set {_uniqueStorage()._kind = .swapChunk(newValue)}
+  }
+
+  package var advanceConversion: ProtoAdvanceConversion {
+    get {
+      if case .advanceConversion(let v)? = _storage._kind {return v}
+      return ProtoAdvanceConversion()
+    }
+    set {_uniqueStorage()._kind = .advanceConversion(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Kind: Equatable, Sendable {
@@ -1112,6 +1136,9 @@ package nonisolated struct ProtoRangeCommand: @unchecked Sendable {
     case deleteVersions(ProtoDeleteVersions)
     case updateVersion(ProtoUpdateVersion)
     case expireVersions(ProtoExpireVersions)
+    case setConversionPolicy(ProtoConversionPolicy)
+    case swapChunk(ProtoSwapChunk)
+    case advanceConversion(ProtoAdvanceConversion)
 
   }
 
@@ -2094,6 +2121,22 @@ package nonisolated struct ProtoRangeQuery: Sendable {
     set {kind = .listVersions(newValue)}
   }
 
+  package var getConversionQueue: ProtoGetConversionQueue {
+    get {
+      if case .getConversionQueue(let v)? = kind {return v}
+      return ProtoGetConversionQueue()
+    }
+    set {kind = .getConversionQueue(newValue)}
+  }
+
+  package var walkConversion: ProtoConversionTask {
+    get {
+      if case .walkConversion(let v)? = kind {return v}
+      return ProtoConversionTask()
+    }
+    set {kind = .walkConversion(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Kind: Equatable, Sendable {
@@ -2118,6 +2161,8 @@ package nonisolated struct ProtoRangeQuery: Sendable {
     case checkQuota(ProtoCheckQuota)
     case getBucketSettings(ProtoGetBucketSettings)
     case listVersions(ProtoListVersions)
+    case getConversionQueue(ProtoGetConversionQueue)
+    case walkConversion(ProtoConversionTask)
 
   }
 
@@ -2296,6 +2341,22 @@ package nonisolated struct ProtoRangeAnswer: @unchecked Sendable {
     set {_uniqueStorage()._kind = .versions(newValue)}
   }
 
+  package var conversionQueue: ProtoConversionQueue {
+    get {
+      if case .conversionQueue(let v)? = _storage._kind {return v}
+      return ProtoConversionQueue()
+    }
+    set {_uniqueStorage()._kind = .conversionQueue(newValue)}
+  }
+
+  package var conversionPage: ProtoConversionPage {
+    get {
+      if case .conversionPage(let v)? = _storage._kind {return v}
+      return ProtoConversionPage()
+    }
+    set {_uniqueStorage()._kind = .conversionPage(newValue)}
+  }
+
   /// With every answer to GetObject.
   package var versioning: ProtoVersioning {
     get {_storage._versioning}
@@ -2339,6 +2400,8 @@ package nonisolated struct ProtoRangeAnswer: @unchecked Sendable {
     case bucketUsage(ProtoBucketUsageList)
     case settings(ProtoBucketSettings)
     case versions(ProtoVersionList)
+    case conversionQueue(ProtoConversionQueue)
+    case conversionPage(ProtoConversionPage)
 
   }
 
@@ -3561,7 +3624,7 @@ nonisolated extension ProtoCountUsage: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeCommand"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{3}put_object\0\u{3}delete_objects\0\u{3}create_upload\0\u{3}put_part\0\u{3}complete_upload\0\u{3}abort_upload\0\u{3}fence_bucket\0\u{3}confirm_fence\0\u{3}garbage_done\0\u{3}garbage_parts_done\0\u{3}repair_done\0\u{3}raise_sweep_fence\0\u{3}replace_head\0\u{3}raise_rules\0\u{3}pin_garbage\0\u{3}unpin_garbage\0\u{3}digest_span\0\u{3}record_findings\0\u{3}finish_census\0\u{3}set_object_access\0\u{3}set_quota\0\u{3}count_usage\0\u{3}set_versioning\0\u{3}set_object_lock\0\u{3}delete_versions\0\u{3}update_version\0\u{3}expire_versions\0\u{3}leader_time_ms\0\u{3}postdated_ms\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{3}put_object\0\u{3}delete_objects\0\u{3}create_upload\0\u{3}put_part\0\u{3}complete_upload\0\u{3}abort_upload\0\u{3}fence_bucket\0\u{3}confirm_fence\0\u{3}garbage_done\0\u{3}garbage_parts_done\0\u{3}repair_done\0\u{3}raise_sweep_fence\0\u{3}replace_head\0\u{3}raise_rules\0\u{3}pin_garbage\0\u{3}unpin_garbage\0\u{3}digest_span\0\u{3}record_findings\0\u{3}finish_census\0\u{3}set_object_access\0\u{3}set_quota\0\u{3}count_usage\0\u{3}set_versioning\0\u{3}set_object_lock\0\u{3}delete_versions\0\u{3}update_version\0\u{3}expire_versions\0\u{3}leader_time_ms\0\u{3}postdated_ms\0\u{4}\u{13}set_conversion_policy\0\u{3}swap_chunk\0\u{3}advance_conversion\0")
 
   fileprivate class _StorageClass {
     var _id: Data = Data()
@@ -3957,6 +4020,45 @@ nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._M
         }()
         case 30: try { try decoder.decodeSingularInt64Field(value: &_storage._leaderTimeMs) }()
         case 31: try { try decoder.decodeSingularInt64Field(value: &_storage._postdatedMs) }()
+        case 50: try {
+          var v: ProtoConversionPolicy?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .setConversionPolicy(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .setConversionPolicy(v)
+          }
+        }()
+        case 51: try {
+          var v: ProtoSwapChunk?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .swapChunk(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .swapChunk(v)
+          }
+        }()
+        case 52: try {
+          var v: ProtoAdvanceConversion?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .advanceConversion(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .advanceConversion(v)
+          }
+        }()
         default: break
         }
       }
@@ -4084,13 +4186,28 @@ nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._M
         guard case .expireVersions(let v)? = _storage._kind else { preconditionFailure() }
         try visitor.visitSingularMessageField(value: v, fieldNumber: 29)
       }()
-      case nil: break
+      default: break
       }
       if _storage._leaderTimeMs != 0 {
         try visitor.visitSingularInt64Field(value: _storage._leaderTimeMs, fieldNumber: 30)
       }
       if _storage._postdatedMs != 0 {
         try visitor.visitSingularInt64Field(value: _storage._postdatedMs, fieldNumber: 31)
+      }
+      switch _storage._kind {
+      case .setConversionPolicy?: try {
+        guard case .setConversionPolicy(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 50)
+      }()
+      case .swapChunk?: try {
+        guard case .swapChunk(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 51)
+      }()
+      case .advanceConversion?: try {
+        guard case .advanceConversion(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 52)
+      }()
+      default: break
       }
     }
     try unknownFields.traverse(visitor: &visitor)
@@ -5700,7 +5817,7 @@ nonisolated extension ProtoPinList: SwiftProtobuf.Message, SwiftProtobuf._Messag
 
 nonisolated extension ProtoRangeQuery: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeQuery"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}get_object\0\u{3}list_objects\0\u{3}get_upload\0\u{3}list_parts\0\u{3}read_parts\0\u{3}list_uploads\0\u{3}list_garbage\0\u{3}list_repairs\0\u{3}list_fences\0\u{1}usage\0\u{3}find_unnamed\0\u{3}list_stale_uploads\0\u{3}list_pins\0\u{2}\u{7}walk\0\u{3}get_census\0\u{3}list_damaged\0\u{3}find_queued\0\u{3}get_bucket_usage\0\u{3}check_quota\0\u{3}get_bucket_settings\0\u{3}list_versions\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}get_object\0\u{3}list_objects\0\u{3}get_upload\0\u{3}list_parts\0\u{3}read_parts\0\u{3}list_uploads\0\u{3}list_garbage\0\u{3}list_repairs\0\u{3}list_fences\0\u{1}usage\0\u{3}find_unnamed\0\u{3}list_stale_uploads\0\u{3}list_pins\0\u{2}\u{7}walk\0\u{3}get_census\0\u{3}list_damaged\0\u{3}find_queued\0\u{3}get_bucket_usage\0\u{3}check_quota\0\u{3}get_bucket_settings\0\u{3}list_versions\0\u{4}\u{17}get_conversion_queue\0\u{3}walk_conversion\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -5981,6 +6098,32 @@ nonisolated extension ProtoRangeQuery: SwiftProtobuf.Message, SwiftProtobuf._Mes
           self.kind = .listVersions(v)
         }
       }()
+      case 50: try {
+        var v: ProtoGetConversionQueue?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .getConversionQueue(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .getConversionQueue(v)
+        }
+      }()
+      case 51: try {
+        var v: ProtoConversionTask?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .walkConversion(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .walkConversion(v)
+        }
+      }()
       default: break
       }
     }
@@ -6076,6 +6219,14 @@ nonisolated extension ProtoRangeQuery: SwiftProtobuf.Message, SwiftProtobuf._Mes
       guard case .listVersions(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 27)
     }()
+    case .getConversionQueue?: try {
+      guard case .getConversionQueue(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 50)
+    }()
+    case .walkConversion?: try {
+      guard case .walkConversion(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 51)
+    }()
     case nil: break
     }
     try unknownFields.traverse(visitor: &visitor)
@@ -6090,7 +6241,7 @@ nonisolated extension ProtoRangeQuery: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoRangeAnswer: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeAnswer"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}object\0\u{1}objects\0\u{1}upload\0\u{1}parts\0\u{1}uploads\0\u{1}garbage\0\u{1}repairs\0\u{1}fences\0\u{1}usage\0\u{1}unnamed\0\u{3}stale_uploads\0\u{1}pins\0\u{1}versioning\0\u{3}is_lock_enabled\0\u{1}marker\0\u{2}\u{3}page\0\u{1}census\0\u{1}damaged\0\u{1}queued\0\u{3}bucket_usage\0\u{1}settings\0\u{1}versions\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}object\0\u{1}objects\0\u{1}upload\0\u{1}parts\0\u{1}uploads\0\u{1}garbage\0\u{1}repairs\0\u{1}fences\0\u{1}usage\0\u{1}unnamed\0\u{3}stale_uploads\0\u{1}pins\0\u{1}versioning\0\u{3}is_lock_enabled\0\u{1}marker\0\u{2}\u{3}page\0\u{1}census\0\u{1}damaged\0\u{1}queued\0\u{3}bucket_usage\0\u{1}settings\0\u{1}versions\0\u{4}\u{18}conversion_queue\0\u{3}conversion_page\0")
 
   fileprivate class _StorageClass {
     var _failure: ProtoCatalogueFailure = .none
@@ -6385,6 +6536,32 @@ nonisolated extension ProtoRangeAnswer: SwiftProtobuf.Message, SwiftProtobuf._Me
             _storage._kind = .versions(v)
           }
         }()
+        case 50: try {
+          var v: ProtoConversionQueue?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .conversionQueue(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .conversionQueue(v)
+          }
+        }()
+        case 51: try {
+          var v: ProtoConversionPage?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .conversionPage(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .conversionPage(v)
+          }
+        }()
         default: break
         }
       }
@@ -6491,6 +6668,14 @@ nonisolated extension ProtoRangeAnswer: SwiftProtobuf.Message, SwiftProtobuf._Me
       case .versions?: try {
         guard case .versions(let v)? = _storage._kind else { preconditionFailure() }
         try visitor.visitSingularMessageField(value: v, fieldNumber: 26)
+      }()
+      case .conversionQueue?: try {
+        guard case .conversionQueue(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 50)
+      }()
+      case .conversionPage?: try {
+        guard case .conversionPage(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 51)
       }()
       default: break
       }

@@ -1673,6 +1673,15 @@ package nonisolated struct ProtoSystemCommand: Sendable {
     set {kind = .finishReplication(newValue)}
   }
 
+  /// feature version 4
+  package var controlConversion: ProtoControlConversion {
+    get {
+      if case .controlConversion(let v)? = kind {return v}
+      return ProtoControlConversion()
+    }
+    set {kind = .controlConversion(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Kind: Equatable, Sendable {
@@ -1714,6 +1723,8 @@ package nonisolated struct ProtoSystemCommand: Sendable {
     case raiseReplication(ProtoRaiseReplication)
     /// feature version 4
     case finishReplication(ProtoFinishReplication)
+    /// feature version 4
+    case controlConversion(ProtoControlConversion)
 
   }
 
@@ -2213,6 +2224,14 @@ package nonisolated struct ProtoSystemQuery: Sendable {
     set {kind = .findDeleted(newValue)}
   }
 
+  package var getConversionControl: ProtoGetConversionControl {
+    get {
+      if case .getConversionControl(let v)? = kind {return v}
+      return ProtoGetConversionControl()
+    }
+    set {kind = .getConversionControl(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Kind: Equatable, Sendable {
@@ -2226,6 +2245,7 @@ package nonisolated struct ProtoSystemQuery: Sendable {
     case listAccessKeyUses(ProtoListAccessKeyUses)
     case getDocuments(ProtoGetDocuments)
     case findDeleted(ProtoFindDeleted)
+    case getConversionControl(ProtoGetConversionControl)
 
   }
 
@@ -2323,6 +2343,14 @@ package nonisolated struct ProtoSystemAnswer: Sendable {
     set {kind = .deleted(newValue)}
   }
 
+  package var conversionControl: ProtoConversionControl {
+    get {
+      if case .conversionControl(let v)? = kind {return v}
+      return ProtoConversionControl()
+    }
+    set {kind = .conversionControl(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Kind: Equatable, Sendable {
@@ -2336,6 +2364,7 @@ package nonisolated struct ProtoSystemAnswer: Sendable {
     case accessKeyUses(ProtoAccessKeyUses)
     case documents(ProtoDocumentList)
     case deleted(ProtoDeletedNames)
+    case conversionControl(ProtoConversionControl)
 
   }
 
@@ -4475,7 +4504,7 @@ nonisolated extension ProtoRaiseDiskMarks: SwiftProtobuf.Message, SwiftProtobuf.
 
 nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SystemCommand"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{1}initialize\0\u{3}put_node\0\u{3}set_membership\0\u{3}create_bucket\0\u{3}delete_bucket\0\u{3}put_access_key\0\u{3}set_access_key_enabled\0\u{3}delete_access_key\0\u{3}change_partitions\0\u{3}put_join_token\0\u{3}revoke_join_token\0\u{3}raise_rules\0\u{3}set_hold\0\u{3}release_hold\0\u{3}begin_timeline\0\u{3}begin_backup\0\u{3}change_backup\0\u{3}end_backup_schedule\0\u{3}request_census\0\u{3}set_repair_delay\0\u{4}\u{2}raise_disk_marks\0\u{3}digest_span\0\u{3}put_key_ring\0\u{3}set_access_key_expiry\0\u{3}record_access_key_uses\0\u{3}create_user\0\u{3}set_user_enabled\0\u{3}delete_user\0\u{3}create_access_key\0\u{3}change_bucket_documents\0\u{3}set_public_access_blocked\0\u{3}set_default_ownership\0\u{3}raise_replication\0\u{3}finish_replication\0\u{c}\u{17}\u{1}")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{1}initialize\0\u{3}put_node\0\u{3}set_membership\0\u{3}create_bucket\0\u{3}delete_bucket\0\u{3}put_access_key\0\u{3}set_access_key_enabled\0\u{3}delete_access_key\0\u{3}change_partitions\0\u{3}put_join_token\0\u{3}revoke_join_token\0\u{3}raise_rules\0\u{3}set_hold\0\u{3}release_hold\0\u{3}begin_timeline\0\u{3}begin_backup\0\u{3}change_backup\0\u{3}end_backup_schedule\0\u{3}request_census\0\u{3}set_repair_delay\0\u{4}\u{2}raise_disk_marks\0\u{3}digest_span\0\u{3}put_key_ring\0\u{3}set_access_key_expiry\0\u{3}record_access_key_uses\0\u{3}create_user\0\u{3}set_user_enabled\0\u{3}delete_user\0\u{3}create_access_key\0\u{3}change_bucket_documents\0\u{3}set_public_access_blocked\0\u{3}set_default_ownership\0\u{3}raise_replication\0\u{3}finish_replication\0\u{4}\u{d}control_conversion\0\u{c}\u{17}\u{1}")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -4927,6 +4956,19 @@ nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._
           self.kind = .finishReplication(v)
         }
       }()
+      case 50: try {
+        var v: ProtoControlConversion?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .controlConversion(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .controlConversion(v)
+        }
+      }()
       default: break
       }
     }
@@ -5079,6 +5121,10 @@ nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._
     case .finishReplication?: try {
       guard case .finishReplication(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 37)
+    }()
+    case .controlConversion?: try {
+      guard case .controlConversion(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 50)
     }()
     case nil: break
     }
@@ -5868,7 +5914,7 @@ nonisolated extension ProtoDeletedNames: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension ProtoSystemQuery: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SystemQuery"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}get_bucket\0\u{3}list_buckets\0\u{3}get_changes\0\u{3}get_join_token\0\u{3}list_join_tokens\0\u{3}list_backups\0\u{3}get_disk_mark\0\u{3}list_access_key_uses\0\u{3}get_documents\0\u{3}find_deleted\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}get_bucket\0\u{3}list_buckets\0\u{3}get_changes\0\u{3}get_join_token\0\u{3}list_join_tokens\0\u{3}list_backups\0\u{3}get_disk_mark\0\u{3}list_access_key_uses\0\u{3}get_documents\0\u{3}find_deleted\0\u{4}(get_conversion_control\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -6006,6 +6052,19 @@ nonisolated extension ProtoSystemQuery: SwiftProtobuf.Message, SwiftProtobuf._Me
           self.kind = .findDeleted(v)
         }
       }()
+      case 50: try {
+        var v: ProtoGetConversionControl?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .getConversionControl(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .getConversionControl(v)
+        }
+      }()
       default: break
       }
     }
@@ -6057,6 +6116,10 @@ nonisolated extension ProtoSystemQuery: SwiftProtobuf.Message, SwiftProtobuf._Me
       guard case .findDeleted(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 10)
     }()
+    case .getConversionControl?: try {
+      guard case .getConversionControl(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 50)
+    }()
     case nil: break
     }
     try unknownFields.traverse(visitor: &visitor)
@@ -6071,7 +6134,7 @@ nonisolated extension ProtoSystemQuery: SwiftProtobuf.Message, SwiftProtobuf._Me
 
 nonisolated extension ProtoSystemAnswer: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SystemAnswer"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}bucket\0\u{1}buckets\0\u{1}changes\0\u{3}join_token\0\u{3}join_tokens\0\u{1}backups\0\u{3}disk_mark\0\u{3}access_key_uses\0\u{1}documents\0\u{1}deleted\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}bucket\0\u{1}buckets\0\u{1}changes\0\u{3}join_token\0\u{3}join_tokens\0\u{1}backups\0\u{3}disk_mark\0\u{3}access_key_uses\0\u{1}documents\0\u{1}deleted\0\u{4}&conversion_control\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -6206,6 +6269,19 @@ nonisolated extension ProtoSystemAnswer: SwiftProtobuf.Message, SwiftProtobuf._M
           self.kind = .deleted(v)
         }
       }()
+      case 50: try {
+        var v: ProtoConversionControl?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .conversionControl(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .conversionControl(v)
+        }
+      }()
       default: break
       }
     }
@@ -6262,6 +6338,10 @@ nonisolated extension ProtoSystemAnswer: SwiftProtobuf.Message, SwiftProtobuf._M
     case .deleted?: try {
       guard case .deleted(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 12)
+    }()
+    case .conversionControl?: try {
+      guard case .conversionControl(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 50)
     }()
     case nil: break
     }
