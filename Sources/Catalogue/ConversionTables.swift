@@ -104,12 +104,17 @@ struct ConversionTables {
         var queue = ProtoConversionQueue()
         guard registers[.hasConversionTables] != 0 else { return queue }
         queue.policy = try policy(registers)
+        queue.taskCount = UInt64(clamping: registers[.conversionTaskCount])
         queue.convertedChunks = UInt64(clamping: registers[.convertedChunks])
         queue.convertedBytes = UInt64(clamping: registers[.convertedBytes])
         queue.examinedBytes = UInt64(clamping: registers[.examinedBytes])
         let due = try connection.statement(
-            "SELECT value FROM conversions WHERE failed < ?1 ORDER BY row LIMIT ?2")
+            """
+            SELECT value FROM conversions LEFT JOIN bucket_profiles USING (bucket)
+            WHERE failed < ?1 AND ((?3 >> coalesce(profile, ?4)) & 1) = 0 ORDER BY row LIMIT ?2
+            """)
         due.bind(1, max(1, query.retryBeforeMs)).bind(2, ConversionLimits.tasksPerAnswerMax)
+            .bind(3, Int64(query.blockedProfiles)).bind(4, registers[.conversionProfile])
         for var task in try tasks(due) {
             task.profile = try profile(of: task.bucket, registers)
             queue.due.append(task)

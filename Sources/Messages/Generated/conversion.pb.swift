@@ -218,7 +218,11 @@ package nonisolated struct ProtoGetConversionQueue: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
+  /// tasks that failed earlier are due
   package var retryBeforeMs: Int64 = 0
+
+  /// 1 << profile for each that cannot be written: its tasks are not due
+  package var blockedProfiles: UInt32 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -255,6 +259,9 @@ package nonisolated struct ProtoConversionQueue: Sendable {
   package var convertedBytes: UInt64 = 0
 
   package var examinedBytes: UInt64 = 0
+
+  /// with the failed ones
+  package var taskCount: UInt64 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -707,7 +714,7 @@ nonisolated extension ProtoAdvanceConversion: SwiftProtobuf.Message, SwiftProtob
 
 nonisolated extension ProtoGetConversionQueue: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetConversionQueue"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}retry_before_ms\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}retry_before_ms\0\u{3}blocked_profiles\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -716,6 +723,7 @@ nonisolated extension ProtoGetConversionQueue: SwiftProtobuf.Message, SwiftProto
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularInt64Field(value: &self.retryBeforeMs) }()
+      case 2: try { try decoder.decodeSingularUInt32Field(value: &self.blockedProfiles) }()
       default: break
       }
     }
@@ -725,11 +733,15 @@ nonisolated extension ProtoGetConversionQueue: SwiftProtobuf.Message, SwiftProto
     if self.retryBeforeMs != 0 {
       try visitor.visitSingularInt64Field(value: self.retryBeforeMs, fieldNumber: 1)
     }
+    if self.blockedProfiles != 0 {
+      try visitor.visitSingularUInt32Field(value: self.blockedProfiles, fieldNumber: 2)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoGetConversionQueue, rhs: ProtoGetConversionQueue) -> Bool {
     if lhs.retryBeforeMs != rhs.retryBeforeMs {return false}
+    if lhs.blockedProfiles != rhs.blockedProfiles {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -737,7 +749,7 @@ nonisolated extension ProtoGetConversionQueue: SwiftProtobuf.Message, SwiftProto
 
 nonisolated extension ProtoConversionQueue: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ConversionQueue"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}policy\0\u{1}due\0\u{1}failed\0\u{3}failed_count\0\u{3}remaining_bytes\0\u{3}converted_chunks\0\u{3}converted_bytes\0\u{3}examined_bytes\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}policy\0\u{1}due\0\u{1}failed\0\u{3}failed_count\0\u{3}remaining_bytes\0\u{3}converted_chunks\0\u{3}converted_bytes\0\u{3}examined_bytes\0\u{3}task_count\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -753,6 +765,7 @@ nonisolated extension ProtoConversionQueue: SwiftProtobuf.Message, SwiftProtobuf
       case 6: try { try decoder.decodeSingularUInt64Field(value: &self.convertedChunks) }()
       case 7: try { try decoder.decodeSingularUInt64Field(value: &self.convertedBytes) }()
       case 8: try { try decoder.decodeSingularUInt64Field(value: &self.examinedBytes) }()
+      case 9: try { try decoder.decodeSingularUInt64Field(value: &self.taskCount) }()
       default: break
       }
     }
@@ -787,6 +800,9 @@ nonisolated extension ProtoConversionQueue: SwiftProtobuf.Message, SwiftProtobuf
     if self.examinedBytes != 0 {
       try visitor.visitSingularUInt64Field(value: self.examinedBytes, fieldNumber: 8)
     }
+    if self.taskCount != 0 {
+      try visitor.visitSingularUInt64Field(value: self.taskCount, fieldNumber: 9)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -799,6 +815,7 @@ nonisolated extension ProtoConversionQueue: SwiftProtobuf.Message, SwiftProtobuf
     if lhs.convertedChunks != rhs.convertedChunks {return false}
     if lhs.convertedBytes != rhs.convertedBytes {return false}
     if lhs.examinedBytes != rhs.examinedBytes {return false}
+    if lhs.taskCount != rhs.taskCount {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
