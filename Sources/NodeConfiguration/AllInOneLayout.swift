@@ -38,7 +38,7 @@ package struct AllInOneLayout: Sendable {
         }
     }
 
-    private func hasIdentity(_ role: NodeRole) -> Bool {
+    package func hasIdentity(_ role: NodeRole) -> Bool {
         FileManager.default.fileExists(atPath: path(of: role) + "/node.json")
     }
 }

@@ -19,20 +19,21 @@ extension NodeConfiguration {
         precondition(isAllInOne)
         var own = self
         own.role = role
-        own.label = "\(sharedName)-\(role.rawValue)"
+        own.label = "\(name(atMost: Self.sharedNameLengthMax))-\(role.rawValue)"
         own.dataPath = AllInOneLayout(path: dataPath).path(of: role)
         if role != .gateway { own.http.certificate = nil }
         return own
     }
 
     /// A long name ends in its checksum, so that it stays unique.
-    private var sharedName: String {
-        guard label.count > Self.sharedNameLengthMax else { return label }
+    func name(atMost length: Int) -> String {
+        guard label.count > length else { return label }
         let checksum = Hex.encode(CRC32C.of(Array(label.utf8)).bigEndianBytes)
-        return "\(label.prefix(Self.sharedNameLengthMax - checksum.count - 1))-\(checksum)"
+        return "\(label.prefix(length - checksum.count - 1))-\(checksum)"
     }
 
     mutating func completeAllInOne(_ reader: inout SettingReader) {
+        locateCatalogue(&reader)
         let layout = AllInOneLayout(path: dataPath)
         if reader.namesPeers() {
             completeClustered(&reader)
@@ -51,7 +52,7 @@ extension NodeConfiguration {
     /// Refuses the directory of an `all` node for a single role.
     func checkDirectoryLayout(_ reader: inout SettingReader) {
         let layout = AllInOneLayout(path: dataPath)
-        guard !isAllInOne, !dataPath.isEmpty, layout.exists,
+        guard !isAllInOne, !disks.isSet, !dataPath.isEmpty, layout.exists,
             !FileManager.default.fileExists(atPath: dataPath + "/node.json")
         else { return }
         reader.refuse(
@@ -66,9 +67,14 @@ extension NodeConfiguration {
             reader.derive(.bootstrapExpect, "1", from: origin)
         }
         if reader.values[.replicationFactor]?.origin == .standard {
-            replicationFactor = 1
-            reader.derive(.replicationFactor, "1", from: origin)
-        } else if replicationFactor > 1, isBlank {
+            replicationFactor = min(3, max(1, disks.paths.count))
+            reader.derive(.replicationFactor, "\(replicationFactor)", from: origin)
+        } else if !disks.paths.isEmpty, replicationFactor > disks.paths.count, isBlank {
+            reader.refuse(
+                .replicationFactor,
+                "\(replicationFactor) copies need \(replicationFactor) disks, and DATA_PATHS has "
+                    + "\(disks.paths.count)", "lower it, add disks, or set SEED_NODES")
+        } else if !disks.isSet, replicationFactor > 1, isBlank {
             reader.refuse(
                 .replicationFactor,
                 "\(replicationFactor) copies need \(replicationFactor) nodes, and this node is alone",

@@ -27,16 +27,17 @@ extension NodeConfiguration {
         checkBackend(&reader)
         let listenAddress = reader.address(.listenAddress, defaultPort: nil)
         let domains = readDomains(&reader)
+        let disks = DiskSettings(&reader, type)
         var configuration = NodeConfiguration(
             role: role ?? .gateway, isAllInOne: type == .all,
             label: readLabel(&reader) ?? "",
             listenAddress: listenAddress ?? standIn,
             advertiseAddress: readAdvertiseAddress(&reader, listen: listenAddress) ?? standIn,
-            dataPath: readDataPath(&reader) ?? "",
+            dataPath: readDataPath(&reader) ?? "", disks: disks,
             replicationFactor: reader.whole(.replicationFactor, in: 1...Limits.replicationFactorMax)
                 ?? 3,
             seeds: reader.addresses(.seedNodes),
-            capacityBytes: readCapacity(&reader, type),
+            capacityBytes: disks.isSet ? nil : readCapacity(&reader, type),
             zone: reader.label(.zone) ?? "",
             clusterName: reader.label(.clusterName) ?? "",
             clusterSecrets: reader.hexKeys(.clusterSecret, countMax: 2),
@@ -68,6 +69,7 @@ extension NodeConfiguration {
             lifecycle: reader.choice(.lifecycle, of: Lifecycle.self) ?? .none,
             hooks: LifecycleHookSettings(&reader),
             tokenStore: TokenStoreSettings(&reader, type == .all ? .coordinator : role))
+        if disks.isSet { configuration.machine = configuration.label }
         if let role, !reader.isFileUnreadable {
             if type == .all { configuration.completeAllInOne(&reader) }
             configuration.check(role, &reader)

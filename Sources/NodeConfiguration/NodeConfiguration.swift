@@ -23,6 +23,11 @@ package struct NodeConfiguration: Sendable, Equatable {
     package var listenAddress: HostPort
     package var advertiseAddress: HostPort
     package var dataPath: String
+    package var disks: DiskSettings
+    /// With `DATA_PATHS`, the process's `NODE_ID`, which all its nodes report. Otherwise empty.
+    package var machine = ""
+    /// The entry of `DATA_PATHS` whose file system holds ``dataPath``, once known. May be empty.
+    package var disk = ""
     package var replicationFactor: Int
     package var seeds: [HostPort]
     /// Storage nodes: bytes the node may fill. 0 for other roles.

@@ -10,6 +10,12 @@ extension Setting {
             "Address and port that other nodes connect to. Default: the listen address, or the "
                 + "machine's own address if that is 0.0.0.0."
         case .dataPath: "The data directory. It holds the node's identity and all of its state."
+        case .dataPaths:
+            "Disks for chunks, separated by commas, or a range such as /mnt/disk{1...4}. With "
+                + "NODE_TYPE=all, the catalogue is on the first unless DATA_PATH is set."
+        case .requireMounts:
+            "Whether each entry of DATA_PATHS must be on its own mounted file system. false "
+                + "allows plain directories, for trials."
         case .storageBackend: "sqlite: segment files with a SQLite index."
         case .replicationFactor: "Copies of each chunk, each on a different storage node."
         case .discoveryMethod:
@@ -37,7 +43,8 @@ extension Setting {
         case .capacity:
             "Disk space the node may use: gigabytes (10^9 bytes), a size such as 500GiB or "
                 + "1.5TB, or auto to follow the disk. Required for storage nodes, auto by default "
-                + "with NODE_TYPE=all, ignored by other roles."
+                + "with NODE_TYPE=all or DATA_PATHS, ignored by other roles. With DATA_PATHS, one "
+                + "value applies to each disk, or a list has one for each."
         case .zone:
             "Failure domain; copies are spread across zones. auto: read the zone from the cloud's "
                 + "metadata service at startup."
@@ -97,7 +104,7 @@ extension Setting {
                 + "other nodes. A new value applies once all live coordinators have it."
         case .repairRate:
             "Bytes per second that a storage node may copy for repair and rebalancing. It takes "
-                + "less while clients are waiting. Storage nodes."
+                + "less while clients are waiting. The disks of a process share it. Storage nodes."
         case .scrubInterval:
             "How often every copy is read and verified; off leaves it to dstnode scrub start. "
                 + "Storage nodes."

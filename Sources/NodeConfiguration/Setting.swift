@@ -6,6 +6,8 @@ package enum Setting: String, CaseIterable, Sendable {
     case listenAddress = "LISTEN_ADDRESS"
     case advertiseAddress = "ADVERTISE_ADDRESS"
     case dataPath = "DATA_PATH"
+    case dataPaths = "DATA_PATHS"
+    case requireMounts = "REQUIRE_MOUNTS"
     case storageBackend = "STORAGE_BACKEND"
     case replicationFactor = "REPLICATION_FACTOR"
     case discoveryMethod = "DISCOVERY_METHOD"
@@ -124,7 +126,7 @@ package enum Setting: String, CaseIterable, Sendable {
     var isList: Bool {
         switch self {
         case .seedNodes, .clusterSecret, .encryptionKey, .discoveryMethod, .discoveryDNSNames,
-            .trustedProxies, .defaultBuckets:
+            .trustedProxies, .defaultBuckets, .dataPaths, .capacity:
             true
         default: false
         }
@@ -142,6 +144,7 @@ package enum Setting: String, CaseIterable, Sendable {
         switch self {
         case .listenAddress: "0.0.0.0:9000"
         case .dataPath: "/var/lib/dstorage"
+        case .requireMounts: "true"
         case .storageBackend: "sqlite"
         case .replicationFactor: "3"
         case .discoveryMethod: "static"
@@ -185,7 +188,7 @@ package enum Setting: String, CaseIterable, Sendable {
             .discoveryDNSNames, .discoveryDNSServer, .discoveryAzureClientID, .backupTarget,
             .backupS3Endpoint, .backupS3AccessKey, .backupS3SecretKey, .tlsCertFile, .tlsKeyFile,
             .tlsCAFile, .trustedProxies, .metricsToken, .auditToken, .backupS3Region, .launchHook,
-            .defaultBuckets, .provisionFile, .consoleAddress,
+            .defaultBuckets, .provisionFile, .consoleAddress, .dataPaths,
             .joinTokenSource, .storageTokenTarget, .gatewayTokenTarget, .websiteDomain:
             nil
         }

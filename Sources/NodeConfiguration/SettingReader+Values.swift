@@ -41,6 +41,11 @@ extension SettingReader {
     /// Gigabytes, or a size with its unit.
     mutating func gigabytes(_ setting: Setting, min: Int) -> Int? {
         guard let text = text(setting) else { return nil }
+        return gigabytes(setting, text, min: min)
+    }
+
+    /// The same for one item of a list.
+    mutating func gigabytes(_ setting: Setting, _ text: String, min: Int) -> Int? {
         let isPlainNumber = text.utf8.allSatisfy { "0123456789.".utf8.contains($0) }
         guard let bytes = ByteSize.parse(isPlainNumber ? text + "GB" : text) else {
             refuse(

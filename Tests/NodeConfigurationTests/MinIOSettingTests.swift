@@ -51,8 +51,8 @@ struct MinIOSettingTests {
     }
 
     @Test(arguments: [
-        ("server", "has no directory"), ("server /a /b", "several drives"),
-        ("server /data{1...4}", "several drives"), ("server http://a/data", "several drives"),
+        ("server", "has no directory"), ("server /a /a", "twice"),
+        ("server /data{4...1}", "no valid range"), ("server http://a/data", "several servers"),
         ("server /data --sftp=address=:22", "--sftp: is not supported"),
         ("server /data --address", "--address: has no value"),
         ("server /data --address :70000", "is not an address"),

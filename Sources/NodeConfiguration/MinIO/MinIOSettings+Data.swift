@@ -16,10 +16,12 @@ extension MinIOSettings {
         let variable = take("VOLUMES") ?? (arguments == nil ? take("DATA_DIR") : nil)
         let paths = variable?.text.listItems ?? arguments?.directories ?? []
         let place = variable?.place ?? "server"
-        if paths.count > 1 || paths.contains(where: { $0.contains("{") || $0.contains("://") }) {
+        if paths.contains(where: { $0.contains("://") }) {
             refuse(
-                place, "'\(paths.joined(separator: " "))' names several drives or servers",
-                "give one directory; for redundancy, add nodes as in docs/operate/grow.md")
+                place, "'\(paths.joined(separator: " "))' names several servers",
+                "give this machine's directories, and add nodes as in docs/operate/grow.md")
+        } else if paths.count > 1 || paths.contains(where: { $0.contains("{") }) {
+            map(.dataPaths, (paths.map(absolute).joined(separator: ","), place))
         } else if let path = paths.first.map(absolute) {
             map(.dataPath, (path, place))
             if let volume = volumes.first, !machine.isOnVolume(path) {
@@ -27,7 +29,7 @@ extension MinIOSettings {
                     place, "\(path) is outside the volume at \(volume)",
                     "name that directory, or mount the volume at \(path)")
             }
-        } else if isSet(.dataPath) {
+        } else if isSet(.dataPath) || isSet(.dataPaths) {
             return
         } else if arguments != nil {
             refuse(place, "has no directory", "give one, as in `server /data`")

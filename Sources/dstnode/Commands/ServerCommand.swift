@@ -10,8 +10,9 @@ struct ServerCommand: AsyncParsableCommand {
             --address is LISTEN_ADDRESS and --console-address is CONSOLE_ADDRESS. --certs-dir (-S) \
             names a directory with public.crt and private.key, and makes HTTPS required; \
             --config-dir (-C) is searched only for certs/. --json is LOG_FORMAT=json. --quiet, \
-            --compat and --no-compat have no effect. Other flags, several drives and URLs are \
-            refused. The root key comes from MINIO_ROOT_USER and MINIO_ROOT_PASSWORD.
+            --compat and --no-compat have no effect. Several directories become DATA_PATHS. \
+            Other flags and URLs are refused. \
+            The root key comes from MINIO_ROOT_USER and MINIO_ROOT_PASSWORD.
             """)
 
     @Argument(parsing: .captureForPassthrough, help: "The data directory and flags, in any order.")

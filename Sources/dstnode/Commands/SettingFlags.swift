@@ -21,6 +21,10 @@ struct SettingFlags: ParsableArguments {
     var advertiseAddress: String?
     @Option(help: "\(Setting.dataPath.summary)")
     var dataPath: String?
+    @Option(parsing: .upToNextOption, help: "\(Setting.dataPaths.summary)")
+    var dataPaths: [String] = []
+    @Option(help: "\(Setting.requireMounts.summary)")
+    var requireMounts: String?
     @Option(help: "\(Setting.storageBackend.summary)")
     var storageBackend: String?
     @Option(
@@ -182,6 +186,8 @@ struct SettingFlags: ParsableArguments {
         let all: [(Setting, String?)] = [
             (.nodeType, nodeType), (.nodeID, nodeId), (.listenAddress, listenAddress),
             (.advertiseAddress, advertiseAddress), (.dataPath, dataPath),
+            (.dataPaths, dataPaths.isEmpty ? nil : dataPaths.joined(separator: ",")),
+            (.requireMounts, requireMounts),
             (.storageBackend, storageBackend), (.replicationFactor, replicationFactor),
             (.discoveryMethod, discoveryMethod), (.seedNodes, seedNodes), (.capacity, capacityGb),
             (.zone, zone), (.clusterName, clusterName), (.clusterSecret, clusterSecretFile),

@@ -1,0 +1,90 @@
+import Core
+import Foundation
+
+/// `DATA_PATHS`: the disks of a process that runs one storage node on each.
+package struct DiskSettings: Sendable, Equatable {
+    /// How long a start waits for a disk before it continues without it.
+    package static let responseSeconds: Double = 5
+
+    /// Empty without `DATA_PATHS`, and for roles that store no chunks.
+    package private(set) var paths: [String] = []
+    /// By path. The capacity of a disk without an entry follows its file system.
+    package private(set) var capacityBytes: [String: Int] = [:]
+    package private(set) var requiresMounts = true
+    /// Whether `DATA_PATHS` is set for this role, even if it was refused.
+    private(set) var isSet = false
+
+    init(_ reader: inout SettingReader, _ type: NodeType?) {
+        guard type == .storage || type == .all, let text = reader.text(.dataPaths) else { return }
+        isSet = true
+        requiresMounts = reader.flag(.requireMounts) ?? true
+        do {
+            paths = try PathList.parse(text)
+        } catch {
+            reader.refuse(.dataPaths, error.text, error.advice)
+        }
+        readCapacities(&reader)
+    }
+
+    private mutating func readCapacities(_ reader: inout SettingReader) {
+        guard let text = reader.text(.capacity) else {
+            return reader.derive(.capacity, "auto", from: .derived("DATA_PATHS"))
+        }
+        let sizes = text.split(separator: ",", omittingEmptySubsequences: false).map(\.trimmed)
+        guard sizes.count == 1 || sizes.count == paths.count || paths.isEmpty else {
+            return reader.refuse(
+                .capacity, "has \(sizes.count) values for \(paths.count) disks",
+                "give one value for every disk, or one for each entry of DATA_PATHS")
+        }
+        let bytes = sizes.map { size in
+            size.lowercased() == "auto"
+                ? nil : reader.gigabytes(.capacity, size, min: NodeConfiguration.capacityBytesMin)
+        }
+        for (index, path) in paths.enumerated() { capacityBytes[path] = bytes[index % bytes.count] }
+    }
+}
+
+extension NodeConfiguration {
+    /// The settings of the storage node on one entry of `DATA_PATHS`.
+    ///
+    /// Its name ends in digits of its identity, so disks that swap mount points, or replace each
+    /// other, never compete for a name.
+    package func configuration(ofDisk path: String, in directory: DataDirectory) -> Self {
+        let allowed = (path.split(separator: "/").last ?? "").filter {
+            $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0))
+        }
+        var own = self
+        own.role = .storage
+        own.label =
+            "\(name(atMost: 44))-\(allowed.suffix(12))-\(directory.identity.node.hex.prefix(6))"
+        own.dataPath = directory.path
+        own.disk = path
+        own.capacityBytes = disks.capacityBytes[path]
+        return own
+    }
+
+    /// Without `DATA_PATH`, the catalogue of an `all` node stays where it is, whatever the order of
+    /// the list. A new one goes to the first disk.
+    mutating func locateCatalogue(_ reader: inout SettingReader) {
+        guard let first = disks.paths.first, reader.values[.dataPath]?.origin == .standard else {
+            return
+        }
+        let places = disks.paths + (disks.paths.contains(dataPath) ? [] : [dataPath])
+        let calls = places.map { path in
+            BlockingCall { AllInOneLayout(path: path).hasIdentity(.coordinator) }
+        }
+        let answers = BlockingCall.values(of: calls, within: DiskSettings.responseSeconds)
+        let found = zip(places, answers).filter { $0.1 == true }.map(\.0)
+        if found.count > 1 {
+            reader.refuse(
+                .dataPaths, "\(found.joined(separator: " and ")) each hold a catalogue",
+                "list each disk once, and set DATA_PATH to the one with this node's catalogue")
+        } else if found.isEmpty, let index = answers.firstIndex(of: nil) {
+            return reader.refuse(
+                .dataPaths, "\(places[index]) does not respond, and may hold the catalogue",
+                "check that disk, or set DATA_PATH to the catalogue's directory")
+        }
+        dataPath = found.first ?? first
+        reader.derive(.dataPath, dataPath, from: .derived("DATA_PATHS"))
+    }
+}
