@@ -32,6 +32,10 @@ package struct ClusterReport: Codable, Sendable, Equatable {
         package var clockSkewMilliseconds: Int64?
         /// `true`: a coordinator for whose sake gateways store no objects inline.
         package var isLowOnSpace: Bool?
+        /// The `NODE_ID` of its process, if that has `DATA_PATHS`.
+        package var machine: String?
+        /// The entry of `DATA_PATHS` that holds its files.
+        package var disk: String?
 
         package init(
             id: String, label: String, role: String, address: String, zone: String, state: String,

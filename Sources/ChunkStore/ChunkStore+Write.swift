@@ -192,7 +192,8 @@ extension ChunkStore {
         try state.withLock { state throws(ChunkStoreError) in
             try checkWritable(state)
             let waiting = state.waitingImageBytes + imageBytes
-            guard waiting <= ChunkStoreLimits.waitingImageBytesMax else { throw .overloaded }
+            let limit = pageMemory.share(of: ChunkStoreLimits.waitingImageBytesMax)
+            guard waiting <= limit else { throw .overloaded }
             guard state.stale.count < ChunkStoreLimits.staleCopiesMax,
                 state.segments.promise(extentBytes, capacity: space.capacityBytes ?? .max)
             else { throw .full }

@@ -199,6 +199,11 @@ package final class ChunkStore: Sendable {
     /// and does not ask.
     package var takesLargeWrites: Bool { !pageMemory.isExhausted }
 
+    /// Lowers the limits on write buffers, for a process with many stores.
+    package func divideMemory(by divisor: Int) {
+        pageMemory.divisor.store(divisor, ordering: .relaxed)
+    }
+
     /// Why the store acknowledges nothing any more; `nil` while it works.
     package var failure: String? { state.withLock { $0.failure } }
 

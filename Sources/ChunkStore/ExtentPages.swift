@@ -101,11 +101,15 @@ final class PageMemory: Sendable {
 final class PageMemoryPool: Sendable {
     private let kept = Mutex<[PageMemory]>([])
     private let lentCount = Atomic(0)
+    /// Divides the store's limits on write buffers.
+    let divisor = Atomic(1)
 
     /// Whether there are as many writes under way as a node has memory for.
     var isExhausted: Bool {
-        lentCount.load(ordering: .relaxed) >= ChunkStoreLimits.writeWindowsMax
+        lentCount.load(ordering: .relaxed) >= share(of: ChunkStoreLimits.writeWindowsMax)
     }
+
+    func share(of limit: Int) -> Int { limit / divisor.load(ordering: .relaxed) }
 
     func take() -> PageMemory {
         lentCount.add(1, ordering: .relaxed)
@@ -115,7 +119,7 @@ final class PageMemoryPool: Sendable {
     func give(_ memory: PageMemory) {
         lentCount.subtract(1, ordering: .relaxed)
         kept.withLock { kept in
-            if kept.count < ChunkStoreLimits.writeWindowsKeptMax { kept.append(memory) }
+            if kept.count < share(of: ChunkStoreLimits.writeWindowsKeptMax) { kept.append(memory) }
         }
     }
 }

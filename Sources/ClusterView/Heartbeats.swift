@@ -32,6 +32,8 @@ package final class Heartbeats: Sendable {
         package var repairDelayMilliseconds: Int64 = 0
         /// Of a storage node: the free space of its file system, whatever its capacity.
         package var fileSystemFreeBytes: UInt64?
+        /// The catalogue has no place for the machine and the disk before feature version 4.
+        package var omitsMachine = false
         /// Shown by `dstnode status`, but not as problems.
         package var notes: [String] = []
         package var problems: [String] = []
@@ -133,6 +135,7 @@ package final class Heartbeats: Sendable {
         return .with {
             $0.node = node
             if let bytes = report.capacityBytes { $0.node.capacityBytes = bytes }
+            if report.omitsMachine { ($0.node.machine, $0.node.disk) = ("", "") }
             $0.process = process
             $0.uptimeMs = uptimeMilliseconds
             $0.usedBytes = report.usedBytes

@@ -38,6 +38,9 @@ package final class Coordinator: Service {
         package var eventLoops: (any EventLoopGroup)?
         /// Whether a storage node and a gateway run in the same process.
         package var isAllInOne = false
+        /// Of its record in the catalogue; empty without DATA_PATHS.
+        package var machine = ""
+        package var disk = ""
 
         package init(
             me: FormationProposal.Member, version: String, directory: String,
@@ -67,6 +70,8 @@ package final class Coordinator: Service {
         package var seeds: @Sendable () async -> [String]
         /// What is wrong now with discovery or the certificate: told with every heartbeat.
         package var problems: @Sendable () -> [String] = { [] }
+        /// Whether disks of this process are still starting. The first map waits for them.
+        package var awaitsDisks: @Sendable () -> Bool = { false }
         /// Called when a one-process cluster has become idle.
         package var becameIdle: @Sendable () -> Void = {}
         /// Told once the cluster is known, before anything is served: it goes into `node.json`, and
@@ -316,6 +321,7 @@ package final class Coordinator: Service {
         if let problem = services.stalls?.problem { report.problems.append(problem) }
         report.refusesWrites = isDeparting.load(ordering: .relaxed)
         let consensus = running.withLock { $0 }
+        report.omitsMachine = (consensus?.rules(of: .system) ?? 0) < FeatureVersion.interoperability
         report.isBehind = consensus?.isBehind ?? true
         guard let room = consensus?.room else { return report }
         report.freeBytes = UInt64(room.freeBytes)
@@ -381,6 +387,7 @@ extension ProtoNode {
             $0.role = .coordinator
             $0.address = configuration.me.address
             $0.zone = configuration.me.zone
+            ($0.machine, $0.disk) = (configuration.machine, configuration.disk)
             $0.membership = .member
             $0.version = configuration.version
             $0.rules = UInt32(configuration.rules.newest)

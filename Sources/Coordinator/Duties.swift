@@ -33,7 +33,8 @@ struct Duties: Sendable {
         let mover = PartitionMover(
             consensus: consensus, mirror: mirror, nodes: keeper, obstacles: obstacles,
             backlog: backlog, pool: base.pool, clocks: paced, logger: base.logger,
-            isStandalone: configuration.isAllInOne && proposal.members.count == 1)
+            isStandalone: configuration.isAllInOne && proposal.members.count == 1,
+            awaitsDisks: base.awaitsDisks)
         let voters = VoterKeeper(
             consensus: consensus, mirror: mirror, probes: probes,
             expectedCount: configuration.policy.expectedCount, clocks: paced,

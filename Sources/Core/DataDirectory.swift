@@ -1,4 +1,5 @@
 import Foundation
+import Synchronization
 
 /// The identity of a node, kept in `node.json` in its data directory.
 ///
@@ -103,7 +104,7 @@ package final class DataDirectory: Sendable {
     static let lockName = "lock"
 
     package let path: String
-    private let lock: FileHandleOwner
+    private let lock: Mutex<FileHandleOwner?>
     private let state: LockedIdentity
 
     package var identity: NodeIdentity { state.value }
@@ -137,9 +138,12 @@ package final class DataDirectory: Sendable {
 
     private init(path: String, lock: FileHandleOwner, identity: NodeIdentity) {
         self.path = path
-        self.lock = lock
+        self.lock = Mutex(lock)
         state = LockedIdentity(identity)
     }
+
+    /// Unlocks the directory before the process exits. Call it once nothing writes there any more.
+    package func release() { lock.withLock { $0 = nil } }
 
     /// Path of a folder or file of a role.
     package func path(of name: String) -> String { path + "/" + name }

@@ -21,7 +21,7 @@ package final class Candidates: Sendable {
     }
 
     private let plugins: [any DiscoveryPlugin]
-    private let path: String
+    private let path: String?
     private let logger: Logger
     private let clocks: any Clocks
     private let chance: @Sendable () -> Double
@@ -29,10 +29,10 @@ package final class Candidates: Sendable {
 
     /// - Parameters:
     ///   - plugins: ``DiscoveryLimits/sourcesMax`` at most.
-    ///   - path: The file; its directory exists.
+    ///   - path: The file; its directory exists. `nil`: nothing is kept.
     ///   - chance: From 0 up to 1.
     package init(
-        plugins: [any DiscoveryPlugin], path: String, logger: Logger,
+        plugins: [any DiscoveryPlugin], path: String?, logger: Logger,
         clocks: any Clocks = SystemClocks(),
         chance: @escaping @Sendable () -> Double = { Double.random(in: 0..<1) }
     ) {
@@ -45,7 +45,7 @@ package final class Candidates: Sendable {
         state = Mutex(
             State(
                 sources: plugins.map { CandidateSource(name: $0.name, price: $0.price) },
-                kept: Self.read(path)))
+                kept: path.map(Self.read) ?? []))
     }
 
     /// Asks the sources that are due, all at once, and answers with what all of them found last.
@@ -126,6 +126,7 @@ package final class Candidates: Sendable {
     }
 
     private func keep(_ found: [String]) {
+        guard let path else { return }
         do {
             try DurableFile.replace(path, with: Array(try JSONEncoder().encode(found)))
         } catch {

@@ -10,10 +10,14 @@ package final class CopySlots: Sendable {
         var waiters: [CheckedContinuation<Void, Never>] = []
     }
 
-    private let other = Mutex(Pool(count: CopyLimits.copiesAtOnce))
-    private let lastCopy = Mutex(Pool(count: CopyLimits.lastCopySlots))
+    private let other: Mutex<Pool>
+    private let lastCopy: Mutex<Pool>
 
-    package init() {}
+    /// - Parameter divisor: Lowers the limits, for a process with many disks.
+    package init(divisor: Int = 1) {
+        other = Mutex(Pool(count: max(1, CopyLimits.copiesAtOnce / divisor)))
+        lastCopy = Mutex(Pool(count: max(1, CopyLimits.lastCopySlots / divisor)))
+    }
 
     var takenCount: Int { with(.other) { $0.taken } + with(.lastCopy) { $0.taken } }
 

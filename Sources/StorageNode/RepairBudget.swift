@@ -24,21 +24,30 @@ package final class RepairBudget: Sendable {
         package var allowedBytesPerSecond = 0
     }
 
+    /// REPAIR_RATE. The disks of a process share one, as they share its network link.
+    package final class Rate: Sendable {
+        fileprivate let pacer: Mutex<RepairPacer>
+
+        package init(bytesPerSecond: Int) {
+            pacer = Mutex(RepairPacer(bytesPerSecond: bytesPerSecond))
+        }
+    }
+
     private struct State {
-        var pacer: RepairPacer
         var figures = Figures()
         /// Bytes received, by second.
         var recent: [UInt64: UInt64] = [:]
     }
 
     private let clocks: any Clocks
-    private let state: Mutex<State>
+    private let rate: Rate
+    private let state = Mutex(State())
     /// Keeps client requests off the lock, except for one in each tick.
     private let clientTick = Atomic(-1)
 
-    init(bytesPerSecond: Int, clocks: any Clocks) {
+    init(bytesPerSecond: Int, clocks: any Clocks, sharing shared: Rate? = nil) {
         self.clocks = clocks
-        state = Mutex(State(pacer: RepairPacer(bytesPerSecond: bytesPerSecond)))
+        rate = shared ?? Rate(bytesPerSecond: bytesPerSecond)
     }
 
     private var now: Double { Double(clocks.monotonic.milliseconds) / 1000 }
@@ -49,20 +58,20 @@ package final class RepairBudget: Sendable {
         let tick = RepairPacer.tick(now)
         guard clientTick.load(ordering: .relaxed) != tick else { return }
         clientTick.store(tick, ordering: .relaxed)
-        state.withLock { $0.pacer.noteClient(now: now) }
+        rate.pacer.withLock { $0.noteClient(now: now) }
     }
 
     func reserve(
         _ bytes: Int, _ kind: RepairPacer.Class, within limit: Double = .infinity
     ) -> RepairPacer.Reservation {
         let now = now
-        return state.withLock { $0.pacer.reserve(bytes, kind, now: now, within: limit) }
+        return rate.pacer.withLock { $0.reserve(bytes, kind, now: now, within: limit) }
     }
 
     /// Call once when the transfer has ended, however it has.
     func release(_ reservation: RepairPacer.Reservation) {
         let now = now
-        state.withLock { $0.pacer.release(reservation, now: now) }
+        rate.pacer.withLock { $0.release(reservation, now: now) }
     }
 
     /// How long it is until this fraction of the chunk may have been transferred.
@@ -100,15 +109,16 @@ package final class RepairBudget: Sendable {
 
     package var figures: Figures {
         let (now, second) = (now, clocks.monotonic.milliseconds / 1000)
+        let pacer = rate.pacer.withLock { $0 }
         return state.withLock { state in
             var figures = state.figures
             let whole = state.recent.filter {
                 $0.key < second && $0.key + CopyLimits.rateSeconds >= second
             }
             figures.receivedBytesPerSecond = whole.values.reduce(0, +) / CopyLimits.rateSeconds
-            figures.limitBytesPerSecond = state.pacer.bytesPerSecond
+            figures.limitBytesPerSecond = pacer.bytesPerSecond
             figures.allowedBytesPerSecond = Int(
-                min(state.pacer.allowedRate(.other, now: now), 0x1p62))
+                min(pacer.allowedRate(.other, now: now), 0x1p62))
             return figures
         }
     }

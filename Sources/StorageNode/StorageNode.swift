@@ -61,6 +61,8 @@ package final class StorageNode: Service {
         package var seeds: @Sendable () async -> [String]
         /// What is wrong now with discovery or the certificate: told with every heartbeat.
         package var problems: @Sendable () -> [String] = { [] }
+        /// `nil` without DATA_PATHS.
+        package var disk: Disk?
         /// The cluster in `node.json`, if this node belongs to one.
         package var cluster: ClusterID?
         /// Told once the cluster is found, before anything is served.
@@ -87,7 +89,7 @@ package final class StorageNode: Service {
     let follower: ClusterFollower
     let gate: WriteGate
     package let repairBudget: RepairBudget
-    let copySlots = CopySlots()
+    let copySlots: CopySlots
     /// `nil` before it is open, and while it is opened again.
     let store = Mutex<ChunkStore?>(nil)
     /// The damage for which the store is being opened again, and its usage before that.
@@ -117,7 +119,9 @@ package final class StorageNode: Service {
         self.base = base
         gate = WriteGate(me: configuration.node, clocks: base.clocks)
         repairBudget = RepairBudget(
-            bytesPerSecond: configuration.repairBytesPerSecond, clocks: base.clocks)
+            bytesPerSecond: configuration.repairBytesPerSecond, clocks: base.clocks,
+            sharing: base.disk?.repairRate)
+        copySlots = CopySlots(divisor: base.disk?.memoryDivisor ?? 1)
         files = NodeFiles(directory: configuration.directory)
         diskMark = DiskMark(files)
         keyRing = KeyRingCopy(directory: configuration.directory, logger: base.logger)
@@ -158,7 +162,7 @@ package final class StorageNode: Service {
         if isStopping.load(ordering: .relaxed) { return "the node is stopping" }
         if let reason = reopening.withLock({ $0?.reason }) { return Self.reopeningText(reason) }
         return problem ?? follower.problem.map { "no contact with the cluster leader: \($0)" }
-            ?? "not part of the cluster yet"
+            ?? (follower.isFresh ? admissionObstacle : nil) ?? "not part of the cluster yet"
     }
 
     /// Its machine is about to go: asks the cluster to move its partitions elsewhere. For as long
@@ -237,6 +241,14 @@ package final class StorageNode: Service {
         await openStore?.close()
     }
 
+    /// Closes the store's files after ``run()``, so that its disk can be unmounted.
+    package func releaseFiles() {
+        base.server.setRoutes(WireRoutes())
+        heartbeats.withLock { $0 = nil }
+        // Closing can block, so it happens outside the lock.
+        withExtendedLifetime(store.withLock { $0.take() }) {}
+    }
+
     private func join() async throws {
         if base.cluster != nil { return }
         let finder = ClusterFinder(
@@ -249,7 +261,8 @@ package final class StorageNode: Service {
 
     private func serve(_ store: ChunkStore) async throws {
         let heartbeats = Heartbeats(
-            node: .of(configuration), pool: base.pool, follower: follower, logger: base.logger,
+            node: .of(configuration, base.disk), pool: base.pool, follower: follower,
+            logger: base.logger,
             report: { [self] in report() }, heard: { [gate] in gate.heard($0) },
             answered: { [diskMark, census] request, reply in
                 diskMark.noteReply(reply.diskMark)
@@ -269,6 +282,7 @@ package final class StorageNode: Service {
             group.addTask { await self.follower.run() }
             group.addTask {
                 do {
+                    try await self.waitForAdmission()
                     try await heartbeats.run()
                 } catch let error as HeartbeatRefused {
                     self.refusal.withLock { $0 = error.reason }
@@ -337,6 +351,10 @@ package final class StorageNode: Service {
         report.problems = store?.problems ?? [Self.reopeningText(reopening?.reason ?? "")]
         if let problem = usage.flatMap(DiskRoom.problem) { report.problems.append(problem) }
         report.problems += base.problems()
+        if let disk = base.disk {
+            report.notes += disk.notes()
+            report.omitsMachine = activeFeatureVersion < FeatureVersion.interoperability
+        }
         keyRing.describe(in: &report)
         if let problem = lastSweep.problem(in: gate.map) { report.problems.append(problem) }
         if let reason = departure.withLock({ $0 }) {
@@ -346,20 +364,23 @@ package final class StorageNode: Service {
     }
 }
 
-/// The store takes nothing more. The process ends; another start may do.
+/// The store takes nothing more. The node stops; another start may do.
 package struct FailedDisk: Error, CustomStringConvertible {
     package let reason: String
     package var description: String { "the disk failed: \(reason)" }
 }
 
 extension ProtoNode {
-    fileprivate static func of(_ configuration: StorageNode.Configuration) -> Self {
+    fileprivate static func of(
+        _ configuration: StorageNode.Configuration, _ disk: StorageNode.Disk?
+    ) -> Self {
         .with {
             $0.id = configuration.node.data
             $0.label = configuration.label
             $0.role = .storage
             $0.address = configuration.address
             $0.zone = configuration.zone
+            if let disk { ($0.machine, $0.disk) = (disk.machine, disk.path) }
             $0.membership = .member
             $0.version = configuration.version
             $0.rules = UInt32(configuration.featureVersion)

@@ -37,6 +37,8 @@ package final class PortListener: Sendable {
         /// Connections of clients (HTTP, HTTPS) at once; more are closed at once. Nodes have a
         /// number of their own, so that clients cannot shut them out.
         package var connectionsMax = 4096
+        /// Disks behind the port. Peers connect to each of them separately.
+        package var diskCount = 1
         /// How long the first bytes may take, and after them an HTTPS handshake.
         package var sniffTimeout = TimeAmount.seconds(10)
 
@@ -65,7 +67,8 @@ package final class PortListener: Sendable {
         guard let place = HostPort(address, mayBeAny: true) else { throw .badAddress(address) }
         let counters = PortCounters()
         let open = OpenChannels(
-            max: configuration.connectionsMax + WireLimits.nodeConnectionsMax)
+            max: configuration.connectionsMax + WireLimits.nodeConnectionsMax
+                * configuration.diskCount)
         let bootstrap = ServerBootstrap(group: configuration.group)
             .serverChannelOption(.backlog, value: 1024)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)

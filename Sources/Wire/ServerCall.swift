@@ -13,10 +13,13 @@ package final class ServerCall: Sendable {
     package let message: ByteBuffer
     package let deadline: NIODeadline
     package var eventLoop: any EventLoop { stream.inbox.eventLoop }
+    /// Of its server.
+    let counters: WireCounters
     private let stream: WireStream
     private let mailbox: Mutex<BodyMailbox?> = Mutex(nil)
 
-    init(stream: WireStream, peer: PeerIdentity) {
+    init(stream: WireStream, peer: PeerIdentity, counters: WireCounters) {
+        self.counters = counters
         self.stream = stream
         self.peer = peer
         self.method = stream.method

@@ -124,7 +124,7 @@ extension WireConnection {
                 stream.hasReceivedEnd = true
                 stream.deliver(.end)
             }
-            handler(ServerCall(stream: stream, peer: peer))
+            handler(ServerCall(stream: stream, peer: peer, counters: server.counters))
         } catch {
             writeFailure(header.stream, error)
         }

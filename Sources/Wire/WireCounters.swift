@@ -12,6 +12,8 @@ package final class WireCounters: Sendable {
     package let callsOpened = Atomic<Int>(0)
     package let connectionsMade = Atomic<Int>(0)
     package let connectionsFailed = Atomic<Int>(0)
+    /// Tasks that are answering calls now.
+    let tasks = Atomic<Int>(0)
 
     init() {}
 }

@@ -43,7 +43,8 @@ package enum WireLimits {
     static let pumpBytesMax = 256 << 10
     /// Payloads up to this size are copied next to their header: one TLS record holds both.
     static let coalesceBytesMax = 16 << 10
-    /// Tasks started by `ServerCall.respond` and `run` in the process.
+    /// Tasks started by `ServerCall.respond` and `run`. For each server, so that the calls to a
+    /// hung disk do not exhaust the limit of the other nodes in its process.
     package static let tasksMax = 4096
     /// Host names whose addresses are remembered.
     static let hostNamesMax = 4096
@@ -61,7 +62,7 @@ package enum WireLimits {
     static let sniffBytesMax = 16 << 10
     /// TLS records that a ClientHello may be cut into.
     static let helloRecordsMax = 64
-    /// Connections of nodes that a port takes beside those of its clients.
+    /// Connections of nodes that a port takes beside those of its clients, for each disk.
     static let nodeConnectionsMax = 4096
     /// Lines in the log about refused handshakes.
     static let refusalLinesPerSecondMax = 10

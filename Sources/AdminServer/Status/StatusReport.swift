@@ -37,6 +37,8 @@ package enum StatusReport {
             node.clockSkewMilliseconds = skews[member.id]
             if let problem = wrongClocks[member.id] { node.problems.append(problem) }
             node.isLowOnSpace = state.lowersInlineLimit(member) ? true : nil
+            node.machine = member.machine.isEmpty ? nil : member.machine
+            node.disk = member.disk.isEmpty ? nil : member.disk
             return node
         }
         let groups = newestGroups(survey.replies)

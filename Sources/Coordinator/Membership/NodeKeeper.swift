@@ -239,6 +239,7 @@ actor NodeKeeper {
 
     private func put(_ node: ClusterState.Node, _ message: ProtoNode) async -> String? {
         if let refusal = await claimLabel(of: node) { return refusal }
+        if let refusal = await claimDisk(of: node) { return refusal }
         let result = await propose { command in
             command.putNode.node = message
             command.putNode.node.membership = .member
@@ -265,6 +266,7 @@ actor NodeKeeper {
     private func isNameInDoubt(_ node: ClusterState.Node) -> Bool {
         let state = mirror.state
         guard state.nodes[node.id]?.isMember != true else { return false }
+        if DiskClaim(of: node, in: state, liveness.entries) == .undecided { return true }
         return state.nodes.values.contains { holder in
             guard holder.label == node.label, holder.id != node.id,
                 let entry = liveness.entries[holder.id]
@@ -293,6 +295,22 @@ actor NodeKeeper {
             _ = await propose { $0.setMembership = .of(holder.id, .lost) }
         }
         return nil
+    }
+
+    /// - Returns: Why the cluster refuses this disk of a machine, or `nil`.
+    private func claimDisk(of node: ClusterState.Node) async -> String? {
+        switch DiskClaim(of: node, in: mirror.state, liveness.entries) {
+        case .refused(let reason): return reason
+        case .undecided: return "the previous disk at \(node.disk) is not down yet"
+        case .granted(let replaced):
+            for old in replaced {
+                logger.notice(
+                    "disk marked lost: it is down and a new disk has taken its path",
+                    metadata: ["disk": "\(node.machine):\(node.disk)", "old": "\(old)"])
+                _ = await propose { $0.setMembership = .of(old, .lost) }
+            }
+            return nil
+        }
     }
 
     // MARK: Time

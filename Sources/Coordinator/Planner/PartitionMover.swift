@@ -25,6 +25,8 @@ struct PartitionMover: Sendable {
     let logger: Logger
     /// The cluster was formed by one process with all roles, which expects no other storage node.
     let isStandalone: Bool
+    /// Whether disks of this process are still starting.
+    let awaitsDisks: @Sendable () -> Bool
 
     /// How long the set of storage nodes must stay the same before the first assignment.
     static let settleMilliseconds: UInt64 = 1_000
@@ -247,7 +249,8 @@ struct PartitionMover: Sendable {
             down: Set(storage.map(\.id).filter { entries[$0]?.state != .up }),
             full: queue.unable(now: now), disks: memory.disks,
             trials: queue.trials(now: now),
-            isSettled: isComplete || now - memory.changedAt.milliseconds >= Self.settleMilliseconds)
+            isSettled: !awaitsDisks()
+                && (isComplete || now - memory.changedAt.milliseconds >= Self.settleMilliseconds))
     }
 
     /// Whether every storage node has told this leader how it does, or had the time to.
