@@ -33,6 +33,9 @@ package struct ErasureProfile: Hashable, Sendable, Comparable, CustomStringConve
     /// Fragments that must be durable before a write is acknowledged.
     package var writeQuorum: Int { max(width - 1, dataCount + 1) }
 
+    /// The lowest replication factor to use it with, since small chunks stay replicated.
+    package var copiesNeeded: Int { min(3, parityCount + 1) }
+
     package var description: String { "\(data)+\(parity)" }
 
     /// Whether a chunk is large enough for this profile. No fragment is ever empty.
