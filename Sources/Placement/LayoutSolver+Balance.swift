@@ -1,6 +1,6 @@
 /// Filling gaps, then moving what must move so that every node is near its quota.
 extension LayoutSolver {
-    /// Gives every partition its copies. Each gap goes to one of the nodes that the zones permit,
+    /// Gives every partition its copies. Each gap goes to one of the nodes that the bounds permit,
     /// drawn by the room they have for their quotas.
     mutating func fill() {
         for partition in holders.indices {
@@ -17,10 +17,11 @@ extension LayoutSolver {
         let isZoneForced = copies - holders[partition].count == missing(partition)
         let isOpen = zoneUpper.indices.map { zone in
             let bound = isZoneForced ? zoneLower[zone] : zoneUpper[zone]
-            return holderCount(of: partition, zone: zone) < bound
+            return claimedCount(of: partition, zone: zone) < bound
         }
         var takers = ids.indices.filter {
-            isOpen[zoneOf[$0]] && !holders[partition].contains($0)
+            machineMayTake(partition, on: $0, isZoneOpen: isOpen[zoneOf[$0]])
+                && !holders[partition].contains($0)
         }
         if takers.contains(where: { !isFull[$0] }) { takers.removeAll { isFull[$0] } }
         let room = takers.reduce(0) { $0 + max(0, quota[$1] - load[$1]) }

@@ -33,6 +33,15 @@ extension LayoutSolver {
         }
     }
 
+    /// Healthy reads use only data fragments, so every node should get each slot equally often.
+    mutating func shuffleSlots(of partitions: [Int]) {
+        for partition in partitions {
+            // Not the partition's own draw, which has chosen among the holders already.
+            holders[partition] = holders[partition]
+                .map { (chance(holders.count + partition, $0), $0) }.sorted { $0 < $1 }.map(\.1)
+        }
+    }
+
     private struct Firsts {
         var partitions: [[Int]]
 

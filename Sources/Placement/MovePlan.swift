@@ -9,6 +9,8 @@ import Core
 ///
 /// A lost holder stays in the list until another node has taken its place: it may come back with
 /// its copy, and while nodes are few that copy may be the last one (decision 14).
+///
+/// All pools share the limits and one order of urgency.
 package struct MovePlan: Equatable, Sendable {
     package struct Step: Equatable, Sendable {
         package let partition: PartitionID
@@ -23,55 +25,85 @@ package struct MovePlan: Equatable, Sendable {
     /// nothing is copied.
     package private(set) var reorder: [Step] = []
     /// Partitions whose holders have all been removed, so that none comes back: they begin anew
-    /// with these, without what they held, in one command as well.
+    /// with these, without what they held, in one command as well. For fragments: so many were
+    /// removed that fewer than K can come back.
     package private(set) var renew: [Step] = []
     /// Moves under way to a node that is gone or full, or from holders of which none is left to
     /// copy from: the map must go on naming those who may come back with the only copies.
     package private(set) var cancel: [PartitionID] = []
     /// Moves under way that have failed for long, and are cancelled too: others need their places.
     package private(set) var putOff: [PartitionID] = []
-    /// Partitions with no living holder: they wait for a lost one to come back.
+    /// Partitions with too few living holders: they wait for a lost one to come back.
     package private(set) var stranded: [PartitionID] = []
     /// Partitions that must still move, but not now: the limits are reached, or there is nobody to
     /// take a copy.
     package private(set) var waitingCount = 0
 
+    private struct Nodes {
+        let living: Set<NodeID>
+        let lost: Set<NodeID>
+        let draining: Set<NodeID>
+        let unable: Set<NodeID>
+    }
+
     private struct Candidate {
         let step: Step
         let lossesTolerated: Int
+        let isShort: Bool
         let isLastCopy: Bool
         let takers: [NodeID]
         let isPutOff: Bool
 
+        init(
+            _ step: Step, of place: PartitionPlace, _ living: Set<NodeID>, _ replicas: Int,
+            _ trials: MoveTrials
+        ) {
+            let redundancy = place.redundancy(counting: living.contains)
+            self.step = step
+            lossesTolerated = redundancy.lossesTolerated
+            isShort = redundancy.isShort(of: replicas)
+            isLastCopy = redundancy.isExhausted(of: replicas)
+            takers = step.nodes.filter { !place.nodes.contains($0) }
+            isPutOff = trials.putOff.contains(step.partition)
+        }
+
         /// Those that were put off last, then by redundancy, then by partition.
         func comes(before other: Self) -> Bool {
             if isPutOff != other.isPutOff { return other.isPutOff }
+            if isShort != other.isShort { return isShort }
             return lossesTolerated != other.lossesTolerated
                 ? lossesTolerated < other.lossesTolerated : step.partition < other.step.partition
         }
     }
 
     /// - Parameters:
-    ///   - places: The map, by partition.
-    ///   - target: Of ``Layout/target(current:nodes:replicas:partitionBytes:)``, as long as
-    ///     `places`.
+    ///   - places: The map, by partition, one pool after the other.
+    ///   - target: Of ``Layout``, as long as `places`.
     ///   - living: Nodes whose copies count: members and draining nodes, not the lost and the left.
     ///   - lost: Nodes that were given up for their silence: their copies don't count, and may be
     ///     there.
     ///   - full: Nodes that could take no more when they last tried: they keep what they have.
     ///   - silent: Nodes that don't answer just now: no move to them begins.
+    ///   - draining: Their fragments move even if a partition has too few to be read.
     ///   - replicas: Copies wanted.
     package init(
         places: [PartitionPlace], target: [[NodeID]], living: Set<NodeID>,
         lost: Set<NodeID> = [], full: Set<NodeID> = [], silent: Set<NodeID> = [],
-        trials: MoveTrials = MoveTrials(), replicas: Int, limits: MoveLimits
+        draining: Set<NodeID> = [], trials: MoveTrials = MoveTrials(), replicas: Int,
+        limits: MoveLimits
     ) {
         precondition(places.count == target.count)
         var room = MoveRoom(limits)
         var candidates: [Candidate] = []
         var failing: [(partition: PartitionID, takers: [NodeID])] = []
+        let nodes = Nodes(
+            living: living, lost: lost, draining: draining, unable: full.union(silent))
+        var poolStart = 0
         for (number, place) in places.enumerated() {
-            guard let partition = PartitionID(rawValue: UInt16(number)) else { break }
+            if place.profile != places[poolStart].profile { poolStart = number }
+            guard let partition = PartitionID(number: number - poolStart, profile: place.profile),
+                !place.isFenced
+            else { continue }
             let step = Step(
                 partition: partition,
                 nodes: Self.keeping(lost, of: place.nodes, in: target[number], upTo: replicas))
@@ -84,7 +116,12 @@ package struct MovePlan: Equatable, Sendable {
                     if trials.failing.contains(partition) { failing.append((partition, takers)) }
                 }
             } else if place.nodes.isEmpty {
-                if !step.nodes.isEmpty { assign.append(step) }
+                if step.nodes.count >= place.profile?.width ?? 1 { assign.append(step) }
+            } else if place.profile != nil {
+                guard let step = moveSlots(of: partition, place, to: target[number], nodes) else {
+                    continue
+                }
+                candidates.append(Candidate(step, of: place, living, replicas, trials))
             } else if place.nodes != step.nodes {
                 let redundancy = place.redundancy(counting: living.contains)
                 if !redundancy.isReadable {
@@ -98,17 +135,39 @@ package struct MovePlan: Equatable, Sendable {
                     waitingCount += 1
                 } else {
                     let partial = Self.partial(step, of: place, living, lost, full, upTo: replicas)
-                    let step = partial ?? step
                     candidates.append(
-                        Candidate(
-                            step: step, lossesTolerated: redundancy.lossesTolerated,
-                            isLastCopy: redundancy.isLastCopy(of: replicas),
-                            takers: step.nodes.filter { !place.nodes.contains($0) },
-                            isPutOff: trials.putOff.contains(partition)))
+                        Candidate(partial ?? step, of: place, living, replicas, trials))
                 }
             }
         }
-        begin(candidates, room, failing, unable: full.union(silent))
+        begin(candidates, room, failing, unable: nodes.unable)
+    }
+
+    /// - Returns: The move that a partition of fragments needs and can make now.
+    private mutating func moveSlots(
+        of partition: PartitionID, _ place: PartitionPlace, to target: [NodeID], _ nodes: Nodes
+    ) -> Step? {
+        func step(replacing mayLeave: (NodeID) -> Bool) -> Step? {
+            let next = place.slots(
+                towards: target, living: nodes.living, lost: nodes.lost, unable: nodes.unable,
+                replacing: mayLeave)
+            return next == place.nodes ? nil : Step(partition: partition, nodes: next)
+        }
+        if place.nodes == target || place.nodes.allSatisfy(target.contains) { return nil }
+        guard place.redundancy(counting: nodes.living.contains).isReadable else {
+            let atBest = place.redundancy { nodes.living.contains($0) || nodes.lost.contains($0) }
+            if !atBest.isReadable, let step = step(replacing: { !nodes.living.contains($0) }) {
+                renew.append(step)
+                return nil
+            }
+            stranded.append(partition)
+            return step(replacing: nodes.draining.contains)
+        }
+        // Part of a move may crowd a zone, which only a missing fragment is worth.
+        let isPartial = target.contains { nodes.unable.contains($0) && !place.nodes.contains($0) }
+        let move = step { !isPartial || !nodes.living.contains($0) }
+        if move == nil { waitingCount += 1 }
+        return move
     }
 
     /// Begins as many as there is room for. A move that can't be completed gives its place to one
@@ -184,7 +243,7 @@ package struct MovePlan: Equatable, Sendable {
     private static func isPointless(
         _ place: PartitionPlace, _ living: Set<NodeID>, _ lost: Set<NodeID>, _ full: Set<NodeID>
     ) -> Bool {
-        !place.redundancy(counting: living.contains).isReadable
+        !place.hasSources(among: living)
             || place.next.contains {
                 isGone($0, from: place, living, lost)
                     || full.contains($0) && !Mutation.isOn(.moveWaitsForFull)
@@ -197,6 +256,7 @@ package struct MovePlan: Equatable, Sendable {
         _ node: NodeID, from place: PartitionPlace, _ living: Set<NodeID>, _ lost: Set<NodeID>
     ) -> Bool {
         if living.contains(node) { return false }
+        if place.profile != nil { return !place.nodes.contains(node) }
         if Mutation.isOn(.lostHolderCancelsMove) { return true }
         return !(place.nodes.contains(node) && lost.contains(node))
     }

@@ -19,6 +19,9 @@ package struct PartitionPlace: Hashable, Sendable {
     /// The nodes that the move in progress adds.
     package var destinations: [NodeID] { next.filter { !nodes.contains($0) } }
 
+    /// Whether its pool is about to be retired: a move without a destination keeps writes out.
+    package var isFenced: Bool { profile != nil && !next.isEmpty && next == nodes }
+
     /// The fragment that a node should hold, now or after the move: a move never changes the slot
     /// of a node that stays.
     package func slot(of node: NodeID) -> Int? {

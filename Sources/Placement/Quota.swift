@@ -5,6 +5,14 @@ enum Quota {
         max(1, Int(min(bytes >> 20, UInt64(PlacementLimits.weightMax))))
     }
 
+    /// The fewest `unit`s that the largest share must be allowed, for `total` to fit within `caps`.
+    static func level(of total: Int, caps: [Int], unit: Int = 1) -> Int {
+        precondition(total <= caps.reduce(0, +))
+        var level = 1
+        while caps.reduce(0, { $0 + min($1, level * unit) }) < total { level += 1 }
+        return level
+    }
+
     /// - Parameters:
     ///   - total: Between the sum of `lower` and the sum of `upper`; below 2^18.
     ///   - weights: 1 or more; their sum times `total` fits 63 bits.

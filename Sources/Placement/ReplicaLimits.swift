@@ -21,6 +21,9 @@ package struct DiskUse: Hashable, Sendable {
     /// What a partition takes on a node: the lower median of the nodes. Some hold more than their
     /// partitions, such as chunks that have moved away and are not dropped yet; none holds less.
     ///
+    /// With several pools, each is charged with all used bytes, so a disk sheds the same fraction
+    /// of each.
+    ///
     /// - Parameter disks: Of nodes that were heard; others are left out.
     /// - Returns: 0 while there are no chunks to speak of.
     package static func partitionBytes(
@@ -57,20 +60,17 @@ struct ReplicaLimits {
     let isShedding: [Bool]
 
     /// - Parameters:
-    ///   - held: Replicas of each node, those included that it is about to get.
-    ///   - copies: Of each partition: at most as many as there are nodes.
     ///   - partitionBytes: What one replica takes on a disk; 0: nothing to speak of.
-    init(
-        nodes: [LayoutNode], held: [Int], partitions: Int, copies: Int, partitionBytes: UInt64
-    ) {
+    ///   - sharesDisks: Other pools use the same disks, so the replicas of this one may understate
+    ///     how full a disk is.
+    init(nodes: [LayoutNode], shares: PoolShares, partitionBytes: UInt64, sharesDisks: Bool) {
+        let (held, partitions) = (shares.held, shares.partitions)
         guard partitionBytes > 0 else {
             most = nodes.map { _ in partitions }
             isShedding = nodes.map { _ in false }
             return
         }
-        let fair = Quota.shares(
-            of: partitions * copies, weights: nodes.map { Quota.weight(ofBytes: $0.roomBytes) },
-            lower: nodes.map { _ in 0 }, upper: nodes.map { _ in partitions }, held: held)
+        let fair = shares.fair(by: nodes.map { Quota.weight(ofBytes: $0.roomBytes) })
         var most: [Int] = []
         var isShedding: [Bool] = []
         for (index, node) in nodes.enumerated() {
@@ -84,10 +84,14 @@ struct ReplicaLimits {
                 && held[index]
                     > max(fair[index] + slack, replicas(filling: PlacementLimits.sheddingPercent))
             isShedding.append(isOver)
+            let isFilling =
+                sharesDisks && node.usedBytes != nil
+                && node.isFilled(toPercent: PlacementLimits.takingPercent)
+            let taking = isFilling ? fair[index] : replicas(filling: PlacementLimits.takingPercent)
             most.append(
                 isOver
                     ? replicas(filling: PlacementLimits.relievedPercent)
-                    : max(held[index], replicas(filling: PlacementLimits.takingPercent)))
+                    : max(held[index], taking))
         }
         self.most = most
         self.isShedding = isShedding

@@ -1,0 +1,39 @@
+/// The tree of zones, machines and nodes, all by index. Zones are in the order of their names, and
+/// machines in that of their first nodes.
+struct FailureDomains: Sendable {
+    /// The machines of each zone.
+    private(set) var zones: [[Int]]
+    /// The nodes of each machine.
+    private(set) var machines: [[Int]] = []
+    /// Both by node.
+    let zoneOf: [Int]
+    private(set) var machineOf: [Int] = []
+
+    init(_ nodes: [LayoutNode]) {
+        let names = Set(nodes.map(\.zone)).sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
+        let zoneIndex = Dictionary(uniqueKeysWithValues: names.enumerated().map { ($1, $0) })
+        zoneOf = nodes.map { zoneIndex[$0.zone]! }
+        zones = names.map { _ in [] }
+        var named: [[String]: Int] = [:]
+        for (index, node) in nodes.enumerated() {
+            let machine = named[[node.zone, node.machine]] ?? machines.count
+            if machine == machines.count {
+                machines.append([])
+                zones[zoneOf[index]].append(machine)
+                if !node.machine.isEmpty { named[[node.zone, node.machine]] = machine }
+            }
+            machines[machine].append(index)
+            machineOf.append(machine)
+        }
+    }
+
+    /// Both in nodes.
+    var machineSizes: [Int] { machines.map(\.count) }
+    var zoneSizes: [Int] { perZone(machineSizes) }
+
+    var hasSharedMachine: Bool { machines.count < machineOf.count }
+
+    func perMachine(_ byNode: [Int]) -> [Int] { machines.map { $0.reduce(0) { $0 + byNode[$1] } } }
+
+    func perZone(_ byMachine: [Int]) -> [Int] { zones.map { $0.reduce(0) { $0 + byMachine[$1] } } }
+}

@@ -1,0 +1,34 @@
+import Core
+
+/// Moves of fragments, which change the nodes of some slots and never reorder the others.
+extension PartitionPlace {
+    /// The nodes after a move towards `target`. If there are too few destinations, the slots of
+    /// removed nodes get one first, then those of lost nodes.
+    ///
+    /// - Parameters:
+    ///   - unable: Nodes that cannot be destinations.
+    ///   - mayLeave: Which of the nodes that are not in `target` to replace.
+    package func slots(
+        towards target: [NodeID], living: Set<NodeID>, lost: Set<NodeID>, unable: Set<NodeID> = [],
+        replacing mayLeave: (NodeID) -> Bool = { _ in true }
+    ) -> [NodeID] {
+        func rank(_ slot: Int) -> (Int, Int) {
+            (living.contains(nodes[slot]) ? 2 : lost.contains(nodes[slot]) ? 1 : 0, slot)
+        }
+        if nodes == target { return nodes }
+        let vacated = nodes.indices.filter { !target.contains(nodes[$0]) && mayLeave(nodes[$0]) }
+        let arriving = target.filter { !nodes.contains($0) && !unable.contains($0) }
+        var result = nodes
+        for (slot, node) in zip(vacated.sorted { rank($0) < rank($1) }, arriving) {
+            result[slot] = node
+        }
+        return result
+    }
+
+    /// Whether the move in progress has sources: enough to read every chunk, or the very fragments
+    /// that move.
+    package func hasSources(among living: Set<NodeID>) -> Bool {
+        redundancy(counting: living.contains).isReadable
+            || profile != nil && zip(nodes, next).allSatisfy { $0 == $1 || living.contains($0) }
+    }
+}

@@ -1,0 +1,124 @@
+/// Divides the replicas of one pool among zones, then machines, then nodes.
+struct PoolShares {
+    let domains: FailureDomains
+    let partitions: Int
+    /// Replicas of each partition: at most as many as there are nodes.
+    let copies: Int
+    /// By node: replicas now, and on their way to it.
+    let held: [Int]
+    /// Replicas of one partition in a zone, and on a machine. These *spread limits* outrank
+    /// capacity and shedding, and yield only where a replica has no other node that is not full.
+    private let zoneMax: Int
+    private let machineMax: Int
+    private let hasSpreadLimits: Bool
+
+    /// - Parameter parity: M of an erasure profile; `nil` for copies.
+    init(_ domains: FailureDomains, partitions: Int, copies: Int, parity: Int?, held: [Int]) {
+        (self.domains, self.partitions, self.copies, self.held) = (
+            domains, partitions, copies, held
+        )
+        let perMachine = Quota.level(of: copies, caps: domains.machineSizes)
+        if let parity {
+            zoneMax = Quota.level(of: copies, caps: domains.zoneSizes) <= parity ? parity : copies
+            machineMax = perMachine <= parity ? parity : copies
+        } else {
+            (zoneMax, machineMax) = (copies, perMachine)
+        }
+        hasSpreadLimits = zoneMax < copies || domains.hasSharedMachine && machineMax < copies
+    }
+
+    private var total: Int { partitions * copies }
+
+    /// By node, in proportion to `weights` as far as the spread limits allow.
+    func fair(by weights: [Int]) -> [Int] {
+        let caps = weights.map { _ in partitions }
+        guard hasSpreadLimits else {
+            return Quota.shares(
+                of: total, weights: weights, lower: caps.map { _ in 0 }, upper: caps, held: held)
+        }
+        return divide(by: weights, caps: caps, zone: zoneMax, machine: machineMax, evenly: false)
+    }
+
+    /// Whole replicas for each node: zones and machines as even as they allow, then nodes by
+    /// capacity, none above its limit or ``PlacementLimits/overloadFactor`` times its share, and no
+    /// full one above what it has, unless there are too few nodes.
+    func quotas(of nodes: [LayoutNode], limits: [Int]) -> [Int] {
+        let weights = nodes.map { Quota.weight(ofBytes: $0.capacityBytes) }
+        var most = nodes.indices.map { nodes[$0].isFull ? min(held[$0], limits[$0]) : limits[$0] }
+        if hasSpreadLimits, fitting(most, zone: zoneMax, machine: machineMax) < total {
+            most = nodes.indices.map { nodes[$0].isFull ? held[$0] : partitions }
+        }
+        if most.reduce(0, +) < total { most = limits }
+        let caps = caps(by: weights, within: most)
+        let unavoidable = Quota.level(of: total, caps: domains.perMachine(caps), unit: partitions)
+        var (zone, machine) = (1, unavoidable)
+        while fitting(caps, zone: zone, machine: max(machineMax, unavoidable)) < total { zone += 1 }
+        while fitting(caps, zone: zone, machine: machine) < total { machine += 1 }
+        return divide(by: weights, caps: caps, zone: zone, machine: machine, evenly: true)
+    }
+
+    /// Allows more overload only as far as the replicas or the spread limits need it.
+    private func caps(by weights: [Int], within most: [Int]) -> [Int] {
+        let weight = weights.reduce(0, +)
+        let needed = hasSpreadLimits ? fair(by: weights) : weights.map { _ in 0 }
+        let goal = min(total, fitting(most, zone: zoneMax, machine: machineMax))
+        var factor = PlacementLimits.overloadFactor
+        while factor < partitions {
+            let caps = most.indices.map { node -> Int in
+                let share: Int = total * weights[node] / weight + 1
+                return min(most[node], max(needed[node], share * factor))
+            }
+            if caps.reduce(0, +) >= total, fitting(caps, zone: zoneMax, machine: machineMax) >= goal
+            {
+                return caps
+            }
+            factor *= 2
+        }
+        return most
+    }
+
+    /// How many replicas fit, with so many of each partition in a zone and on a machine.
+    private func fitting(_ caps: [Int], zone: Int, machine: Int) -> Int {
+        domains.perZone(domains.perMachine(caps).map { min($0, machine * partitions) })
+            .reduce(0) { $0 + min($1, zone * partitions) }
+    }
+
+    private typealias Level = (weights: [Int], caps: [Int], held: [Int])
+
+    private func divide(
+        by weights: [Int], caps: [Int], zone: Int, machine: Int, evenly: Bool
+    ) -> [Int] {
+        let machines: Level = (
+            domains.perMachine(weights),
+            domains.perMachine(caps).map { min($0, machine * partitions) }, domains.perMachine(held)
+        )
+        let zones: Level = (
+            domains.perZone(machines.weights),
+            domains.perZone(machines.caps).map { min($0, zone * partitions) },
+            domains.perZone(machines.held)
+        )
+        let byZone = split([total], among: [Array(domains.zones.indices)], zones, evenly: evenly)
+        let byMachine = split(byZone, among: domains.zones, machines, evenly: evenly)
+        return split(byMachine, among: domains.machines, (weights, caps, held), evenly: false)
+    }
+
+    /// Divides each total among the members of its group.
+    ///
+    /// - Parameter evenly: Members differ by at most one replica of each partition, if caps allow.
+    private func split(_ totals: [Int], among groups: [[Int]], _ level: Level, evenly: Bool)
+        -> [Int]
+    {
+        var result = level.caps.map { _ in 0 }
+        for (total, members) in zip(totals, groups) {
+            let caps = members.map { level.caps[$0] }
+            let most = Quota.level(of: total, caps: caps, unit: partitions) * partitions
+            let shares = Quota.shares(
+                of: total, weights: members.map { level.weights[$0] },
+                lower: caps.map { evenly ? min($0, most - partitions) : 0 },
+                upper: caps.map { evenly ? min($0, most) : $0 },
+                held: members.map { level.held[$0] })
+            for (member, share) in zip(members, shares) { result[member] = share }
+        }
+        return result
+    }
+}
