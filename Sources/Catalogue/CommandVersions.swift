@@ -19,7 +19,7 @@ enum CommandVersions {
             .setUserEnabled, .deleteUser, .createAccessKey, .changeBucketDocuments,
             .setPublicAccessBlocked:
             FeatureVersion.recovery
-        case .setDefaultOwnership, .raiseReplication, .finishReplication:
+        case .setDefaultOwnership, .raiseReplication, .finishReplication, .setErasureCoding:
             FeatureVersion.interoperability
         }
     }

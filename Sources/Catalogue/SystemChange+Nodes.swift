@@ -52,6 +52,11 @@ extension SystemChange {
         if node.membership == .left {
             return result(.noSuchNode, "the node was removed from the cluster")
         }
+        if node.membership == .member, command.membership == .draining,
+            let refusal = try refusal(ofDraining: node)
+        {
+            return refusal
+        }
         if writer.rules >= 2 {
             node.wasDraining = command.membership == .lost && node.membership == .draining
         }
@@ -59,6 +64,14 @@ extension SystemChange {
         if try isLabelTaken(node) { return result(.duplicateNodeLabel, node.label) }
         try write(node, revision: nextRevision())
         return result(.none)
+    }
+
+    func storageMemberCount() throws(SQLiteError) -> Int {
+        let row = try connection.statement(
+            "SELECT count(*) FROM nodes WHERE role = ?1 AND membership = ?2")
+        row.bind(1, ProtoRole.storage.rawValue).bind(2, ProtoMembership.member.rawValue)
+        defer { row.reset() }
+        return try row.step() ? Int(row.integer(0)) : 0
     }
 
     /// Two living nodes may not share a label. One that is lost may be replaced under its label.

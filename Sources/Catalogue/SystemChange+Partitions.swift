@@ -7,6 +7,13 @@ extension SystemChange {
     private struct Place: Equatable {
         var nodes: [UInt8] = []
         var next: [UInt8] = []
+
+        var nodeIDs: [Data] { SystemReader.ids(nodes) }
+
+        func keepsSlots(in next: [Data]) -> Bool {
+            let current = nodeIDs
+            return zip(current, next).allSatisfy { $0 == $1 || !current.contains($1) }
+        }
     }
 
     /// All of the changes, or none: in the order assign, begin, commit, cancel, so that one command
@@ -21,11 +28,10 @@ extension SystemChange {
             if let place = places[partition] { return place }
             return try stored(partition)
         }
-        for list in command.assign.map(\.nodes) + command.begin.map(\.next) {
-            for node in list where !(try isStorage(node)) {
-                return result(.noSuchNode, "no storage node of the cluster")
-            }
+        if command.retirePool != 0, writer.rules >= FeatureVersion.interoperability {
+            return try retirePool(command)
         }
+        if let refusal = try refusal(ofNodesIn: command) { return refusal }
         for assign in command.assign {
             guard try place(assign.partition) == Place() else {
                 return result(.invalidCommand, "partition \(assign.partition) has nodes")
@@ -36,6 +42,10 @@ extension SystemChange {
             let found = try place(begin.partition)
             guard !found.nodes.isEmpty, found.next.isEmpty else {
                 return result(.invalidCommand, "partition \(begin.partition) cannot begin to move")
+            }
+            guard !Self.isCoded(begin.partition) || found.keepsSlots(in: begin.next) else {
+                return result(
+                    .invalidCommand, "a node of partition \(begin.partition) would change its slot")
             }
             places[begin.partition] = Place(nodes: found.nodes, next: begin.next.flatMap { $0 })
         }
@@ -66,6 +76,21 @@ extension SystemChange {
             writer.registers[.epoch] += 1
         }
         return result(.none)
+    }
+
+    private static func isCoded(_ partition: UInt32) -> Bool { partition >= PartitionID.count }
+
+    /// A removed node may stay in the slot of a fragment, but joins no partition.
+    private func refusal(ofNodesIn command: ProtoChangePartitions) throws(SQLiteError) -> [UInt8]? {
+        var nodes = Set(command.assign.lazy.flatMap(\.nodes))
+        for begin in command.begin {
+            let staying = Self.isCoded(begin.partition) ? try stored(begin.partition).nodeIDs : []
+            nodes.formUnion(begin.next.filter { !staying.contains($0) })
+        }
+        for node in nodes where !(try isStorage(node)) {
+            return result(.noSuchNode, "no storage node of the cluster")
+        }
+        return nil
     }
 
     private func stored(_ partition: UInt32) throws(SQLiteError) -> Place {

@@ -42,11 +42,7 @@ extension SystemChange {
         guard factor > wanted else {
             return result(.preconditionFailed, "REPLICATION_FACTOR cannot go below \(wanted)")
         }
-        let row = try connection.statement(
-            "SELECT count(*) FROM nodes WHERE role = ?1 AND membership = ?2")
-        row.bind(1, ProtoRole.storage.rawValue).bind(2, ProtoMembership.member.rawValue)
-        defer { row.reset() }
-        guard try row.step(), row.integer(0) >= Int64(factor) else {
+        guard try storageMemberCount() >= factor else {
             return result(.preconditionFailed, "\(factor) copies need \(factor) storage nodes")
         }
         cluster.settings.targetReplicationFactor = factor
@@ -59,8 +55,8 @@ extension SystemChange {
             cluster.settings.targetReplicationFactor == command.factor
         else { return result(.preconditionFailed, "that is not the target replication factor") }
         let row = try connection.statement(
-            "SELECT count(*) FROM partitions WHERE length(nodes) >= ?1")
-        row.bind(1, Int64(command.factor) * Int64(NodeID.byteCount))
+            "SELECT count(*) FROM partitions WHERE length(nodes) >= ?1 AND partition < ?2")
+        row.bind(1, Int64(command.factor) * Int64(NodeID.byteCount)).bind(2, PartitionID.count)
         defer { row.reset() }
         guard try row.step(), row.integer(0) == Int64(PartitionID.count) else {
             return result(.preconditionFailed, "some partitions have too few nodes")
@@ -71,7 +67,7 @@ extension SystemChange {
         return try store(cluster)
     }
 
-    private func store(_ cluster: ProtoChanges) throws(SQLiteError) -> [UInt8] {
+    func store(_ cluster: ProtoChanges) throws(SQLiteError) -> [UInt8] {
         guard let value: [UInt8] = try? cluster.serializedBytes() else {
             return result(.invalidCommand, "the settings cannot be encoded")
         }

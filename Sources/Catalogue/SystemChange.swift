@@ -51,6 +51,7 @@ struct SystemChange {
         case .setDefaultOwnership(let command): return try setDefaultOwnership(command.ownership)
         case .raiseReplication(let command): return try raiseReplication(to: command.factor)
         case .finishReplication(let command): return try finishReplication(command)
+        case .setErasureCoding(let command): return try setErasureCoding(command)
         case .digestSpan(let command):
             try writer.digest(command)
             return result(.none)

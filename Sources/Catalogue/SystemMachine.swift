@@ -51,7 +51,11 @@ enum SystemLimits {
     static func broken(by kind: ProtoSystemCommand.OneOf_Kind, version: Int) -> String? {
         switch kind {
         case .initialize(let command): return initialize(command)
-        case .putNode(let command): return node(command.node)
+        case .putNode(let command):
+            // Release 0.2.0 stores both as unknown fields, whatever their length.
+            let knowsDisks = version >= FeatureVersion.interoperability
+            return node(command.node)
+                ?? (knowsDisks ? text(command.node.machine, command.node.disk) : nil)
         case .setMembership(let command):
             if case .UNRECOGNIZED = command.membership { return "an unknown membership" }
             return command.membership == .unknown ? "a membership is missing" : id(command.node)
@@ -72,7 +76,8 @@ enum SystemLimits {
             return documents(command.put, deleting: command.delete, version: version)
         case .setAccessKeyEnabled(let command): return text(command.id)
         case .deleteAccessKey(let command): return text(command.id)
-        case .changePartitions(let command): return partitions(command)
+        case .changePartitions(let command): return partitions(command, version: version)
+        case .setErasureCoding(let command): return erasureCoding(command)
         case .putJoinToken(let command): return joinToken(command.token)
         case .revokeJoinToken, .raiseRules, .releaseHold, .endBackupSchedule, .requestCensus,
             .setPublicAccessBlocked:
@@ -178,13 +183,22 @@ enum SystemLimits {
         return command.coordinators.lazy.compactMap(node).first ?? text(command.name)
     }
 
-    private static func partitions(_ command: ProtoChangePartitions) -> String? {
+    private static func partitions(_ command: ProtoChangePartitions, version: Int) -> String? {
+        let hasPools = version >= FeatureVersion.interoperability
+        func known(_ number: UInt32) -> PartitionID? {
+            PartitionID(rawValue: UInt16(clamping: number))
+                .flatMap { hasPools || $0.profile == nil ? $0 : nil }
+        }
         let lists =
             command.assign.map { ($0.partition, $0.nodes) }
             + command.begin.map { ($0.partition, $0.next) }
         for (partition, nodes) in lists {
-            if partition >= UInt32(PartitionID.count) { return "no such partition" }
-            if !(1...Limits.replicationFactorMax).contains(nodes.count)
+            guard let partition = known(partition) else { return "no such partition" }
+            if let profile = partition.profile {
+                if nodes.count != profile.width || Set(nodes).count != nodes.count {
+                    return "a partition of \(profile) has \(profile.width) distinct nodes"
+                }
+            } else if !(1...Limits.replicationFactorMax).contains(nodes.count)
                 || Set(nodes).count != nodes.count
             {
                 return "a partition has 1 to \(Limits.replicationFactorMax) distinct nodes"
@@ -196,7 +210,7 @@ enum SystemLimits {
             command.cancel,
         ]
         where Set(numbers).count != numbers.count
-            || numbers.contains(where: { $0 >= UInt32(PartitionID.count) })
+            || numbers.contains(where: { known($0) == nil })
         {
             return "a partition is named twice, or does not exist"
         }

@@ -271,7 +271,7 @@ struct SystemReader {
         changes.deletedUsers = users
     }
 
-    private static func ids(_ bytes: [UInt8]) -> [Data] {
+    static func ids(_ bytes: [UInt8]) -> [Data] {
         stride(from: 0, to: bytes.count, by: NodeID.byteCount).map {
             Data(bytes[$0..<min(bytes.count, $0 + NodeID.byteCount)])
         }

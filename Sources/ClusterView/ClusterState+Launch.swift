@@ -6,7 +6,7 @@ extension ClusterState {
     /// - Returns: What a new storage node still waits for; `nil` once it has its share and the
     ///   cluster has its full redundancy.
     package func storageLaunchObstacle(of node: NodeID) -> String? {
-        let degraded = partitions.count { partition in
+        let degraded = allPlaces.count { partition in
             partition.redundancy { liveness[$0]?.state == .up }.isShort(of: targetReplicationFactor)
         }
         if degraded > 0 { return "\(degraded) partitions are under-replicated" }
@@ -15,7 +15,7 @@ extension ClusterState {
             $0.membership == .draining && counts[$0.id] != nil
         }
         if let draining { return "\(draining.label) is still draining" }
-        let moving = partitions.count { !$0.next.isEmpty }
+        let moving = allPlaces.count { !$0.next.isEmpty }
         if moving > 0 { return "\(moving) partitions are moving" }
         return counts[node] == nil ? "this node holds no partition yet" : nil
     }

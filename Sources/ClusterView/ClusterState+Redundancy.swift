@@ -17,7 +17,7 @@ extension ClusterState {
     /// - Returns: `nil` unless the storage node is new and could restore a partition's redundancy.
     package func rebuildObstacle(of node: NodeID, startedBlank: Bool) -> String? {
         guard let me = nodes[node], me.isMember else { return nil }
-        let count = partitions.count { partition in
+        let count = allPlaces.count { partition in
             guard !partition.nodes.contains(node),
                 startedBlank || partition.nodes.contains(where: { nodes[$0]?.label == me.label })
             else { return false }
@@ -35,7 +35,7 @@ extension ClusterState {
 
     /// Whether a replica node is down or lost, so that its queued repairs cannot be done.
     package var hasUnavailableReplica: Bool {
-        partitions.contains { !$0.nodes.allSatisfy(mayRespond) }
+        allPlaces.contains { !$0.nodes.allSatisfy(mayRespond) }
     }
 
     /// A suspect node counts: within seconds it is up again, or down.

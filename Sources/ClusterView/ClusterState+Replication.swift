@@ -24,6 +24,8 @@ extension ClusterState {
     /// A writer with an older map may not know that the partition has gained replica nodes. It
     /// would settle for the old write quorum, and queue no repair for the new nodes.
     package func oldestWriterEpoch(of partition: PartitionID) -> Epoch {
-        isRaisingReplication ? epoch(of: partition) : min(epoch(of: partition), replicationEpoch)
+        guard partition.profile == nil else { return Epoch(rawValue: 0) }
+        return isRaisingReplication
+            ? epoch(of: partition) : min(epoch(of: partition), replicationEpoch)
     }
 }

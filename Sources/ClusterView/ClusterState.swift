@@ -88,6 +88,10 @@ package struct ClusterState: PartitionMap, Sendable {
     package private(set) var codedPartitions: [ErasureProfile: [PartitionPlace]] = [:]
     /// For large chunks, unless their bucket has its own; `nil`: copies.
     package private(set) var erasureProfile: ErasureProfile?
+    /// ERASURE_CODING when the cluster was formed.
+    package private(set) var initialErasureSetting = ErasureSetting.off
+    /// Whether that has been applied, or replaced by an operator's command.
+    package private(set) var isErasureFixed = false
     package private(set) var bucketsByName: [String: ProtoBucket] = [:]
     package private(set) var accessKeys: [String: ProtoAccessKey] = [:]
     /// By name, without the built-in user.
@@ -179,6 +183,8 @@ package struct ClusterState: PartitionMap, Sendable {
                 replicationFactor, Int(changes.settings.targetReplicationFactor))
             replicationEpoch = Epoch(rawValue: changes.settings.replicationEpoch)
             erasureProfile = ErasureProfile(code: changes.settings.erasureProfile)
+            initialErasureSetting = ErasureSetting(changes.settings.initialErasureCoding) ?? .off
+            isErasureFixed = changes.settings.isErasureFixed
             repairDelayMilliseconds = changes.settings.repairDelayMs
             configuredRepairDelayMilliseconds = changes.settings.lastConfiguredRepairDelayMs
             wasRepairDelayChanged = changes.settings.configuredRepairDelayMs != 0

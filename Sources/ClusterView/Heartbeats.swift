@@ -84,6 +84,8 @@ package final class Heartbeats: Sendable {
         package var partitions = 0
         /// Whether the question said that the node leaves: else 0 partitions mean nothing.
         package var isOfLeaving = false
+        /// Why it is not drained although it asked; may be empty.
+        package var drainRefusal = ""
     }
 
     package var lastStanding: Standing { standing.withLock { $0 } }
@@ -183,7 +185,8 @@ package final class Heartbeats: Sendable {
                     standing.withLock {
                         $0 = Standing(
                             membership: reply.membership, partitions: Int(reply.partitions),
-                            isOfLeaving: request.wantsDrain || Mutation.isOn(.leavesUnasked))
+                            isOfLeaving: request.wantsDrain || Mutation.isOn(.leavesUnasked),
+                            drainRefusal: reply.drainRefusal)
                     }
                     return next
                 case .notLeader: search.redirected(from: next, to: NodeID(bytes: reply.leader))

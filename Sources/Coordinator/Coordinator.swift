@@ -24,6 +24,8 @@ package final class Coordinator: Service {
         /// never.
         package var staleUploadsExpiryMilliseconds: Int64?
         package var lifecycle = LifecycleSettings()
+        /// ERASURE_CODING, if it is set: `status` notes a difference from the cluster's.
+        package var erasureCoding: ErasureSetting?
         /// What secrets of access keys are sealed with; given to gateways that join by a token.
         package var sealKeys: [[UInt8]] = []
         /// What the program knows of the catalogue's rules; the groups' stores are opened with the
@@ -318,6 +320,9 @@ package final class Coordinator: Service {
     private func report(of services: CoordinatorServices) -> Heartbeats.Report {
         var report = Heartbeats.Report(problems: base.problems() + services.comparison.problems)
         report.repairDelayMilliseconds = configuration.policy.settings.repairDelayMilliseconds
+        if let note = InitialErasurePlan.note(on: configuration.erasureCoding, follower.state) {
+            report.notes.append(note)
+        }
         if let problem = services.stalls?.problem { report.problems.append(problem) }
         report.refusesWrites = isDeparting.load(ordering: .relaxed)
         let consensus = running.withLock { $0 }

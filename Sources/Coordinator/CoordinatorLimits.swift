@@ -15,6 +15,9 @@ package enum CoordinatorLimits {
     package static var movesPerNodeMax: Int { max(2, PartitionID.count / 32) }
     /// Further moves for partitions with one copy left, which must not wait for a slow rebalance.
     package static var lastCopyMovesMax: Int { movesMax / 4 }
+    /// Unreadable partitions of fragments that get new nodes in one command, which must also hold
+    /// all replicated partitions.
+    static let renewalsMax = 512
     /// Pulls that moves have in flight to one node. The total grows with the number of nodes, up to
     /// ``movesMax``.
     package static var pullsPerTakerMax: Int { min(16, movesMax / 2) }

@@ -88,6 +88,7 @@ struct CoordinatorServices: Sendable {
         group.addTask { try await backups.run() }
         group.addTask { try await census.run() }
         group.addTask { try await ReplicationController(context: context).run() }
+        group.addTask { try await PoolController(context: context).run() }
         group.addTask { try await comparison.run() }
     }
 

@@ -51,6 +51,7 @@ extension NodeConfiguration {
                 .replicationFactor, "with one copy, a failed disk loses data",
                 "use 3 unless the data can be recreated")
         }
+        checkErasureCoding(&reader)
         checkTimes(&reader)
     }
 

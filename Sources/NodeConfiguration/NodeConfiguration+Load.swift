@@ -36,7 +36,7 @@ extension NodeConfiguration {
             dataPath: readDataPath(&reader) ?? "", disks: disks,
             replicationFactor: reader.whole(.replicationFactor, in: 1...Limits.replicationFactorMax)
                 ?? 3,
-            seeds: reader.addresses(.seedNodes),
+            erasureCoding: readErasureCoding(&reader), seeds: reader.addresses(.seedNodes),
             capacityBytes: disks.isSet ? nil : readCapacity(&reader, type),
             zone: reader.label(.zone) ?? "",
             clusterName: reader.label(.clusterName) ?? "",

@@ -29,6 +29,8 @@ package struct NodeConfiguration: Sendable, Equatable {
     /// The entry of `DATA_PATHS` whose file system holds ``dataPath``, once known. May be empty.
     package var disk = ""
     package var replicationFactor: Int
+    /// `nil` unless it is set.
+    package var erasureCoding: ErasureSetting?
     package var seeds: [HostPort]
     /// Storage nodes: bytes the node may fill. 0 for other roles.
     /// `nil`: it follows the disk.

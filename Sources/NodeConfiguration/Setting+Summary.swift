@@ -18,6 +18,8 @@ extension Setting {
                 + "allows plain directories, for trials."
         case .storageBackend: "sqlite: segment files with a SQLite index."
         case .replicationFactor: "Copies of each chunk, each on a different storage node."
+        case .erasureCoding:
+            "How a new cluster stores large chunks: off (copies), auto, or K+M such as 3+2."
         case .discoveryMethod:
             "How coordinators are found: one or more of static (SEED_NODES), dns "
                 + "(DISCOVERY_DNS_NAMES), aws, gcp, azure (instances with the tag or label "

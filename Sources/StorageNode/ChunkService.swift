@@ -16,7 +16,7 @@ package struct ChunkService: WireService {
 
     package static let methods: [Method] = [
         .chunkWrite, .chunkRead, .chunkDelete, .chunkList, .chunkPull, .partitionPull, .chunkProbe,
-        .chunkOwners, .repairStatus,
+        .chunkOwners, .repairStatus, .poolProbe,
     ]
 
     package func receive(_ call: ServerCall) {
@@ -36,6 +36,7 @@ package struct ChunkService: WireService {
         case .partitionPull: call.respond { try await puller.pullPartition(try $0.decode()) }
         case .chunkProbe: call.respond { try await inventory.probe(try $0.decode()) }
         case .chunkOwners: call.respond { try await inventory.owners(try $0.decode()) }
+        case .poolProbe: call.respond { try await probePool(try $0.decode()) }
         default: call.fail(WireFailure(.unknownMethod))
         }
     }

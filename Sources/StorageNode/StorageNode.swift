@@ -190,6 +190,7 @@ package final class StorageNode: Service {
         return "it holds \(standing.partitions) partitions"
             + (standing.membership == .draining
                 ? "" : ", and too few other storage nodes could take them")
+            + (standing.drainRefusal.isEmpty ? "" : "; \(standing.drainRefusal)")
     }
 
     /// The store, once it is open: for whoever looks into a node from within its process.

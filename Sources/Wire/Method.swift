@@ -37,6 +37,7 @@ package struct Method: RawRepresentable, Hashable, Sendable, CustomStringConvert
     package static let chunkProbe = Method(rawValue: 56)
     package static let chunkOwners = Method(rawValue: 57)
     package static let scrub = Method(rawValue: 58)
+    package static let poolProbe = Method(rawValue: 59)
 
     package var description: String { MethodRule.of(self)?.name ?? "method-\(rawValue)" }
 }
@@ -82,6 +83,7 @@ package struct MethodRule: Sendable {
             .repairStatus: rule("cluster.repair", .control, [.gateway, .storage]),
             .scrub: rule("chunk.scrub", .control, [.gateway]),
             .chunkProbe: rule("chunk.probe", .bulk, [.storage, .coordinator]),
+            .poolProbe: rule("pool.probe", .bulk, [.coordinator]),
             .chunkOwners: rule("chunk.owners", .bulk, [.gateway]),
             .watch: rule("cluster.watch", .control, everyone),
             .heartbeat: rule("cluster.heartbeat", .control, everyone),

@@ -24,7 +24,7 @@ import Testing
         .coordinator: [
             .formationProbe, .formationPropose, .formationDecide, .formationWithdraw, .watch,
             .heartbeat, .raft, .raftSnapshot, .propose, .query, .chunkDelete, .chunkPull,
-            .partitionPull, .compare, .digest, .chunkProbe,
+            .partitionPull, .compare, .digest, .chunkProbe, .poolProbe,
         ],
     ]
 

@@ -55,11 +55,8 @@ struct AdminNodes: Sendable {
                 "\(node.label) is a \(node.role.rawValue): it holds no chunks. Stop it, then remove "
                     + "it.")
         }
-        let others = cluster.nodes(of: .storage).filter { $0.isMember && $0.id != node.id }
-        guard others.count >= cluster.targetReplicationFactor else {
-            throw Self.refused(
-                "Without \(node.label) there are \(others.count) storage nodes for "
-                    + "\(cluster.targetReplicationFactor) copies: add one first.")
+        if let shortage = cluster.shortage(without: [node.id]) {
+            throw Self.refused("Without \(node.label) \(shortage).")
         }
     }
 
@@ -72,7 +69,8 @@ struct AdminNodes: Sendable {
         guard held == 0 else {
             throw Self.refused(
                 "\(node.label) is still a replica node of \(held) partitions: drain it, or wait until "
-                    + "their copies are rebuilt elsewhere (REPAIR_DELAY), or use force.")
+                    + "their copies are rebuilt elsewhere (REPAIR_DELAY), or use force."
+                    + (cluster.shortage(without: [node.id]).map { " Without it \($0)." } ?? ""))
         }
         if node.role == .coordinator {
             let members = cluster.nodes(of: .coordinator).filter { $0.isMember }

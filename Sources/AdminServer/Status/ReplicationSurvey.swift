@@ -33,8 +33,7 @@ struct ReplicationSurvey {
         let (product, isHuge) = DiskUse.partitionBytes(of: places, on: disks)
             .multipliedReportingOverflow(by: UInt64(places.count))
         let stored = isHuge ? .max : product
-        let fitting = RoomReport.usableBytes(
-            free: members.compactMap { disks[$0.id]?.roomBytes }, copies: factor)
+        let fitting = RoomReport.usableBytes(free: space(for: factor, disks), copies: factor)
         guard stored >= fitting else { return nil }
         return "too little free space for \(factor) copies: one copy of all chunks takes about "
             + "\(ByteSize.format(Int(clamping: stored))), and the storage nodes can hold \(factor) "
@@ -49,11 +48,44 @@ struct ReplicationSurvey {
         if state.isRaisingReplication, let text = nodeShortage(for: state.targetReplicationFactor) {
             report.problems.append("raising REPLICATION_FACTOR cannot finish: \(text)")
         }
+        if let erasureProblem { report.problems.append(erasureProblem) }
     }
 
     /// Missing redundancy that the operator chose, so it leaves the cluster healthy.
     func notes(_ report: ClusterReport) -> [String] {
-        [copiesNote, votersNote(report)].compactMap { $0 }
+        [copiesNote, machinesNote, autoNote, votersNote(report)].compactMap { $0 }
+    }
+
+    /// The usable space of each machine if copies will be on distinct ones, else of each disk.
+    private func space(for factor: Int, _ disks: [NodeID: DiskUse]) -> [UInt64] {
+        let isByMachine = state.topology.machineCount >= factor
+        return Dictionary(grouping: members) {
+            isByMachine && !$0.machine.isEmpty ? $0.machine : "\($0.id)"
+        }.values.map { $0.reduce(0) { $0 + (disks[$1.id]?.roomBytes ?? 0) } }
+    }
+
+    private var erasureProblem: String? {
+        guard case .profile(let profile) = state.pendingErasureSetting else { return nil }
+        let fact = "ERASURE_CODING=\(profile) is not in effect, so chunks are stored as copies. "
+        if let refusal = state.topology.refusal(of: profile) {
+            return fact + "\(refusal). `dstnode erasure set` replaces the setting"
+        }
+        return state.featureVersion < FeatureVersion.interoperability
+            ? fact + "It needs feature version \(FeatureVersion.interoperability)" : nil
+    }
+
+    private var autoNote: String? {
+        guard state.pendingErasureSetting == .auto, state.erasureProfile == nil else { return nil }
+        return state.topology.autoRefusal.map { "ERASURE_CODING=auto stores copies: \($0)" }
+    }
+
+    private var machinesNote: String? {
+        let (machines, factor) = (state.topology.machineCount, state.targetReplicationFactor)
+        guard machines < factor, members.count >= factor else { return nil }
+        return machines == 1
+            ? "all disks are in one machine, so losing it loses all data"
+            : "\(factor) copies share \(machines) machines, so writes may fail while one is down: "
+                + "add \(factor - machines)"
     }
 
     private var copiesNote: String? {

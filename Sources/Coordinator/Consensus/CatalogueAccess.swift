@@ -44,6 +44,8 @@ enum CatalogueAccess {
             .setUserEnabled, .deleteUser, .createAccessKey, .changeBucketDocuments,
             .setPublicAccessBlocked, .setDefaultOwnership, .raiseReplication:
             [.gateway]
+        // Only the leader applies ERASURE_CODING.
+        case .setErasureCoding(let command): command.isInitial ? [] : [.gateway]
         // Only the leader releases a pin, because of its expiry or for space.
         case .changeBackup(let command):
             if case .releasePin = command.change { [] } else { [.gateway] }

@@ -33,6 +33,7 @@ extension FormationProposal {
             $0.settings.replicationFactor = UInt32(settings.replicationFactor)
             $0.settings.partitionCount = UInt32(PartitionID.count)
             $0.settings.repairDelayMs = settings.repairDelayMilliseconds
+            $0.settings.initialErasureCoding = settings.erasureCoding ?? ""
             $0.rangeCount = UInt32(settings.rangeCount)
             $0.proposer = proposer.data
             $0.incarnation = incarnation ?? 0
@@ -60,7 +61,8 @@ extension FormationProposal {
                 clusterName: message.clusterName,
                 replicationFactor: Int(message.settings.replicationFactor),
                 rangeCount: Int(message.rangeCount),
-                repairDelayMilliseconds: message.settings.repairDelayMs),
+                repairDelayMilliseconds: message.settings.repairDelayMs,
+                erasureCoding: ErasureSetting(message.settings.initialErasureCoding)?.description),
             proposer: proposer)
         if message.incarnation > 0 { incarnation = message.incarnation }
     }

@@ -24,15 +24,18 @@ package struct FormationProposal: Equatable, Sendable, Codable {
         package var replicationFactor: Int
         package var rangeCount: Int
         package var repairDelayMilliseconds: Int64
+        /// ERASURE_CODING; `nil`: off.
+        package var erasureCoding: String?
 
         package init(
             clusterName: String, replicationFactor: Int, rangeCount: Int,
-            repairDelayMilliseconds: Int64
+            repairDelayMilliseconds: Int64, erasureCoding: String? = nil
         ) {
             self.clusterName = clusterName
             self.replicationFactor = replicationFactor
             self.rangeCount = rangeCount
             self.repairDelayMilliseconds = repairDelayMilliseconds
+            self.erasureCoding = erasureCoding
         }
     }
 

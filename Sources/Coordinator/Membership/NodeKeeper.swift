@@ -1,3 +1,4 @@
+import Catalogue
 import ClusterView
 import Core
 import Logging
@@ -104,7 +105,7 @@ actor NodeKeeper {
             node.id, report, isLeaving: request.isLeaving,
             now: clocks.monotonic.milliseconds)
         if liveness.version != before { changed.raise() }
-        if request.wantsDrain { await drain(node.id) }
+        let drainRefusal = request.wantsDrain ? await drain(node.id) : nil
         if request.isBack { await takeBack(node.id) }
         let state = mirror.state
         let membership = state.nodes[node.id]?.membership ?? .member
@@ -113,6 +114,7 @@ actor NodeKeeper {
         return .with {
             $0.status = .done
             $0.membership = membership
+            $0.drainRefusal = drainRefusal ?? ""
             $0.partitions = isLeaving ? UInt32(state.partitionCount(of: node.id)) : 0
         }
     }
@@ -133,22 +135,28 @@ actor NodeKeeper {
         return report
     }
 
-    /// A storage node's machine is about to go. Only where enough others are there for all copies:
-    /// else its chunks have nowhere to move, and it goes as one that fails. One that holds nothing
-    /// may go, and must get nothing any more.
-    private func drain(_ node: NodeID) async {
+    /// A storage node's machine is about to go. It drains only if the other machines have a disk for
+    /// every copy and fragment; otherwise it goes as one that fails. One that holds nothing may go,
+    /// and must get nothing any more.
+    ///
+    /// - Returns: Why it cannot drain yet. Every heartbeat asks again.
+    private func drain(_ node: NodeID) async -> String? {
         let state = mirror.state
-        guard let known = state.nodes[node], known.role == .storage, known.isMember else { return }
-        let others = state.nodes(of: .storage).filter { $0.isMember && $0.id != node }
-        guard others.count >= state.targetReplicationFactor || state.partitionCount(of: node) == 0,
+        guard let known = state.nodes[node], known.role == .storage, known.isMember,
             !registering.contains(node)
-        else { return }
+        else { return nil }
+        if let shortage = state.shortage(without: state.machine(of: known)),
+            state.partitionCount(of: node) > 0
+        {
+            return "without this machine \(shortage)"
+        }
         registering.insert(node)
         defer { registering.remove(node) }
         logger.notice(
             "draining node: its machine is about to be terminated",
             metadata: ["node": "\(known.label)"])
         _ = await propose { $0.setMembership = .of(node, .draining) }
+        return nil
     }
 
     /// A storage node that drained because its machine was about to go: a cloud may start the same
@@ -223,6 +231,7 @@ actor NodeKeeper {
                     ($0.id, $0.label, $0.role) = (id.data, node.label, .coordinator)
                     ($0.address, $0.zone, $0.version) = (node.address, node.zone, node.version)
                     ($0.rules, $0.upgradeReadyMs) = (UInt32(node.rules), time)
+                    ($0.machine, $0.disk) = (node.machine, node.disk)
                 }
             }
             if let result { await mirror.reached(revision: result.revision) }
@@ -234,10 +243,16 @@ actor NodeKeeper {
         known.label == said.label && known.zone == said.zone
             && (known.address == said.address || Mutation.isOn(.newAddressUnseen))
             && known.capacityBytes == said.capacityBytes && known.version == said.version
-            && known.rules == said.rules
+            && known.rules == said.rules && known.machine == said.machine && known.disk == said.disk
     }
 
     private func put(_ node: ClusterState.Node, _ message: ProtoNode) async -> String? {
+        // The catalogue checks this only from feature version 4 on.
+        guard max(node.machine.utf8.count, node.disk.utf8.count) <= CatalogueLimits.textBytesMax
+        else {
+            return "the machine name or the DATA_PATHS entry of \(node.label) is longer than "
+                + "\(CatalogueLimits.textBytesMax) bytes: shorten it"
+        }
         if let refusal = await claimLabel(of: node) { return refusal }
         if let refusal = await claimDisk(of: node) { return refusal }
         let result = await propose { command in

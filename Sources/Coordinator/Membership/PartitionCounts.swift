@@ -12,7 +12,7 @@ package struct PartitionCounts: Equatable, Sendable {
         guard state.replicationFactor > 0 else { return nil }
         let up = Set(state.liveness.filter { $0.value.state == .up }.keys)
         let planner = PartitionPlanner(state: state, up: up)
-        total = state.partitions.count
+        total = state.allPlaces.count
         underReplicated = planner.underReplicatedCount
         moving = planner.movingCount
         replicationFactor = state.replicationFactor

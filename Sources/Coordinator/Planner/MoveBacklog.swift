@@ -4,10 +4,10 @@ import Messages
 import Placement
 
 extension ProtoMoveStatus {
-    /// Counts the copies of partitions that are still to be made. Pure.
+    /// Counts the copies and fragments of partitions that are still to be made. Pure.
     ///
     /// - Parameters:
-    ///   - target: Where each partition should be; empty if that is not known yet.
+    ///   - target: Where each of `allPlaces` should be; empty if that is not known yet.
     ///   - down: Nodes without a recent heartbeat.
     ///   - full: Nodes that take nothing for now.
     ///   - done: Pulls that have succeeded, of moves that are not committed yet.
@@ -20,19 +20,20 @@ extension ProtoMoveStatus {
             state.nodes(of: .storage).filter { $0.isMember || $0.membership == .draining }.map(\.id)
         )
         let factor = state.replicationFactor
-        for (partition, place) in zip(PartitionID.all, state.partitions) where !place.nodes.isEmpty
-        {
+        for (index, (partition, place)) in zip(state.allPartitions, state.allPlaces).enumerated()
+        where !place.nodes.isEmpty {
             let holders = place.nodes.filter(living.contains)
-            guard Redundancy(available: holders.count).isReadable else {
+            guard place.redundancy(counting: living.contains).isReadable else {
                 noSource += 1
                 continue
             }
-            let live = Redundancy(available: holders.count { !down.contains($0) })
+            let live = place.redundancy { living.contains($0) && !down.contains($0) }
             if live.isLastCopy(of: factor) { lastCopies += 1 }
             let isMoving = !place.next.isEmpty
-            let planned = target.isEmpty ? place.nodes : target[Int(partition.rawValue)]
+            let planned = target.isEmpty ? place.nodes : target[index]
             let wanted = (isMoving ? place.next : planned).filter(living.contains)
-            noDestination += UInt64(max(0, state.targetReplicationFactor - wanted.count))
+            let width = place.profile?.width ?? state.targetReplicationFactor
+            noDestination += UInt64(max(0, width - wanted.count))
             for node in wanted {
                 if holders.contains(node) {
                     if down.contains(node) { awaitingDelay += 1 }

@@ -157,6 +157,11 @@ struct PartitionMover: Sendable {
         queue.gaveUp(
             Set(storage.filter { $0.membership == .lost || $0.membership == .left }.map(\.id)))
         let situation = look(at: entries, state, storage, &memory, queue, now: now)
+        if situation.isSettled, isHeardOut(storage, entries),
+            let command = InitialErasurePlan.command(state, up: situation.up, now: clocks.wall)
+        {
+            return await propose(command)
+        }
         // What is to be done follows from the situation alone: nothing, while it lasts.
         if situation == memory.idle { return false }
         let planner = PartitionPlanner(
@@ -310,6 +315,21 @@ struct PartitionMover: Sendable {
         case .unreachable, .connectionLost, .deadlinePassed, .refused: true
         case .remote, .cancelled, .overloaded, .malformedReply, nil: false
         }
+    }
+
+    private func propose(_ command: ProtoSetErasureCoding) async -> Bool {
+        let result = await SystemProposal.propose(consensus, clocks, logger) {
+            $0.setErasureCoding = command
+        }
+        guard let result, result.failure == .none else { return false }
+        await mirror.reached(revision: result.revision)
+        logger.notice(
+            "ERASURE_CODING applied",
+            metadata: [
+                "profile": "\(mirror.own.erasureProfile?.description ?? "off")",
+                "final": "\(mirror.own.isErasureFixed)",
+            ])
+        return true
     }
 
     /// Waits until the change is seen here, so that the next plan builds on it.

@@ -19,7 +19,9 @@ package struct PartitionPlanner: Sendable {
         /// Of the map, when the move was there already.
         package let epoch: Epoch
 
-        var lossesTolerated: Int { Redundancy(available: sources.count).lossesTolerated }
+        var lossesTolerated: Int {
+            Redundancy(available: sources.count, profile: partition.profile).lossesTolerated
+        }
 
         package var arrival: Arrival {
             Arrival(partition: partition, taker: taker, epoch: epoch)
@@ -49,6 +51,7 @@ package struct PartitionPlanner: Sendable {
     /// Of the nodes that have said how full they are.
     private let disks: [NodeID: DiskUse]
     private let trials: MoveTrials
+    /// Of all pools.
     private let places: [PartitionPlace]
     /// Nodes whose copies count.
     private let living: Set<NodeID>
@@ -64,7 +67,7 @@ package struct PartitionPlanner: Sendable {
         self.full = full
         self.disks = disks
         self.trials = trials
-        places = state.partitions
+        places = state.allPlaces
         living = Set(
             state.nodes(of: .storage)
                 .filter {
@@ -75,7 +78,7 @@ package struct PartitionPlanner: Sendable {
     }
 
     /// Whether every partition has holders: until then no object can be stored.
-    package var isAssigned: Bool { places.allSatisfy { !$0.nodes.isEmpty } }
+    package var isAssigned: Bool { state.partitions.allSatisfy { !$0.nodes.isEmpty } }
 
     /// What to propose now; `nil` for nothing.
     ///
@@ -83,12 +86,15 @@ package struct PartitionPlanner: Sendable {
     ///   assignment, which costs nothing, covers all that start together.
     package func change(isSettled: Bool) -> Change? { plan(isSettled: isSettled).change }
 
-    /// The same, with the nodes that each partition should have in the end.
+    /// The same, with the nodes that each partition should have in the end, in the order of
+    /// `allPlaces`.
     func plan(isSettled: Bool) -> (change: Change?, target: [[NodeID]]) {
         guard state.replicationFactor > 0 else { return (nil, []) }
         let candidates = state.nodes(of: .storage).filter {
             $0.isMember || Mutation.isOn(.plannerCountsGone) && $0.membership != .left
         }
+        // Before the first map, which lets writes begin.
+        if let pool = newPool(on: candidates) { return (Change(command: pool, putOff: []), []) }
         if isAssigned { return plan(with: candidates) }
         let ready = candidates.filter { up.contains($0.id) }
         let factor = state.targetReplicationFactor
@@ -97,26 +103,58 @@ package struct PartitionPlanner: Sendable {
         return plan(with: ready)
     }
 
-    private func plan(with nodes: [ClusterState.Node]) -> (change: Change?, target: [[NodeID]]) {
+    /// Assigns one pool that a policy needs: several would not fit a command.
+    private func newPool(on nodes: [ClusterState.Node]) -> ProtoChangePartitions? {
+        guard let profile = state.activeProfiles.subtracting(state.codedPartitions.keys).min(),
+            nodes.count >= profile.width
+        else { return nil }
+        let partitions = Array(PartitionID.all(of: profile))
         let target = Layout.target(
-            current: MovePlan.base(of: places),
-            nodes: nodes.map {
-                LayoutNode(
-                    id: $0.id, zone: Mutation.isOn(.copiesShareZone) ? "" : $0.zone,
-                    capacityBytes: $0.capacityBytes, roomBytes: disks[$0.id]?.roomBytes,
-                    usedBytes: disks[$0.id]?.usedBytes, isFull: full.contains($0.id))
-            }, replicas: state.targetReplicationFactor,
-            partitionBytes: DiskUse.partitionBytes(of: places, on: disks))
+            current: partitions.map { _ in [] }, nodes: nodes.map(layoutNode), profile: profile)
+        return .with {
+            $0.epoch = state.epoch.rawValue
+            $0.assign = zip(partitions, target).map { .of($0, nodes: $1) }
+        }
+    }
+
+    private func layoutNode(_ node: ClusterState.Node) -> LayoutNode {
+        LayoutNode(
+            id: node.id, zone: Mutation.isOn(.copiesShareZone) ? "" : node.zone,
+            machine: node.machine, capacityBytes: node.capacityBytes,
+            roomBytes: disks[node.id]?.roomBytes, usedBytes: disks[node.id]?.usedBytes,
+            isFull: full.contains(node.id))
+    }
+
+    private func target(of profile: ErasureProfile?, on nodes: [LayoutNode]) -> [[NodeID]] {
+        let pool = state.pool(of: profile)
+        let (base, bytes) = (MovePlan.base(of: pool), DiskUse.partitionBytes(of: pool, on: disks))
+        guard let profile else {
+            return Layout.target(
+                current: base, nodes: nodes, replicas: state.targetReplicationFactor,
+                partitionBytes: bytes, sharesDisks: !state.codedPartitions.isEmpty)
+        }
+        guard isAssigned else { return base }
+        return Layout.target(current: base, nodes: nodes, profile: profile, partitionBytes: bytes)
+    }
+
+    private func plan(with nodes: [ClusterState.Node]) -> (change: Change?, target: [[NodeID]]) {
+        let target = state.poolProfiles.flatMap { self.target(of: $0, on: nodes.map(layoutNode)) }
         let plan = MovePlan(
             places: places, target: target, living: living, lost: lost, full: full,
-            silent: Set(nodes.map(\.id)).subtracting(up), trials: trials,
+            silent: Set(nodes.map(\.id)).subtracting(up),
+            draining: living.subtracting(nodes.map(\.id)), trials: trials,
             replicas: state.targetReplicationFactor,
             limits: MoveLimits(
                 movesMax: CoordinatorLimits.movesMax,
                 receivesPerNodeMax: CoordinatorLimits.movesPerNodeMax,
                 lastCopyExtra: CoordinatorLimits.lastCopyMovesMax))
         // Nothing is copied.
-        let atOnce = plan.reorder + plan.renew.filter { $0.nodes.allSatisfy(up.contains) }
+        let renew = plan.renew.filter { step in
+            step.nodes.allSatisfy { up.contains($0) || state[step.partition].nodes.contains($0) }
+        }
+        let atOnce =
+            plan.reorder + renew.filter { $0.partition.profile == nil }
+            + renew.filter { $0.partition.profile != nil }.prefix(CoordinatorLimits.renewalsMax)
         let cancel = plan.cancel + plan.putOff
         if plan.assign.isEmpty, plan.begin.isEmpty, atOnce.isEmpty, cancel.isEmpty {
             return (nil, target)
@@ -131,12 +169,17 @@ package struct PartitionPlanner: Sendable {
         return (Change(command: command, putOff: plan.putOff), target)
     }
 
+    /// ``PoolController`` ends the fence of a pool.
+    private var moves: [(PartitionID, PartitionPlace)] {
+        zip(state.allPartitions, places).filter { !$1.next.isEmpty && !$1.isFenced }
+    }
+
     /// Pulls that the moves under way need. Where no holder lives there is nothing to pull: an
     /// empty copy must not count as one.
     package var pulls: [Pull] {
-        zip(PartitionID.all, places).flatMap { partition, place -> [Pull] in
+        moves.flatMap { partition, place -> [Pull] in
             let sources = place.nodes.filter { living.contains($0) }
-            guard Redundancy(available: sources.count).isReadable else { return [] }
+            guard place.hasSources(among: living) else { return [] }
             return place.destinations.filter(up.contains).map {
                 Pull(
                     partition: partition, taker: $0, sources: sources,
@@ -148,7 +191,7 @@ package struct PartitionPlanner: Sendable {
     /// All that moves under way need, also where a node is away just now.
     package var arrivals: Set<Arrival> {
         Set(
-            zip(PartitionID.all, places).flatMap { partition, place in
+            moves.flatMap { partition, place in
                 place.destinations.map {
                     Arrival(partition: partition, taker: $0, epoch: state.epoch(of: partition))
                 }
@@ -161,14 +204,13 @@ package struct PartitionPlanner: Sendable {
     ///   requests a census.
     package func commit(done: Set<Arrival>, incomplete: Set<Arrival> = []) -> ProtoChangePartitions?
     {
-        let ready = zip(PartitionID.all, places).filter { partition, place in
+        let ready = moves.filter { partition, place in
             let epoch = state.epoch(of: partition)
-            return !place.next.isEmpty
-                && place.next.allSatisfy {
-                    let arrival = Arrival(partition: partition, taker: $0, epoch: epoch)
-                    return place.nodes.contains($0) || Mutation.isOn(.commitUnpulledMove)
-                        || living.contains($0) && done.contains(arrival)
-                }
+            return place.next.allSatisfy {
+                let arrival = Arrival(partition: partition, taker: $0, epoch: epoch)
+                return place.nodes.contains($0) || Mutation.isOn(.commitUnpulledMove)
+                    || living.contains($0) && done.contains(arrival)
+            }
         }
         if ready.isEmpty { return nil }
         return .with {
@@ -189,11 +231,11 @@ package struct PartitionPlanner: Sendable {
         }
     }
 
-    package var movingCount: Int { places.count { !$0.next.isEmpty } }
+    package var movingCount: Int { places.count { !$0.next.isEmpty && !$0.isFenced } }
 }
 
 extension ProtoPartitionNodes {
-    fileprivate static func of(
+    static func of(
         _ partition: PartitionID, nodes: [NodeID] = [], next: [NodeID] = []
     ) -> Self {
         .with {

@@ -76,7 +76,7 @@ struct PullQueue {
         var busy: [NodeID: Int] = [:]
         for arrival in underWay.keys { busy[arrival.taker, default: 0] += 1 }
         let free = waiting.indices.filter { index in
-            let isLastCopy = waiting[index].lossesTolerated == 0
+            let isLastCopy = waiting[index].lossesTolerated <= 0
             guard isLastCopy || underWay.count < CoordinatorLimits.movesMax else { return false }
             return busy[waiting[index].taker, default: 0] < CoordinatorLimits.pullsPerTakerMax
                 + (isLastCopy ? CoordinatorLimits.lastCopyPullsPerTakerMax : 0)

@@ -463,6 +463,9 @@ package nonisolated struct ProtoHeartbeatReply: Sendable {
   /// Not 0: at this generation of the key ring, all gateways list the same value first.
   package var agreedKeyRing: UInt64 = 0
 
+  /// why `wants_drain` has no effect for now
+  package var drainRefusal: String = String()
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -1493,7 +1496,7 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
 
 nonisolated extension ProtoHeartbeatReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".HeartbeatReply"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}leader\0\u{1}membership\0\u{1}refusal\0\u{1}partitions\0\u{3}is_duplicate\0\u{3}is_census_requested\0\u{3}disk_mark\0\u{3}agreed_key_ring\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}leader\0\u{1}membership\0\u{1}refusal\0\u{1}partitions\0\u{3}is_duplicate\0\u{3}is_census_requested\0\u{3}disk_mark\0\u{3}agreed_key_ring\0\u{3}drain_refusal\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1510,6 +1513,7 @@ nonisolated extension ProtoHeartbeatReply: SwiftProtobuf.Message, SwiftProtobuf.
       case 7: try { try decoder.decodeSingularBoolField(value: &self.isCensusRequested) }()
       case 8: try { try decoder.decodeSingularUInt64Field(value: &self.diskMark) }()
       case 9: try { try decoder.decodeSingularUInt64Field(value: &self.agreedKeyRing) }()
+      case 10: try { try decoder.decodeSingularStringField(value: &self.drainRefusal) }()
       default: break
       }
     }
@@ -1543,6 +1547,9 @@ nonisolated extension ProtoHeartbeatReply: SwiftProtobuf.Message, SwiftProtobuf.
     if self.agreedKeyRing != 0 {
       try visitor.visitSingularUInt64Field(value: self.agreedKeyRing, fieldNumber: 9)
     }
+    if !self.drainRefusal.isEmpty {
+      try visitor.visitSingularStringField(value: self.drainRefusal, fieldNumber: 10)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1556,6 +1563,7 @@ nonisolated extension ProtoHeartbeatReply: SwiftProtobuf.Message, SwiftProtobuf.
     if lhs.isCensusRequested != rhs.isCensusRequested {return false}
     if lhs.diskMark != rhs.diskMark {return false}
     if lhs.agreedKeyRing != rhs.agreedKeyRing {return false}
+    if lhs.drainRefusal != rhs.drainRefusal {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

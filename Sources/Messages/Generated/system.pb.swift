@@ -605,6 +605,11 @@ package nonisolated struct ProtoSettings: Sendable {
   /// The code of the profile for large chunks; 0: copies. Since feature version 4.
   package var erasureProfile: UInt32 = 0
 
+  /// ERASURE_CODING at formation; empty: off. The leader applies it until `is_erasure_fixed`.
+  package var initialErasureCoding: String = String()
+
+  package var isErasureFixed: Bool = false
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -976,6 +981,10 @@ package nonisolated struct ProtoChangePartitions: Sendable {
   /// A committed move could not copy every chunk: also requests a census. Since feature version 3.
   package var isIncomplete: Bool = false
 
+  /// The code of a profile whose partitions all lose their nodes. PRECONDITION_FAILED unless each
+  /// is fenced (`next` = `nodes`) and no policy uses it. Since feature version 4.
+  package var retirePool: UInt32 = 0
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -1284,6 +1293,39 @@ package nonisolated struct ProtoFinishReplication: Sendable {
   package init() {}
 }
 
+/// Sets how large chunks are stored. NO_SUCH_BUCKET; PRECONDITION_FAILED if fewer storage nodes are
+/// members than the profile has fragments.
+package nonisolated struct ProtoSetErasureCoding: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// 0: the cluster
+  package var bucket: UInt64 = 0
+
+  /// its code; 0: copies; absent: the bucket follows the cluster
+  package var profile: UInt32 {
+    get {_profile ?? 0}
+    set {_profile = newValue}
+  }
+  /// Returns true if `profile` has been explicitly set.
+  package var hasProfile: Bool {self._profile != nil}
+  /// Clears the value of `profile`. Subsequent reads from it will return its default value.
+  package mutating func clearProfile() {self._profile = nil}
+
+  /// from ERASURE_CODING: no effect once the cluster's is fixed
+  package var isInitial: Bool = false
+
+  /// with is_initial: does not fix it
+  package var isProvisional: Bool = false
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+
+  fileprivate var _profile: UInt32? = nil
+}
+
 /// The ring key, encrypted under one value of ENCRYPTION_KEY.
 package nonisolated struct ProtoKeyRingSlot: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
@@ -1385,301 +1427,319 @@ package nonisolated struct ProtoRaiseDiskMarks: Sendable {
   package init() {}
 }
 
-package nonisolated struct ProtoSystemCommand: Sendable {
+package nonisolated struct ProtoSystemCommand: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   /// CommandID
-  package var id: Data = Data()
+  package var id: Data {
+    get {_storage._id}
+    set {_uniqueStorage()._id = newValue}
+  }
 
-  package var timeMs: Int64 = 0
+  package var timeMs: Int64 {
+    get {_storage._timeMs}
+    set {_uniqueStorage()._timeMs = newValue}
+  }
 
-  package var kind: ProtoSystemCommand.OneOf_Kind? = nil
+  package var kind: OneOf_Kind? {
+    get {return _storage._kind}
+    set {_uniqueStorage()._kind = newValue}
+  }
 
   package var initialize: ProtoInitializeCluster {
     get {
-      if case .initialize(let v)? = kind {return v}
+      if case .initialize(let v)? = _storage._kind {return v}
       return ProtoInitializeCluster()
     }
-    set {kind = .initialize(newValue)}
+    set {_uniqueStorage()._kind = .initialize(newValue)}
   }
 
   package var putNode: ProtoPutNode {
     get {
-      if case .putNode(let v)? = kind {return v}
+      if case .putNode(let v)? = _storage._kind {return v}
       return ProtoPutNode()
     }
-    set {kind = .putNode(newValue)}
+    set {_uniqueStorage()._kind = .putNode(newValue)}
   }
 
   package var setMembership: ProtoSetMembership {
     get {
-      if case .setMembership(let v)? = kind {return v}
+      if case .setMembership(let v)? = _storage._kind {return v}
       return ProtoSetMembership()
     }
-    set {kind = .setMembership(newValue)}
+    set {_uniqueStorage()._kind = .setMembership(newValue)}
   }
 
   package var createBucket: ProtoCreateBucket {
     get {
-      if case .createBucket(let v)? = kind {return v}
+      if case .createBucket(let v)? = _storage._kind {return v}
       return ProtoCreateBucket()
     }
-    set {kind = .createBucket(newValue)}
+    set {_uniqueStorage()._kind = .createBucket(newValue)}
   }
 
   package var deleteBucket: ProtoDeleteBucket {
     get {
-      if case .deleteBucket(let v)? = kind {return v}
+      if case .deleteBucket(let v)? = _storage._kind {return v}
       return ProtoDeleteBucket()
     }
-    set {kind = .deleteBucket(newValue)}
+    set {_uniqueStorage()._kind = .deleteBucket(newValue)}
   }
 
   package var putAccessKey: ProtoPutAccessKey {
     get {
-      if case .putAccessKey(let v)? = kind {return v}
+      if case .putAccessKey(let v)? = _storage._kind {return v}
       return ProtoPutAccessKey()
     }
-    set {kind = .putAccessKey(newValue)}
+    set {_uniqueStorage()._kind = .putAccessKey(newValue)}
   }
 
   package var setAccessKeyEnabled: ProtoSetAccessKeyEnabled {
     get {
-      if case .setAccessKeyEnabled(let v)? = kind {return v}
+      if case .setAccessKeyEnabled(let v)? = _storage._kind {return v}
       return ProtoSetAccessKeyEnabled()
     }
-    set {kind = .setAccessKeyEnabled(newValue)}
+    set {_uniqueStorage()._kind = .setAccessKeyEnabled(newValue)}
   }
 
   package var deleteAccessKey: ProtoDeleteAccessKey {
     get {
-      if case .deleteAccessKey(let v)? = kind {return v}
+      if case .deleteAccessKey(let v)? = _storage._kind {return v}
       return ProtoDeleteAccessKey()
     }
-    set {kind = .deleteAccessKey(newValue)}
+    set {_uniqueStorage()._kind = .deleteAccessKey(newValue)}
   }
 
   package var changePartitions: ProtoChangePartitions {
     get {
-      if case .changePartitions(let v)? = kind {return v}
+      if case .changePartitions(let v)? = _storage._kind {return v}
       return ProtoChangePartitions()
     }
-    set {kind = .changePartitions(newValue)}
+    set {_uniqueStorage()._kind = .changePartitions(newValue)}
   }
 
   package var putJoinToken: ProtoPutJoinToken {
     get {
-      if case .putJoinToken(let v)? = kind {return v}
+      if case .putJoinToken(let v)? = _storage._kind {return v}
       return ProtoPutJoinToken()
     }
-    set {kind = .putJoinToken(newValue)}
+    set {_uniqueStorage()._kind = .putJoinToken(newValue)}
   }
 
   package var revokeJoinToken: ProtoRevokeJoinToken {
     get {
-      if case .revokeJoinToken(let v)? = kind {return v}
+      if case .revokeJoinToken(let v)? = _storage._kind {return v}
       return ProtoRevokeJoinToken()
     }
-    set {kind = .revokeJoinToken(newValue)}
+    set {_uniqueStorage()._kind = .revokeJoinToken(newValue)}
   }
 
   package var raiseRules: ProtoRaiseRules {
     get {
-      if case .raiseRules(let v)? = kind {return v}
+      if case .raiseRules(let v)? = _storage._kind {return v}
       return ProtoRaiseRules()
     }
-    set {kind = .raiseRules(newValue)}
+    set {_uniqueStorage()._kind = .raiseRules(newValue)}
   }
 
   package var setHold: ProtoSetHold {
     get {
-      if case .setHold(let v)? = kind {return v}
+      if case .setHold(let v)? = _storage._kind {return v}
       return ProtoSetHold()
     }
-    set {kind = .setHold(newValue)}
+    set {_uniqueStorage()._kind = .setHold(newValue)}
   }
 
   package var releaseHold: ProtoReleaseHold {
     get {
-      if case .releaseHold(let v)? = kind {return v}
+      if case .releaseHold(let v)? = _storage._kind {return v}
       return ProtoReleaseHold()
     }
-    set {kind = .releaseHold(newValue)}
+    set {_uniqueStorage()._kind = .releaseHold(newValue)}
   }
 
   package var beginTimeline: ProtoBeginTimeline {
     get {
-      if case .beginTimeline(let v)? = kind {return v}
+      if case .beginTimeline(let v)? = _storage._kind {return v}
       return ProtoBeginTimeline()
     }
-    set {kind = .beginTimeline(newValue)}
+    set {_uniqueStorage()._kind = .beginTimeline(newValue)}
   }
 
   package var beginBackup: ProtoBeginBackup {
     get {
-      if case .beginBackup(let v)? = kind {return v}
+      if case .beginBackup(let v)? = _storage._kind {return v}
       return ProtoBeginBackup()
     }
-    set {kind = .beginBackup(newValue)}
+    set {_uniqueStorage()._kind = .beginBackup(newValue)}
   }
 
   package var changeBackup: ProtoChangeBackup {
     get {
-      if case .changeBackup(let v)? = kind {return v}
+      if case .changeBackup(let v)? = _storage._kind {return v}
       return ProtoChangeBackup()
     }
-    set {kind = .changeBackup(newValue)}
+    set {_uniqueStorage()._kind = .changeBackup(newValue)}
   }
 
   package var endBackupSchedule: ProtoEndBackupSchedule {
     get {
-      if case .endBackupSchedule(let v)? = kind {return v}
+      if case .endBackupSchedule(let v)? = _storage._kind {return v}
       return ProtoEndBackupSchedule()
     }
-    set {kind = .endBackupSchedule(newValue)}
+    set {_uniqueStorage()._kind = .endBackupSchedule(newValue)}
   }
 
   package var requestCensus: ProtoRequestCensus {
     get {
-      if case .requestCensus(let v)? = kind {return v}
+      if case .requestCensus(let v)? = _storage._kind {return v}
       return ProtoRequestCensus()
     }
-    set {kind = .requestCensus(newValue)}
+    set {_uniqueStorage()._kind = .requestCensus(newValue)}
   }
 
   package var setRepairDelay: ProtoSetRepairDelay {
     get {
-      if case .setRepairDelay(let v)? = kind {return v}
+      if case .setRepairDelay(let v)? = _storage._kind {return v}
       return ProtoSetRepairDelay()
     }
-    set {kind = .setRepairDelay(newValue)}
+    set {_uniqueStorage()._kind = .setRepairDelay(newValue)}
   }
 
   package var raiseDiskMarks: ProtoRaiseDiskMarks {
     get {
-      if case .raiseDiskMarks(let v)? = kind {return v}
+      if case .raiseDiskMarks(let v)? = _storage._kind {return v}
       return ProtoRaiseDiskMarks()
     }
-    set {kind = .raiseDiskMarks(newValue)}
+    set {_uniqueStorage()._kind = .raiseDiskMarks(newValue)}
   }
 
   package var digestSpan: ProtoDigestSpan {
     get {
-      if case .digestSpan(let v)? = kind {return v}
+      if case .digestSpan(let v)? = _storage._kind {return v}
       return ProtoDigestSpan()
     }
-    set {kind = .digestSpan(newValue)}
+    set {_uniqueStorage()._kind = .digestSpan(newValue)}
   }
 
   /// PRECONDITION_FAILED unless its generation is the next one
   package var putKeyRing: ProtoKeyRing {
     get {
-      if case .putKeyRing(let v)? = kind {return v}
+      if case .putKeyRing(let v)? = _storage._kind {return v}
       return ProtoKeyRing()
     }
-    set {kind = .putKeyRing(newValue)}
+    set {_uniqueStorage()._kind = .putKeyRing(newValue)}
   }
 
   package var setAccessKeyExpiry: ProtoSetAccessKeyExpiry {
     get {
-      if case .setAccessKeyExpiry(let v)? = kind {return v}
+      if case .setAccessKeyExpiry(let v)? = _storage._kind {return v}
       return ProtoSetAccessKeyExpiry()
     }
-    set {kind = .setAccessKeyExpiry(newValue)}
+    set {_uniqueStorage()._kind = .setAccessKeyExpiry(newValue)}
   }
 
   package var recordAccessKeyUses: ProtoAccessKeyUses {
     get {
-      if case .recordAccessKeyUses(let v)? = kind {return v}
+      if case .recordAccessKeyUses(let v)? = _storage._kind {return v}
       return ProtoAccessKeyUses()
     }
-    set {kind = .recordAccessKeyUses(newValue)}
+    set {_uniqueStorage()._kind = .recordAccessKeyUses(newValue)}
   }
 
   package var createUser: ProtoCreateUser {
     get {
-      if case .createUser(let v)? = kind {return v}
+      if case .createUser(let v)? = _storage._kind {return v}
       return ProtoCreateUser()
     }
-    set {kind = .createUser(newValue)}
+    set {_uniqueStorage()._kind = .createUser(newValue)}
   }
 
   package var setUserEnabled: ProtoSetUserEnabled {
     get {
-      if case .setUserEnabled(let v)? = kind {return v}
+      if case .setUserEnabled(let v)? = _storage._kind {return v}
       return ProtoSetUserEnabled()
     }
-    set {kind = .setUserEnabled(newValue)}
+    set {_uniqueStorage()._kind = .setUserEnabled(newValue)}
   }
 
   package var deleteUser: ProtoDeleteUser {
     get {
-      if case .deleteUser(let v)? = kind {return v}
+      if case .deleteUser(let v)? = _storage._kind {return v}
       return ProtoDeleteUser()
     }
-    set {kind = .deleteUser(newValue)}
+    set {_uniqueStorage()._kind = .deleteUser(newValue)}
   }
 
   package var createAccessKey: ProtoCreateAccessKey {
     get {
-      if case .createAccessKey(let v)? = kind {return v}
+      if case .createAccessKey(let v)? = _storage._kind {return v}
       return ProtoCreateAccessKey()
     }
-    set {kind = .createAccessKey(newValue)}
+    set {_uniqueStorage()._kind = .createAccessKey(newValue)}
   }
 
   package var changeBucketDocuments: ProtoChangeBucketDocuments {
     get {
-      if case .changeBucketDocuments(let v)? = kind {return v}
+      if case .changeBucketDocuments(let v)? = _storage._kind {return v}
       return ProtoChangeBucketDocuments()
     }
-    set {kind = .changeBucketDocuments(newValue)}
+    set {_uniqueStorage()._kind = .changeBucketDocuments(newValue)}
   }
 
   package var setPublicAccessBlocked: ProtoSetPublicAccessBlocked {
     get {
-      if case .setPublicAccessBlocked(let v)? = kind {return v}
+      if case .setPublicAccessBlocked(let v)? = _storage._kind {return v}
       return ProtoSetPublicAccessBlocked()
     }
-    set {kind = .setPublicAccessBlocked(newValue)}
+    set {_uniqueStorage()._kind = .setPublicAccessBlocked(newValue)}
   }
 
   /// feature version 4
   package var setDefaultOwnership: ProtoSetDefaultOwnership {
     get {
-      if case .setDefaultOwnership(let v)? = kind {return v}
+      if case .setDefaultOwnership(let v)? = _storage._kind {return v}
       return ProtoSetDefaultOwnership()
     }
-    set {kind = .setDefaultOwnership(newValue)}
+    set {_uniqueStorage()._kind = .setDefaultOwnership(newValue)}
   }
 
   /// feature version 4
   package var raiseReplication: ProtoRaiseReplication {
     get {
-      if case .raiseReplication(let v)? = kind {return v}
+      if case .raiseReplication(let v)? = _storage._kind {return v}
       return ProtoRaiseReplication()
     }
-    set {kind = .raiseReplication(newValue)}
+    set {_uniqueStorage()._kind = .raiseReplication(newValue)}
   }
 
   /// feature version 4
   package var finishReplication: ProtoFinishReplication {
     get {
-      if case .finishReplication(let v)? = kind {return v}
+      if case .finishReplication(let v)? = _storage._kind {return v}
       return ProtoFinishReplication()
     }
-    set {kind = .finishReplication(newValue)}
+    set {_uniqueStorage()._kind = .finishReplication(newValue)}
+  }
+
+  /// feature version 4
+  package var setErasureCoding: ProtoSetErasureCoding {
+    get {
+      if case .setErasureCoding(let v)? = _storage._kind {return v}
+      return ProtoSetErasureCoding()
+    }
+    set {_uniqueStorage()._kind = .setErasureCoding(newValue)}
   }
 
   /// feature version 4
   package var controlConversion: ProtoControlConversion {
     get {
-      if case .controlConversion(let v)? = kind {return v}
+      if case .controlConversion(let v)? = _storage._kind {return v}
       return ProtoControlConversion()
     }
-    set {kind = .controlConversion(newValue)}
+    set {_uniqueStorage()._kind = .controlConversion(newValue)}
   }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -1724,11 +1784,15 @@ package nonisolated struct ProtoSystemCommand: Sendable {
     /// feature version 4
     case finishReplication(ProtoFinishReplication)
     /// feature version 4
+    case setErasureCoding(ProtoSetErasureCoding)
+    /// feature version 4
     case controlConversion(ProtoControlConversion)
 
   }
 
   package init() {}
+
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 package nonisolated struct ProtoSystemResult: Sendable {
@@ -2875,7 +2939,7 @@ nonisolated extension ProtoRangeBounds: SwiftProtobuf.Message, SwiftProtobuf._Me
 
 nonisolated extension ProtoSettings: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Settings"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}replication_factor\0\u{3}partition_count\0\u{3}repair_delay_ms\0\u{3}configured_repair_delay_ms\0\u{3}blocks_public_access\0\u{3}default_object_ownership\0\u{3}target_replication_factor\0\u{3}replication_epoch\0\u{3}erasure_profile\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}replication_factor\0\u{3}partition_count\0\u{3}repair_delay_ms\0\u{3}configured_repair_delay_ms\0\u{3}blocks_public_access\0\u{3}default_object_ownership\0\u{3}target_replication_factor\0\u{3}replication_epoch\0\u{3}erasure_profile\0\u{3}initial_erasure_coding\0\u{3}is_erasure_fixed\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2892,6 +2956,8 @@ nonisolated extension ProtoSettings: SwiftProtobuf.Message, SwiftProtobuf._Messa
       case 7: try { try decoder.decodeSingularUInt32Field(value: &self.targetReplicationFactor) }()
       case 8: try { try decoder.decodeSingularUInt64Field(value: &self.replicationEpoch) }()
       case 9: try { try decoder.decodeSingularUInt32Field(value: &self.erasureProfile) }()
+      case 10: try { try decoder.decodeSingularStringField(value: &self.initialErasureCoding) }()
+      case 11: try { try decoder.decodeSingularBoolField(value: &self.isErasureFixed) }()
       default: break
       }
     }
@@ -2925,6 +2991,12 @@ nonisolated extension ProtoSettings: SwiftProtobuf.Message, SwiftProtobuf._Messa
     if self.erasureProfile != 0 {
       try visitor.visitSingularUInt32Field(value: self.erasureProfile, fieldNumber: 9)
     }
+    if !self.initialErasureCoding.isEmpty {
+      try visitor.visitSingularStringField(value: self.initialErasureCoding, fieldNumber: 10)
+    }
+    if self.isErasureFixed != false {
+      try visitor.visitSingularBoolField(value: self.isErasureFixed, fieldNumber: 11)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -2938,6 +3010,8 @@ nonisolated extension ProtoSettings: SwiftProtobuf.Message, SwiftProtobuf._Messa
     if lhs.targetReplicationFactor != rhs.targetReplicationFactor {return false}
     if lhs.replicationEpoch != rhs.replicationEpoch {return false}
     if lhs.erasureProfile != rhs.erasureProfile {return false}
+    if lhs.initialErasureCoding != rhs.initialErasureCoding {return false}
+    if lhs.isErasureFixed != rhs.isErasureFixed {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -3659,7 +3733,7 @@ nonisolated extension ProtoRevokeJoinToken: SwiftProtobuf.Message, SwiftProtobuf
 
 nonisolated extension ProtoChangePartitions: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ChangePartitions"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}epoch\0\u{1}assign\0\u{1}begin\0\u{1}commit\0\u{1}cancel\0\u{3}is_incomplete\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}epoch\0\u{1}assign\0\u{1}begin\0\u{1}commit\0\u{1}cancel\0\u{3}is_incomplete\0\u{3}retire_pool\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -3673,6 +3747,7 @@ nonisolated extension ProtoChangePartitions: SwiftProtobuf.Message, SwiftProtobu
       case 4: try { try decoder.decodeRepeatedUInt32Field(value: &self.commit) }()
       case 5: try { try decoder.decodeRepeatedUInt32Field(value: &self.cancel) }()
       case 6: try { try decoder.decodeSingularBoolField(value: &self.isIncomplete) }()
+      case 7: try { try decoder.decodeSingularUInt32Field(value: &self.retirePool) }()
       default: break
       }
     }
@@ -3697,6 +3772,9 @@ nonisolated extension ProtoChangePartitions: SwiftProtobuf.Message, SwiftProtobu
     if self.isIncomplete != false {
       try visitor.visitSingularBoolField(value: self.isIncomplete, fieldNumber: 6)
     }
+    if self.retirePool != 0 {
+      try visitor.visitSingularUInt32Field(value: self.retirePool, fieldNumber: 7)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -3707,6 +3785,7 @@ nonisolated extension ProtoChangePartitions: SwiftProtobuf.Message, SwiftProtobu
     if lhs.commit != rhs.commit {return false}
     if lhs.cancel != rhs.cancel {return false}
     if lhs.isIncomplete != rhs.isIncomplete {return false}
+    if lhs.retirePool != rhs.retirePool {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -4303,6 +4382,55 @@ nonisolated extension ProtoFinishReplication: SwiftProtobuf.Message, SwiftProtob
   }
 }
 
+nonisolated extension ProtoSetErasureCoding: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".SetErasureCoding"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}profile\0\u{3}is_initial\0\u{3}is_provisional\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularFixed64Field(value: &self.bucket) }()
+      case 2: try { try decoder.decodeSingularUInt32Field(value: &self._profile) }()
+      case 3: try { try decoder.decodeSingularBoolField(value: &self.isInitial) }()
+      case 4: try { try decoder.decodeSingularBoolField(value: &self.isProvisional) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if self.bucket != 0 {
+      try visitor.visitSingularFixed64Field(value: self.bucket, fieldNumber: 1)
+    }
+    try { if let v = self._profile {
+      try visitor.visitSingularUInt32Field(value: v, fieldNumber: 2)
+    } }()
+    if self.isInitial != false {
+      try visitor.visitSingularBoolField(value: self.isInitial, fieldNumber: 3)
+    }
+    if self.isProvisional != false {
+      try visitor.visitSingularBoolField(value: self.isProvisional, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoSetErasureCoding, rhs: ProtoSetErasureCoding) -> Bool {
+    if lhs.bucket != rhs.bucket {return false}
+    if lhs._profile != rhs._profile {return false}
+    if lhs.isInitial != rhs.isInitial {return false}
+    if lhs.isProvisional != rhs.isProvisional {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
 nonisolated extension ProtoKeyRingSlot: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".KeyRingSlot"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}value_id\0\u{3}wrapped_key\0")
@@ -4504,637 +4632,694 @@ nonisolated extension ProtoRaiseDiskMarks: SwiftProtobuf.Message, SwiftProtobuf.
 
 nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SystemCommand"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{1}initialize\0\u{3}put_node\0\u{3}set_membership\0\u{3}create_bucket\0\u{3}delete_bucket\0\u{3}put_access_key\0\u{3}set_access_key_enabled\0\u{3}delete_access_key\0\u{3}change_partitions\0\u{3}put_join_token\0\u{3}revoke_join_token\0\u{3}raise_rules\0\u{3}set_hold\0\u{3}release_hold\0\u{3}begin_timeline\0\u{3}begin_backup\0\u{3}change_backup\0\u{3}end_backup_schedule\0\u{3}request_census\0\u{3}set_repair_delay\0\u{4}\u{2}raise_disk_marks\0\u{3}digest_span\0\u{3}put_key_ring\0\u{3}set_access_key_expiry\0\u{3}record_access_key_uses\0\u{3}create_user\0\u{3}set_user_enabled\0\u{3}delete_user\0\u{3}create_access_key\0\u{3}change_bucket_documents\0\u{3}set_public_access_blocked\0\u{3}set_default_ownership\0\u{3}raise_replication\0\u{3}finish_replication\0\u{4}\u{d}control_conversion\0\u{c}\u{17}\u{1}")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{1}initialize\0\u{3}put_node\0\u{3}set_membership\0\u{3}create_bucket\0\u{3}delete_bucket\0\u{3}put_access_key\0\u{3}set_access_key_enabled\0\u{3}delete_access_key\0\u{3}change_partitions\0\u{3}put_join_token\0\u{3}revoke_join_token\0\u{3}raise_rules\0\u{3}set_hold\0\u{3}release_hold\0\u{3}begin_timeline\0\u{3}begin_backup\0\u{3}change_backup\0\u{3}end_backup_schedule\0\u{3}request_census\0\u{3}set_repair_delay\0\u{4}\u{2}raise_disk_marks\0\u{3}digest_span\0\u{3}put_key_ring\0\u{3}set_access_key_expiry\0\u{3}record_access_key_uses\0\u{3}create_user\0\u{3}set_user_enabled\0\u{3}delete_user\0\u{3}create_access_key\0\u{3}change_bucket_documents\0\u{3}set_public_access_blocked\0\u{3}set_default_ownership\0\u{3}raise_replication\0\u{3}finish_replication\0\u{3}set_erasure_coding\0\u{4}\u{c}control_conversion\0\u{c}\u{17}\u{1}")
+
+  fileprivate class _StorageClass {
+    var _id: Data = Data()
+    var _timeMs: Int64 = 0
+    var _kind: ProtoSystemCommand.OneOf_Kind?
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _id = source._id
+      _timeMs = source._timeMs
+      _kind = source._kind
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularBytesField(value: &self.id) }()
-      case 2: try { try decoder.decodeSingularInt64Field(value: &self.timeMs) }()
-      case 3: try {
-        var v: ProtoInitializeCluster?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .initialize(let m) = current {v = m}
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularBytesField(value: &_storage._id) }()
+        case 2: try { try decoder.decodeSingularInt64Field(value: &_storage._timeMs) }()
+        case 3: try {
+          var v: ProtoInitializeCluster?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .initialize(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .initialize(v)
+          }
+        }()
+        case 4: try {
+          var v: ProtoPutNode?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .putNode(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .putNode(v)
+          }
+        }()
+        case 5: try {
+          var v: ProtoSetMembership?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .setMembership(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .setMembership(v)
+          }
+        }()
+        case 6: try {
+          var v: ProtoCreateBucket?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .createBucket(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .createBucket(v)
+          }
+        }()
+        case 7: try {
+          var v: ProtoDeleteBucket?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .deleteBucket(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .deleteBucket(v)
+          }
+        }()
+        case 8: try {
+          var v: ProtoPutAccessKey?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .putAccessKey(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .putAccessKey(v)
+          }
+        }()
+        case 9: try {
+          var v: ProtoSetAccessKeyEnabled?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .setAccessKeyEnabled(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .setAccessKeyEnabled(v)
+          }
+        }()
+        case 10: try {
+          var v: ProtoDeleteAccessKey?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .deleteAccessKey(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .deleteAccessKey(v)
+          }
+        }()
+        case 11: try {
+          var v: ProtoChangePartitions?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .changePartitions(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .changePartitions(v)
+          }
+        }()
+        case 12: try {
+          var v: ProtoPutJoinToken?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .putJoinToken(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .putJoinToken(v)
+          }
+        }()
+        case 13: try {
+          var v: ProtoRevokeJoinToken?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .revokeJoinToken(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .revokeJoinToken(v)
+          }
+        }()
+        case 14: try {
+          var v: ProtoRaiseRules?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .raiseRules(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .raiseRules(v)
+          }
+        }()
+        case 15: try {
+          var v: ProtoSetHold?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .setHold(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .setHold(v)
+          }
+        }()
+        case 16: try {
+          var v: ProtoReleaseHold?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .releaseHold(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .releaseHold(v)
+          }
+        }()
+        case 17: try {
+          var v: ProtoBeginTimeline?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .beginTimeline(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .beginTimeline(v)
+          }
+        }()
+        case 18: try {
+          var v: ProtoBeginBackup?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .beginBackup(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .beginBackup(v)
+          }
+        }()
+        case 19: try {
+          var v: ProtoChangeBackup?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .changeBackup(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .changeBackup(v)
+          }
+        }()
+        case 20: try {
+          var v: ProtoEndBackupSchedule?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .endBackupSchedule(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .endBackupSchedule(v)
+          }
+        }()
+        case 21: try {
+          var v: ProtoRequestCensus?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .requestCensus(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .requestCensus(v)
+          }
+        }()
+        case 22: try {
+          var v: ProtoSetRepairDelay?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .setRepairDelay(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .setRepairDelay(v)
+          }
+        }()
+        case 24: try {
+          var v: ProtoRaiseDiskMarks?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .raiseDiskMarks(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .raiseDiskMarks(v)
+          }
+        }()
+        case 25: try {
+          var v: ProtoDigestSpan?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .digestSpan(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .digestSpan(v)
+          }
+        }()
+        case 26: try {
+          var v: ProtoKeyRing?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .putKeyRing(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .putKeyRing(v)
+          }
+        }()
+        case 27: try {
+          var v: ProtoSetAccessKeyExpiry?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .setAccessKeyExpiry(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .setAccessKeyExpiry(v)
+          }
+        }()
+        case 28: try {
+          var v: ProtoAccessKeyUses?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .recordAccessKeyUses(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .recordAccessKeyUses(v)
+          }
+        }()
+        case 29: try {
+          var v: ProtoCreateUser?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .createUser(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .createUser(v)
+          }
+        }()
+        case 30: try {
+          var v: ProtoSetUserEnabled?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .setUserEnabled(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .setUserEnabled(v)
+          }
+        }()
+        case 31: try {
+          var v: ProtoDeleteUser?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .deleteUser(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .deleteUser(v)
+          }
+        }()
+        case 32: try {
+          var v: ProtoCreateAccessKey?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .createAccessKey(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .createAccessKey(v)
+          }
+        }()
+        case 33: try {
+          var v: ProtoChangeBucketDocuments?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .changeBucketDocuments(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .changeBucketDocuments(v)
+          }
+        }()
+        case 34: try {
+          var v: ProtoSetPublicAccessBlocked?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .setPublicAccessBlocked(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .setPublicAccessBlocked(v)
+          }
+        }()
+        case 35: try {
+          var v: ProtoSetDefaultOwnership?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .setDefaultOwnership(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .setDefaultOwnership(v)
+          }
+        }()
+        case 36: try {
+          var v: ProtoRaiseReplication?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .raiseReplication(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .raiseReplication(v)
+          }
+        }()
+        case 37: try {
+          var v: ProtoFinishReplication?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .finishReplication(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .finishReplication(v)
+          }
+        }()
+        case 38: try {
+          var v: ProtoSetErasureCoding?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .setErasureCoding(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .setErasureCoding(v)
+          }
+        }()
+        case 50: try {
+          var v: ProtoControlConversion?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .controlConversion(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .controlConversion(v)
+          }
+        }()
+        default: break
         }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .initialize(v)
-        }
-      }()
-      case 4: try {
-        var v: ProtoPutNode?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .putNode(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .putNode(v)
-        }
-      }()
-      case 5: try {
-        var v: ProtoSetMembership?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .setMembership(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .setMembership(v)
-        }
-      }()
-      case 6: try {
-        var v: ProtoCreateBucket?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .createBucket(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .createBucket(v)
-        }
-      }()
-      case 7: try {
-        var v: ProtoDeleteBucket?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .deleteBucket(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .deleteBucket(v)
-        }
-      }()
-      case 8: try {
-        var v: ProtoPutAccessKey?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .putAccessKey(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .putAccessKey(v)
-        }
-      }()
-      case 9: try {
-        var v: ProtoSetAccessKeyEnabled?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .setAccessKeyEnabled(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .setAccessKeyEnabled(v)
-        }
-      }()
-      case 10: try {
-        var v: ProtoDeleteAccessKey?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .deleteAccessKey(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .deleteAccessKey(v)
-        }
-      }()
-      case 11: try {
-        var v: ProtoChangePartitions?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .changePartitions(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .changePartitions(v)
-        }
-      }()
-      case 12: try {
-        var v: ProtoPutJoinToken?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .putJoinToken(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .putJoinToken(v)
-        }
-      }()
-      case 13: try {
-        var v: ProtoRevokeJoinToken?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .revokeJoinToken(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .revokeJoinToken(v)
-        }
-      }()
-      case 14: try {
-        var v: ProtoRaiseRules?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .raiseRules(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .raiseRules(v)
-        }
-      }()
-      case 15: try {
-        var v: ProtoSetHold?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .setHold(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .setHold(v)
-        }
-      }()
-      case 16: try {
-        var v: ProtoReleaseHold?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .releaseHold(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .releaseHold(v)
-        }
-      }()
-      case 17: try {
-        var v: ProtoBeginTimeline?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .beginTimeline(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .beginTimeline(v)
-        }
-      }()
-      case 18: try {
-        var v: ProtoBeginBackup?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .beginBackup(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .beginBackup(v)
-        }
-      }()
-      case 19: try {
-        var v: ProtoChangeBackup?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .changeBackup(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .changeBackup(v)
-        }
-      }()
-      case 20: try {
-        var v: ProtoEndBackupSchedule?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .endBackupSchedule(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .endBackupSchedule(v)
-        }
-      }()
-      case 21: try {
-        var v: ProtoRequestCensus?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .requestCensus(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .requestCensus(v)
-        }
-      }()
-      case 22: try {
-        var v: ProtoSetRepairDelay?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .setRepairDelay(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .setRepairDelay(v)
-        }
-      }()
-      case 24: try {
-        var v: ProtoRaiseDiskMarks?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .raiseDiskMarks(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .raiseDiskMarks(v)
-        }
-      }()
-      case 25: try {
-        var v: ProtoDigestSpan?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .digestSpan(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .digestSpan(v)
-        }
-      }()
-      case 26: try {
-        var v: ProtoKeyRing?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .putKeyRing(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .putKeyRing(v)
-        }
-      }()
-      case 27: try {
-        var v: ProtoSetAccessKeyExpiry?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .setAccessKeyExpiry(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .setAccessKeyExpiry(v)
-        }
-      }()
-      case 28: try {
-        var v: ProtoAccessKeyUses?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .recordAccessKeyUses(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .recordAccessKeyUses(v)
-        }
-      }()
-      case 29: try {
-        var v: ProtoCreateUser?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .createUser(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .createUser(v)
-        }
-      }()
-      case 30: try {
-        var v: ProtoSetUserEnabled?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .setUserEnabled(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .setUserEnabled(v)
-        }
-      }()
-      case 31: try {
-        var v: ProtoDeleteUser?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .deleteUser(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .deleteUser(v)
-        }
-      }()
-      case 32: try {
-        var v: ProtoCreateAccessKey?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .createAccessKey(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .createAccessKey(v)
-        }
-      }()
-      case 33: try {
-        var v: ProtoChangeBucketDocuments?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .changeBucketDocuments(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .changeBucketDocuments(v)
-        }
-      }()
-      case 34: try {
-        var v: ProtoSetPublicAccessBlocked?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .setPublicAccessBlocked(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .setPublicAccessBlocked(v)
-        }
-      }()
-      case 35: try {
-        var v: ProtoSetDefaultOwnership?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .setDefaultOwnership(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .setDefaultOwnership(v)
-        }
-      }()
-      case 36: try {
-        var v: ProtoRaiseReplication?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .raiseReplication(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .raiseReplication(v)
-        }
-      }()
-      case 37: try {
-        var v: ProtoFinishReplication?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .finishReplication(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .finishReplication(v)
-        }
-      }()
-      case 50: try {
-        var v: ProtoControlConversion?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .controlConversion(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .controlConversion(v)
-        }
-      }()
-      default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if !self.id.isEmpty {
-      try visitor.visitSingularBytesField(value: self.id, fieldNumber: 1)
-    }
-    if self.timeMs != 0 {
-      try visitor.visitSingularInt64Field(value: self.timeMs, fieldNumber: 2)
-    }
-    switch self.kind {
-    case .initialize?: try {
-      guard case .initialize(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
-    }()
-    case .putNode?: try {
-      guard case .putNode(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
-    }()
-    case .setMembership?: try {
-      guard case .setMembership(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
-    }()
-    case .createBucket?: try {
-      guard case .createBucket(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
-    }()
-    case .deleteBucket?: try {
-      guard case .deleteBucket(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
-    }()
-    case .putAccessKey?: try {
-      guard case .putAccessKey(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
-    }()
-    case .setAccessKeyEnabled?: try {
-      guard case .setAccessKeyEnabled(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 9)
-    }()
-    case .deleteAccessKey?: try {
-      guard case .deleteAccessKey(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 10)
-    }()
-    case .changePartitions?: try {
-      guard case .changePartitions(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
-    }()
-    case .putJoinToken?: try {
-      guard case .putJoinToken(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 12)
-    }()
-    case .revokeJoinToken?: try {
-      guard case .revokeJoinToken(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
-    }()
-    case .raiseRules?: try {
-      guard case .raiseRules(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 14)
-    }()
-    case .setHold?: try {
-      guard case .setHold(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 15)
-    }()
-    case .releaseHold?: try {
-      guard case .releaseHold(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 16)
-    }()
-    case .beginTimeline?: try {
-      guard case .beginTimeline(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 17)
-    }()
-    case .beginBackup?: try {
-      guard case .beginBackup(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 18)
-    }()
-    case .changeBackup?: try {
-      guard case .changeBackup(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 19)
-    }()
-    case .endBackupSchedule?: try {
-      guard case .endBackupSchedule(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 20)
-    }()
-    case .requestCensus?: try {
-      guard case .requestCensus(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 21)
-    }()
-    case .setRepairDelay?: try {
-      guard case .setRepairDelay(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 22)
-    }()
-    case .raiseDiskMarks?: try {
-      guard case .raiseDiskMarks(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 24)
-    }()
-    case .digestSpan?: try {
-      guard case .digestSpan(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 25)
-    }()
-    case .putKeyRing?: try {
-      guard case .putKeyRing(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 26)
-    }()
-    case .setAccessKeyExpiry?: try {
-      guard case .setAccessKeyExpiry(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 27)
-    }()
-    case .recordAccessKeyUses?: try {
-      guard case .recordAccessKeyUses(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 28)
-    }()
-    case .createUser?: try {
-      guard case .createUser(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 29)
-    }()
-    case .setUserEnabled?: try {
-      guard case .setUserEnabled(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 30)
-    }()
-    case .deleteUser?: try {
-      guard case .deleteUser(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 31)
-    }()
-    case .createAccessKey?: try {
-      guard case .createAccessKey(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 32)
-    }()
-    case .changeBucketDocuments?: try {
-      guard case .changeBucketDocuments(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 33)
-    }()
-    case .setPublicAccessBlocked?: try {
-      guard case .setPublicAccessBlocked(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 34)
-    }()
-    case .setDefaultOwnership?: try {
-      guard case .setDefaultOwnership(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 35)
-    }()
-    case .raiseReplication?: try {
-      guard case .raiseReplication(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 36)
-    }()
-    case .finishReplication?: try {
-      guard case .finishReplication(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 37)
-    }()
-    case .controlConversion?: try {
-      guard case .controlConversion(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 50)
-    }()
-    case nil: break
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      if !_storage._id.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._id, fieldNumber: 1)
+      }
+      if _storage._timeMs != 0 {
+        try visitor.visitSingularInt64Field(value: _storage._timeMs, fieldNumber: 2)
+      }
+      switch _storage._kind {
+      case .initialize?: try {
+        guard case .initialize(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+      }()
+      case .putNode?: try {
+        guard case .putNode(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
+      }()
+      case .setMembership?: try {
+        guard case .setMembership(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
+      }()
+      case .createBucket?: try {
+        guard case .createBucket(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
+      }()
+      case .deleteBucket?: try {
+        guard case .deleteBucket(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
+      }()
+      case .putAccessKey?: try {
+        guard case .putAccessKey(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
+      }()
+      case .setAccessKeyEnabled?: try {
+        guard case .setAccessKeyEnabled(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 9)
+      }()
+      case .deleteAccessKey?: try {
+        guard case .deleteAccessKey(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 10)
+      }()
+      case .changePartitions?: try {
+        guard case .changePartitions(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
+      }()
+      case .putJoinToken?: try {
+        guard case .putJoinToken(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 12)
+      }()
+      case .revokeJoinToken?: try {
+        guard case .revokeJoinToken(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
+      }()
+      case .raiseRules?: try {
+        guard case .raiseRules(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 14)
+      }()
+      case .setHold?: try {
+        guard case .setHold(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 15)
+      }()
+      case .releaseHold?: try {
+        guard case .releaseHold(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 16)
+      }()
+      case .beginTimeline?: try {
+        guard case .beginTimeline(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 17)
+      }()
+      case .beginBackup?: try {
+        guard case .beginBackup(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 18)
+      }()
+      case .changeBackup?: try {
+        guard case .changeBackup(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 19)
+      }()
+      case .endBackupSchedule?: try {
+        guard case .endBackupSchedule(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 20)
+      }()
+      case .requestCensus?: try {
+        guard case .requestCensus(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 21)
+      }()
+      case .setRepairDelay?: try {
+        guard case .setRepairDelay(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 22)
+      }()
+      case .raiseDiskMarks?: try {
+        guard case .raiseDiskMarks(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 24)
+      }()
+      case .digestSpan?: try {
+        guard case .digestSpan(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 25)
+      }()
+      case .putKeyRing?: try {
+        guard case .putKeyRing(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 26)
+      }()
+      case .setAccessKeyExpiry?: try {
+        guard case .setAccessKeyExpiry(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 27)
+      }()
+      case .recordAccessKeyUses?: try {
+        guard case .recordAccessKeyUses(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 28)
+      }()
+      case .createUser?: try {
+        guard case .createUser(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 29)
+      }()
+      case .setUserEnabled?: try {
+        guard case .setUserEnabled(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 30)
+      }()
+      case .deleteUser?: try {
+        guard case .deleteUser(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 31)
+      }()
+      case .createAccessKey?: try {
+        guard case .createAccessKey(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 32)
+      }()
+      case .changeBucketDocuments?: try {
+        guard case .changeBucketDocuments(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 33)
+      }()
+      case .setPublicAccessBlocked?: try {
+        guard case .setPublicAccessBlocked(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 34)
+      }()
+      case .setDefaultOwnership?: try {
+        guard case .setDefaultOwnership(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 35)
+      }()
+      case .raiseReplication?: try {
+        guard case .raiseReplication(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 36)
+      }()
+      case .finishReplication?: try {
+        guard case .finishReplication(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 37)
+      }()
+      case .setErasureCoding?: try {
+        guard case .setErasureCoding(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 38)
+      }()
+      case .controlConversion?: try {
+        guard case .controlConversion(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 50)
+      }()
+      case nil: break
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoSystemCommand, rhs: ProtoSystemCommand) -> Bool {
-    if lhs.id != rhs.id {return false}
-    if lhs.timeMs != rhs.timeMs {return false}
-    if lhs.kind != rhs.kind {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._id != rhs_storage._id {return false}
+        if _storage._timeMs != rhs_storage._timeMs {return false}
+        if _storage._kind != rhs_storage._kind {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -31,6 +31,8 @@ struct SettingFlags: ParsableArguments {
         name: [.customLong("replication"), .customLong("replication-factor")],
         help: "\(Setting.replicationFactor.summary)")
     var replicationFactor: String?
+    @Option(help: "\(Setting.erasureCoding.summary)")
+    var erasureCoding: String?
     @Option(
         name: [.customLong("discovery"), .customLong("discovery-method")],
         help: "\(Setting.discoveryMethod.summary)")
@@ -189,6 +191,7 @@ struct SettingFlags: ParsableArguments {
             (.dataPaths, dataPaths.isEmpty ? nil : dataPaths.joined(separator: ",")),
             (.requireMounts, requireMounts),
             (.storageBackend, storageBackend), (.replicationFactor, replicationFactor),
+            (.erasureCoding, erasureCoding),
             (.discoveryMethod, discoveryMethod), (.seedNodes, seedNodes), (.capacity, capacityGb),
             (.zone, zone), (.clusterName, clusterName), (.clusterSecret, clusterSecretFile),
             (.joinToken, joinTokenFile), (.bootstrapExpect, bootstrapExpect),

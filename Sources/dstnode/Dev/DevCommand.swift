@@ -16,8 +16,8 @@ struct DevCommand: AsyncParsableCommand {
             (20GB for each storage node) change the defaults; REPAIR_DELAY, GARBAGE_GRACE, \
             SWEEP_AGE, STALE_UPLOADS_EXPIRY, LIFECYCLE_DAY, LIFECYCLE_RATE, METADATA_RANGES, \
             LOG_LEVEL, LOG_FORMAT, AUDIT_LOG, AUDIT_READS, METRICS_TOKEN, TRUSTED_PROXIES, \
-            CONSOLE, DEFAULT_BUCKETS, SSE_C_ALLOW_HTTP (here true by default) and the TLS_ \
-            settings are passed to all nodes.
+            CONSOLE, DEFAULT_BUCKETS, ERASURE_CODING, SSE_C_ALLOW_HTTP (here true by default) and \
+            the TLS_ settings are passed to all nodes.
             """)
 
     /// Settings that are handed on from the environment.
@@ -26,7 +26,7 @@ struct DevCommand: AsyncParsableCommand {
         .replicationFactor, .s3Region, .s3Domain, .gatewayMemory, .clusterName, .logLevel,
         .logFormat, .auditLog, .auditReads, .metricsToken, .trustedProxies, .tlsCertFile,
         .tlsKeyFile, .tlsRequired, .tlsCAFile, .websiteDomain, .lifecycleDay, .lifecycleRate,
-        .customerKeysOverHTTP, .console, .defaultBuckets,
+        .customerKeysOverHTTP, .console, .defaultBuckets, .erasureCoding,
     ]
 
     @Option(help: "Directory of the cluster's state.")
@@ -119,6 +119,14 @@ struct DevCommand: AsyncParsableCommand {
                 Terminal.complain("\(error)")
                 throw ExitCode(EX_CONFIG)
             }
+        }
+        if case .profile(let profile) = configurations[0].erasureCoding,
+            profile.width > DevPlan.storageCount
+        {
+            Terminal.complain(
+                "ERASURE_CODING: \(profile) needs \(profile.width) disks, and `dstnode dev` has "
+                    + "\(DevPlan.storageCount); use 3+2 or auto")
+            throw ExitCode(EX_CONFIG)
         }
         return configurations
     }

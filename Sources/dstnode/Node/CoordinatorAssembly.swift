@@ -29,6 +29,7 @@ enum CoordinatorAssembly {
         settings.fsckIntervalMilliseconds = configuration.maintenance.fsckInterval.map {
             $0.nanoseconds / 1_000_000
         }
+        settings.erasureCoding = configuration.erasureCoding
         settings.sealKeys = base.sealKeys()
         settings.isAllInOne = configuration.isAllInOne
         settings.eventLoops = base.group
@@ -90,7 +91,8 @@ enum CoordinatorAssembly {
                 clusterName: configuration.clusterName,
                 replicationFactor: configuration.replicationFactor,
                 rangeCount: configuration.metadataRanges,
-                repairDelayMilliseconds: configuration.repairDelay.nanoseconds / 1_000_000))
+                repairDelayMilliseconds: configuration.repairDelay.nanoseconds / 1_000_000,
+                erasureCoding: configuration.erasureCoding.flatMap { $0 == .off ? nil : "\($0)" }))
     }
 
     /// The Raft groups with their stores: the system range and the ranges of the object index.

@@ -1,0 +1,70 @@
+import ClusterView
+import Core
+import Logging
+import Messages
+import NIOCore
+import Placement
+import Wire
+
+/// Carries out ``PoolRetirement`` on the system leader. A new leader finds a fence in the map.
+struct PoolController: Sendable {
+    let context: CoordinatorContext
+
+    private static let pause = Duration.seconds(2)
+    private static let probeTimeout = TimeAmount.seconds(15)
+
+    /// Goes on until cancelled.
+    func run() async throws {
+        while !Task.isCancelled {
+            try await context.clocks.tick(every: Self.pause)
+            guard context.consensus.isLeader(.system) else { continue }
+            for profile in context.mirror.own.codedPartitions.keys.sorted() {
+                if await step(profile) { _ = await step(profile) }
+            }
+        }
+    }
+
+    /// - Returns: Whether it has fenced the pool.
+    private func step(_ profile: ErasureProfile) async -> Bool {
+        let before = PoolRetirement(state: context.mirror.own, profile: profile)
+        let emptyAt = await isEmpty(before) ? before.state.epoch : nil
+        // Other pools may have moved meanwhile.
+        let after = PoolRetirement(state: context.mirror.own, profile: profile)
+        guard let command = after.command(emptyAt: emptyAt) else { return false }
+        let result = await SystemProposal.propose(context.consensus, context.clocks, context.logger)
+        {
+            $0.changePartitions = command
+        }
+        guard let result, result.failure == .none else { return false }
+        await context.mirror.reached(revision: result.revision)
+        if command.retirePool != 0 {
+            context.logger.notice(
+                "erasure profile retired: no fragment of it is left",
+                metadata: ["profile": "\(profile)"])
+        }
+        return !command.begin.isEmpty
+    }
+
+    /// One node at a time: while the pool has data, the first one says so.
+    private func isEmpty(_ retirement: PoolRetirement) async -> Bool {
+        guard let nodes = retirement.witnesses else { return false }
+        let request = ProtoProbePoolRequest.with {
+            $0.profile = UInt32(retirement.profile.code)
+            $0.atEpoch = retirement.isFenced ? retirement.state.epoch.rawValue : 0
+        }
+        for node in nodes {
+            do {
+                let reply = try await context.pool.call(
+                    .poolProbe, to: node, request, deadline: context.pool.now + Self.probeTimeout,
+                    as: ProtoProbePoolReply.self)
+                guard reply.status == .done, reply.isEmpty else { return false }
+            } catch {
+                context.logger.debug(
+                    "cannot ask a node for the fragments of an unused erasure profile",
+                    metadata: ["node": "\(node)", "error": "\(error)"])
+                return false
+            }
+        }
+        return true
+    }
+}

@@ -1,0 +1,50 @@
+import ClusterView
+import Core
+import Messages
+import Placement
+
+/// The steps that remove a pool which no policy uses, so that the cluster can shrink below its
+/// width. Pure.
+///
+/// ```
+/// open ── all nodes empty ──▶ fenced ── still empty, with no write in flight ──▶ retired
+///   ▲─────── otherwise ─────────┘
+/// ```
+///
+/// Every living storage node is asked, since one outside the pool may have strays. Garbage, open
+/// uploads and chunks that a backup pins keep the pool too.
+struct PoolRetirement {
+    let state: ClusterState
+    let profile: ErasureProfile
+
+    var isFenced: Bool { state.pool(of: profile).contains(where: \.isFenced) }
+
+    /// The nodes that must be empty; `nil` if the pool has to stay whatever they hold.
+    var witnesses: [NodeID]? {
+        guard !state.hold.isSet, !state.activeProfiles.contains(profile) else { return nil }
+        let storage = state.nodes(of: .storage)
+        let lost = Set(storage.filter { $0.membership == .lost }.map(\.id))
+        let isNeeded = state.pool(of: profile).contains {
+            !$0.destinations.isEmpty || $0.redundancy(counting: lost.contains).isReadable
+        }
+        return isNeeded
+            ? nil : storage.filter { $0.isMember || $0.membership == .draining }.map(\.id)
+    }
+
+    /// - Parameter emptyAt: The epoch at which all ``witnesses`` were empty; `nil` if they were not.
+    func command(emptyAt: Epoch?) -> ProtoChangePartitions? {
+        let partitions = Array(PartitionID.all(of: profile))
+        var command = ProtoChangePartitions.with { $0.epoch = state.epoch.rawValue }
+        guard let emptyAt, witnesses != nil,
+            partitions.allSatisfy({ state.epoch(of: $0) <= emptyAt })
+        else {
+            command.cancel = partitions.filter { state[$0].isFenced }.map { UInt32($0.rawValue) }
+            return command.cancel.isEmpty ? nil : command
+        }
+        command.begin = partitions.filter { !state[$0].isFenced }.map {
+            .of($0, next: state[$0].nodes)
+        }
+        if command.begin.isEmpty { command.retirePool = UInt32(profile.code) }
+        return command
+    }
+}
