@@ -40,6 +40,9 @@ struct SegmentMark: Hashable, Sendable {
 /// it is a consistent state of some time ago, with the marks that belong to that state.
 final class ChunkIndex: Sendable {
     private static let version = 1
+    /// For a fragment, the column `header` also holds its slot plus one, in this unit. Rows of
+    /// copies and the schema thus stay as older binaries expect them.
+    private static let slotUnit = 1 << 16
     let pool: DatabasePool
 
     /// ``prepareSums()`` comes before all that writes.
@@ -113,12 +116,14 @@ final class ChunkIndex: Sendable {
     static func entry(_ row: Row) throws -> ChunkEntry {
         let segment: UInt32 = try integer(row, 0)
         if segment == 0 { return .deleted(try integer(row, 1)) }
+        let header: Int = try integer(row, 2)
+        let (tag, headerBytes) = header.quotientAndRemainder(dividingBy: slotUnit)
         let location = ChunkLocation(
-            segment: segment, offset: try integer(row, 1), headerBytes: try integer(row, 2),
-            payloadBytes: try integer(row, 3))
+            segment: segment, offset: try integer(row, 1), headerBytes: headerBytes,
+            payloadBytes: try integer(row, 3), slot: tag == 0 ? nil : tag - 1)
         let possible = 0...ChunkStoreLimits.segmentBytesMax
         guard possible ~= location.offset, possible ~= location.headerBytes,
-            possible ~= location.payloadBytes
+            possible ~= location.payloadBytes, 0...ErasureProfile.widthMax ~= tag
         else { throw damage("chunk index is corrupt: invalid chunk location") }
         return .stored(location)
     }
@@ -157,8 +162,8 @@ final class ChunkIndex: Sendable {
     func stored(
         in partition: PartitionID, after: ChunkID?, limit: Int
     ) throws -> [ChunkID] {
-        let first = ChunkID(high: UInt64(partition.rawValue) << 52, low: 0)
-        let end = UInt64(partition.rawValue) << 52 | (1 << 52 - 1)
+        let first = ChunkID(high: UInt64(partition.idPrefix) << 48, low: 0)
+        let end = first.high | (1 << 48 - 1)
         let after = after.map { max($0, first) }
         let start = after ?? first
         return try pool.unsafeRead { db in
@@ -250,9 +255,10 @@ final class ChunkIndex: Sendable {
             sql: "INSERT OR REPLACE INTO chunks VALUES (?, ?, ?, ?, ?, ?)")
         switch entry {
         case .stored(let location):
+            let header = location.headerBytes + (location.slot.map { ($0 + 1) * slotUnit } ?? 0)
             statement.setUncheckedArguments([
                 signed(chunk.high), signed(chunk.low), Int64(location.segment), location.offset,
-                location.headerBytes, location.payloadBytes,
+                header, location.payloadBytes,
             ])
         case .deleted(let milliseconds):
             statement.setUncheckedArguments([

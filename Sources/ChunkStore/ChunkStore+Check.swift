@@ -45,6 +45,13 @@ extension ChunkStore {
 
     /// Looks up many chunks, after a check of the files. Blocks.
     package func presence(of chunks: [ChunkID]) throws(ChunkStoreError) -> [ChunkPresence] {
+        try lookUp(chunks).map(\.presence)
+    }
+
+    /// The same, with the slot of each fragment that is stored or corrupt.
+    package func lookUp(
+        _ chunks: [ChunkID]
+    ) throws(ChunkStoreError) -> [(presence: ChunkPresence, slot: Int?)] {
         try requireIntactFiles()
         // Recent changes first: they leave memory only once the index has them.
         let (recent, corrupt) = state.withLock { state in
@@ -55,9 +62,10 @@ extension ChunkStore {
         do { indexed = try index.entries(of: chunks) } catch { throw indexFailed(error) }
         return chunks.indices.map { place in
             switch recent[place] ?? indexed[place] {
-            case nil, .dropped: .absent
-            case .deleted: .deleted
-            case .stored: corrupt.contains(chunks[place]) ? .corrupt : .stored
+            case nil, .dropped: (.absent, nil)
+            case .deleted: (.deleted, nil)
+            case .stored(let location):
+                (corrupt.contains(chunks[place]) ? .corrupt : .stored, location.slot)
             }
         }
     }

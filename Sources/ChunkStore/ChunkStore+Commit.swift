@@ -194,7 +194,8 @@ extension ChunkStore {
                     }
                     let location = ChunkLocation(
                         segment: write.extent.segment, offset: write.extent.offset,
-                        headerBytes: pending.headerBytes, payloadBytes: pending.payloadBytes)
+                        headerBytes: pending.headerBytes, payloadBytes: pending.payloadBytes,
+                        slot: writing.slot)
                     state.recent.put(pending.chunk, .stored(location), now: now)
                     state.segments.raiseTail(to: location)
                     state.cache.remove(pending.chunk)

@@ -9,9 +9,11 @@ package struct ChunkReader: Sendable {
     let file: any ChunkFile
 
     package var chunk: ChunkID { header.chunk }
-    /// Sealed bytes of the whole chunk.
+    /// Sealed bytes of the whole copy or fragment.
     package var bytes: Int { header.payloadBytes }
     package var owner: [UInt8] { header.owner }
+    /// `nil` exactly if the chunk is replicated.
+    package var fragment: FragmentInfo? { header.fragment }
     package var blockCount: Int { header.checksums.count }
 
     /// Bytes of a range of blocks; the last block may be short.
@@ -197,6 +199,6 @@ extension ChunkStore {
 extension ExtentHeader {
     func fits(_ chunk: ChunkID, _ location: ChunkLocation) -> Bool {
         self.chunk == chunk && offset == location.offset && payloadBytes == location.payloadBytes
-            && headerBytes == location.headerBytes
+            && headerBytes == location.headerBytes && fragment?.slot == location.slot
     }
 }

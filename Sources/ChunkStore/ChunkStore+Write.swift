@@ -124,13 +124,18 @@ extension ChunkStore {
 
     /// Begins a write whose bytes come in pieces: looks the chunk up and takes an extent. Blocks.
     ///
-    /// - Returns: `nil` if the chunk is here already, whole, with this length.
+    /// - Parameters:
+    ///   - fragment: Required if the id names an erasure profile. Fragments of any size are
+    ///     written this way.
+    ///   - replacing: Also replaces a fragment of another slot.
+    /// - Returns: `nil` if the chunk is here already, whole, with this length and slot.
     package func beginWrite(
-        _ chunk: ChunkID, bytes: Int, owner: [UInt8], replacing: Bool = false
+        _ chunk: ChunkID, bytes: Int, owner: [UInt8], fragment: FragmentInfo? = nil,
+        replacing: Bool = false
     ) throws(ChunkStoreError) -> ChunkWrite? {
-        let headerBytes = try check(chunk, bytes: bytes, owner: owner)
+        let headerBytes = try check(chunk, bytes: bytes, owner: owner, fragment: fragment)
         let extentBytes = Extent.bytes(headerBytes: headerBytes, payloadBytes: bytes)
-        try begin(chunk, extentBytes: extentBytes, imageBytes: 0)
+        try begin(chunk, slot: fragment?.slot, extentBytes: extentBytes, imageBytes: 0)
         var isTaken = false
         defer {
             if !isTaken {
@@ -140,7 +145,10 @@ extension ChunkStore {
                 }
             }
         }
-        if try isKnown(chunk, bytes: bytes, entry: try entry(of: chunk), replacing: replacing) {
+        let found = try entry(of: chunk)
+        if try isKnown(
+            chunk, slot: fragment?.slot, bytes: bytes, entry: found, replacing: replacing)
+        {
             count { $0.chunksKnown += 1 }
             return nil
         }
@@ -149,7 +157,8 @@ extension ChunkStore {
         {
             return nil
         }
-        let extent = try take(extentBytes, kind: SegmentKind(payloadBytes: bytes))
+        if fragment != nil { try allowFragments() }
+        let extent = try take(extentBytes, kind: SegmentKind(of: chunk, payloadBytes: bytes))
         guard let segment = state.withLock({ $0.segments[extent.segment]?.identity }) else {
             preconditionFailure("a segment with a reserved extent stays")
         }
@@ -165,7 +174,7 @@ extension ChunkStore {
         isTaken = true
         let header = ExtentHeader(
             chunk: chunk, segment: segment, offset: extent.offset, payloadBytes: bytes,
-            checksums: [], owner: owner)
+            checksums: [], owner: owner, fragment: fragment)
         return ChunkWrite(
             store: self, header: header, extent: extent, file: file, replaces: replacing)
     }
@@ -174,7 +183,7 @@ extension ChunkStore {
 
     /// - Returns: Bytes of the extent's header.
     private func check(
-        _ chunk: ChunkID, bytes: Int, owner: [UInt8]
+        _ chunk: ChunkID, bytes: Int, owner: [UInt8], fragment: FragmentInfo? = nil
     ) throws(ChunkStoreError) -> Int {
         guard bytes > 0, bytes <= Limits.sealedChunkBytesMax else {
             throw .invalid(chunk, "a chunk has 1 to \(Limits.sealedChunkBytesMax) bytes")
@@ -182,15 +191,21 @@ extension ChunkStore {
         guard owner.count <= Limits.ownerRecordBytesMax else {
             throw .invalid(chunk, "the owner record is too long")
         }
-        return ExtentHeader.headerBytes(payloadBytes: bytes, ownerBytes: owner.count)
+        if let reason = ExtentHeader.mismatch(chunk, fragment, bytes: bytes) {
+            throw .invalid(chunk, reason)
+        }
+        return ExtentHeader.headerBytes(
+            payloadBytes: bytes, ownerBytes: owner.count, isFragment: fragment != nil)
     }
 
     /// Registers the write and promises its room.
     private func begin(
-        _ chunk: ChunkID, extentBytes: Int, imageBytes: Int
+        _ chunk: ChunkID, slot: Int? = nil, extentBytes: Int, imageBytes: Int
     ) throws(ChunkStoreError) {
         try state.withLock { state throws(ChunkStoreError) in
             try checkWritable(state)
+            // After a crash, either of two concurrent writes may be the one that stays.
+            if let other = state.writing[chunk], other.slot != slot { throw .otherSlot(chunk) }
             let waiting = state.waitingImageBytes + imageBytes
             let limit = pageMemory.share(of: ChunkStoreLimits.waitingImageBytesMax)
             guard waiting <= limit else { throw .overloaded }
@@ -198,7 +213,7 @@ extension ChunkStore {
                 state.segments.promise(extentBytes, capacity: space.capacityBytes ?? .max)
             else { throw .full }
             state.waitingImageBytes = waiting
-            state.writing[chunk, default: Writing()].count += 1
+            state.writing[chunk, default: Writing(slot: slot)].count += 1
         }
     }
 
@@ -213,11 +228,14 @@ extension ChunkStore {
 
     /// - Returns: Whether there is nothing to do.
     func isKnown(
-        _ chunk: ChunkID, bytes: Int, entry: ChunkEntry?, replacing: Bool
+        _ chunk: ChunkID, slot: Int? = nil, bytes: Int, entry: ChunkEntry?, replacing: Bool
     ) throws(ChunkStoreError) -> Bool {
         switch entry {
         case nil, .dropped: return false
         case .deleted: throw .deleted(chunk)
+        case .stored(let location) where location.slot != slot:
+            guard replacing else { throw .otherSlot(chunk) }
+            return false
         case .stored(let location):
             guard location.payloadBytes == bytes else {
                 throw .invalid(chunk, "it is stored with \(location.payloadBytes) bytes")

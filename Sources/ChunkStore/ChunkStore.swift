@@ -12,6 +12,8 @@ package final class ChunkStore: Sendable {
     /// Writes of one chunk that have begun and not ended.
     struct Writing {
         var count = 0
+        /// Of fragments: the same for all of them.
+        var slot: Int?
         /// A tombstone came meanwhile.
         var isDeleted = false
         /// The copy that was here when it began has gone.
@@ -61,6 +63,8 @@ package final class ChunkStore: Sendable {
     let state: Mutex<State>
     /// Held while a segment is made.
     let creation = Mutex<Void>(())
+    /// See ``allowFragments()``.
+    let isVersionRaised = Mutex(false)
     /// Held while the index is written, and by deletes from look-up to change: so a location is
     /// never between the recent changes and the index while they look. Owns the tombstone log.
     let tombstoneLog: Mutex<TombstoneLog>
@@ -156,7 +160,8 @@ package final class ChunkStore: Sendable {
                 chunkCount: state.segments.liveCount, usedBytes: state.segments.liveBytes,
                 promisedBytes: state.segments.promisedBytes,
                 freeBytes: max(0, min(capacityBytes - taken, disk)),
-                capacityBytes: capacityBytes, segmentCount: state.segments.segments.count)
+                capacityBytes: capacityBytes, segmentCount: state.segments.segments.count,
+                fragmentCount: state.segments.fragmentCount)
         }
     }
 

@@ -48,4 +48,6 @@ package struct ChunkStoreUsage: Sendable, Equatable {
     package let freeBytes: Int
     package let capacityBytes: Int
     package let segmentCount: Int
+    /// How many of the chunks are fragments.
+    package var fragmentCount = 0
 }

@@ -8,6 +8,8 @@ package enum ChunkStoreError: Error, Equatable {
     case deleted(ChunkID)
     /// A stored block does not match its checksum. The caller reads and repairs from a replica.
     case corrupt(ChunkID)
+    /// Another fragment of the chunk is stored here, or is being written.
+    case otherSlot(ChunkID)
     /// No room, by capacity or by the disk. The caller picks another node.
     case full
     /// The write breaks a limit or its own announcement. A defect of the caller.
@@ -28,6 +30,7 @@ extension ChunkStoreError: CustomStringConvertible {
         case .notFound(let chunk): "chunk \(chunk) is not on this node"
         case .deleted(let chunk): "chunk \(chunk) was deleted"
         case .corrupt(let chunk): "chunk \(chunk) is corrupt on this node"
+        case .otherSlot(let chunk): "this node has another fragment of chunk \(chunk)"
         case .full: "no free space"
         case .invalid(let chunk, let reason): "invalid request for chunk \(chunk): \(reason)"
         case .overloaded: "too many requests are queued"

@@ -12,9 +12,10 @@ package enum ChunkStoreLimits {
     /// Blocks of one chunk, at most.
     package static let blockCountMax =
         (Limits.sealedChunkBytesMax + Limits.sealedBlockBytes - 1) / Limits.sealedBlockBytes
-    /// Header of an extent: fixed part, checksum table, owner record.
+    /// Header of an extent: fixed part, checksum table, owner record, a fragment's fields.
     package static let extentHeaderBytesMax =
         ExtentHeader.fixedBytes + 4 * blockCountMax + Limits.ownerRecordBytesMax
+        + ExtentHeader.fragmentInfoBytes
     package static let extentBytesMax =
         (extentHeaderBytesMax + Limits.sealedChunkBytesMax + alignment - 1) / alignment * alignment
     /// Chunks up to this size are written as one image, header and payload together, and live in

@@ -108,7 +108,7 @@ package final class ChunkWrite: Sendable {
         let pending = PendingCommit(
             chunk: chunk, headerBytes: header.headerBytes, payloadBytes: header.payloadBytes,
             replaces: replaces, source: .streamed(extent), done: done)
-        let kind = SegmentKind(payloadBytes: header.payloadBytes)
+        let kind = SegmentKind(of: chunk, payloadBytes: header.payloadBytes)
         if !store.committers[kind]!.offer(pending) {
             giveBack(hasHeader: true)
             done(.failure(.overloaded))

@@ -11,19 +11,24 @@ import Core
 /// |-------:|------:|-----------|-----------------------------------------------------|
 /// |      0 |     4 | checksum  | CRC-32C of bytes 4..<header bytes                   |
 /// |      4 |     4 | mark      | "DSTC"                                              |
-/// |      8 |     2 | version   | 1                                                   |
+/// |      8 |     2 | version   | 1: a copy; 2: a fragment                            |
 /// |     10 |     2 | kind      | 1: a chunk                                          |
 /// |     12 |     2 | header    | bytes before the payload                            |
 /// |     14 |     2 | owner     | bytes of the owner record                           |
 /// |     16 |    16 | chunk     | id, big-endian                                      |
 /// |     32 |    16 | segment   | identity: leftovers of others are not taken for ours |
 /// |     48 |     8 | offset    | of this extent in the segment                       |
-/// |     56 |     4 | payload   | bytes of the chunk                                  |
+/// |     56 |     4 | payload   | bytes of the copy or fragment                       |
 /// |     60 |     4 | blocks    | how many, the last may be short                     |
 /// |     64 |   4·n | checksums | CRC-32C of each block of the payload                |
 /// |        |       | owner     | opaque                                              |
+///
+/// Version 2 has two more fields after the owner record, of four bytes each: the fragment's slot,
+/// and the bytes of the whole chunk.
 struct ExtentHeader: Equatable, Sendable {
     static let version: UInt16 = 1
+    static let fragmentVersion: UInt16 = 2
+    static let fragmentInfoBytes = 8
     static let fixedBytes = 64
     private static let mark: UInt32 = 0x4354_5344
     private static let kindChunk: UInt16 = 1
@@ -34,17 +39,38 @@ struct ExtentHeader: Equatable, Sendable {
     var payloadBytes: Int
     var checksums: [UInt32]
     var owner: [UInt8]
+    var fragment: FragmentInfo?
 
     var headerBytes: Int {
-        Self.headerBytes(payloadBytes: payloadBytes, ownerBytes: owner.count)
+        Self.headerBytes(
+            payloadBytes: payloadBytes, ownerBytes: owner.count, isFragment: fragment != nil)
+    }
+
+    /// Why a payload cannot be stored under this id; `nil` if it can.
+    static func mismatch(_ chunk: ChunkID, _ fragment: FragmentInfo?, bytes: Int) -> String? {
+        guard PartitionID(rawValue: chunk.partition.rawValue) != nil else {
+            return "its id names no partition"
+        }
+        guard let profile = chunk.profile else {
+            return fragment == nil ? nil : "a replicated chunk has no fragments"
+        }
+        guard let fragment else { return "a fragment of a \(profile) chunk needs a slot" }
+        guard let layout = StripeLayout(profile, chunkBytes: fragment.chunkBytes),
+            layout.slots.contains(fragment.slot)
+        else {
+            return "\(profile) has no slot \(fragment.slot) for \(fragment.chunkBytes) bytes"
+        }
+        let expected = layout.fragmentBytes(of: fragment.slot)
+        return bytes == expected ? nil : "the fragment must have \(expected) bytes, not \(bytes)"
     }
 
     static func blockCount(payloadBytes: Int) -> Int {
         (payloadBytes + Limits.sealedBlockBytes - 1) / Limits.sealedBlockBytes
     }
 
-    static func headerBytes(payloadBytes: Int, ownerBytes: Int) -> Int {
+    static func headerBytes(payloadBytes: Int, ownerBytes: Int, isFragment: Bool = false) -> Int {
         fixedBytes + 4 * blockCount(payloadBytes: payloadBytes) + ownerBytes
+            + (isFragment ? fragmentInfoBytes : 0)
     }
 
     func encoded() -> [UInt8] {
@@ -53,7 +79,7 @@ struct ExtentHeader: Equatable, Sendable {
         var writer = RecordWriter(capacity: headerBytes)
         writer.append(UInt32(0))
         writer.append(Self.mark)
-        writer.append(Self.version)
+        writer.append(fragment == nil ? Self.version : Self.fragmentVersion)
         writer.append(Self.kindChunk)
         writer.append(UInt16(headerBytes))
         writer.append(UInt16(owner.count))
@@ -64,6 +90,10 @@ struct ExtentHeader: Equatable, Sendable {
         writer.append(UInt32(checksums.count))
         for checksum in checksums { writer.append(checksum) }
         writer.append(owner)
+        if let fragment {
+            writer.append(UInt32(fragment.slot))
+            writer.append(UInt32(fragment.chunkBytes))
+        }
         let checksum = writer.bytes.withUnsafeBytes { CRC32C.of($0.part(4..<$0.count)) }
         writer.put(checksum, at: 0)
         assert(writer.bytes.count == headerBytes)
@@ -81,22 +111,34 @@ struct ExtentHeader: Equatable, Sendable {
             checksum == CRC32C.of(raw.part(4..<headerBytes))
         else { throw .damaged }
         let version: UInt16 = raw.value(at: 8)
-        guard version == Self.version, raw.value(UInt16.self, at: 10) == kindChunk else {
+        let isFragment = version == fragmentVersion
+        guard version == Self.version || isFragment, raw.value(UInt16.self, at: 10) == kindChunk
+        else {
             throw .unknownVersion(version)
         }
         let ownerBytes = Int(raw.value(UInt16.self, at: 14))
         let payloadBytes = Int(raw.value(UInt32.self, at: 56))
         let blockCount = Int(raw.value(UInt32.self, at: 60))
+        let ownerEnd = fixedBytes + 4 * blockCount + ownerBytes
         guard payloadBytes > 0, payloadBytes <= Limits.sealedChunkBytesMax,
             blockCount == self.blockCount(payloadBytes: payloadBytes),
-            headerBytes == fixedBytes + 4 * blockCount + ownerBytes
+            headerBytes == ownerEnd + (isFragment ? fragmentInfoBytes : 0)
         else { throw .damaged }
-        return ExtentHeader(
+        var header = ExtentHeader(
             chunk: ChunkID(bytes: raw.part(16..<32))!,
             segment: StorageIdentity(bytes: raw.part(32..<48))!,
             offset: Int(clamping: raw.value(UInt64.self, at: 48)), payloadBytes: payloadBytes,
             checksums: (0..<blockCount).map { raw.value(at: fixedBytes + 4 * $0) },
-            owner: Array(raw.part(fixedBytes + 4 * blockCount..<headerBytes)))
+            owner: Array(raw.part(fixedBytes + 4 * blockCount..<ownerEnd)))
+        if isFragment {
+            header.fragment = FragmentInfo(
+                slot: Int(raw.value(UInt32.self, at: ownerEnd)),
+                chunkBytes: Int(raw.value(UInt32.self, at: ownerEnd + 4)))
+        }
+        guard mismatch(header.chunk, header.fragment, bytes: payloadBytes) == nil else {
+            throw .damaged
+        }
+        return header
     }
 }
 
@@ -107,6 +149,8 @@ struct ChunkLocation: Hashable, Sendable {
     let offset: Int
     let headerBytes: Int
     let payloadBytes: Int
+    /// `nil` for a copy.
+    var slot: Int?
 
     var extent: Extent {
         Extent(

@@ -197,7 +197,7 @@ extension Recovery {
         let chunk = header.chunk
         let location = ChunkLocation(
             segment: number, offset: header.offset, headerBytes: header.headerBytes,
-            payloadBytes: header.payloadBytes)
+            payloadBytes: header.payloadBytes, slot: header.fragment?.slot)
         unsynced.insert(number)
         if dropped[number]?.contains(Self.page(header.offset)) ?? false {
             bury(chunk, location.extent)
@@ -222,7 +222,7 @@ extension Recovery {
         case nil, .dropped: batch[chunk] = .stored(location)
         case .stored(let former) where former == location: break
         case .stored(let former):
-            // Written again because the former copy was bad: the later one counts.
+            // Written again because the former was bad or of another slot: the later one counts.
             let isLater =
                 (former.segment, former.offset) < (location.segment, location.offset)
             bury(chunk, isLater ? former.extent : location.extent)

@@ -94,6 +94,7 @@ struct Recovery {
             damage.raise("the index was lost and has been rebuilt")
         }
         try recover(names)
+        try restoreVersion()
         counters.unreadablePages = UInt64(unreadable.count)
     }
 
@@ -109,7 +110,7 @@ struct Recovery {
             let file = try disk.open(storeFile)
             let bytes = try file.read(0..<SegmentHeader.byteCount)
             do {
-                let store = try SegmentHeader.decode(bytes).store
+                let store = try SegmentHeader.decode(bytes, versions: StoreFile.versions).store
                 if !isUsed {
                     try file.writeAgain(0..<SegmentHeader.byteCount)
                     try file.sync()
@@ -118,20 +119,18 @@ struct Recovery {
             } catch HeaderProblem.unknownVersion(let version) {
                 throw ChunkStoreError.unusable(
                     "the chunk store has format version \(version); this binary supports "
-                        + "\(SegmentHeader.version)")
+                        + "1 to \(StoreFile.fragmentVersion)")
             } catch is HeaderProblem {
                 // Cut off while it was made, or damaged: then there is something to lose.
                 if isUsed { throw ChunkStoreError.unusable("the file 'store' is damaged") }
             }
         }
         var random = Randomness.system
-        let header = SegmentHeader(
-            kind: nil, number: 0, store: try formerIdentity(disk, names) ?? .random(using: &random),
-            identity: StorageIdentity(high: 0, low: 0), bytes: 0)
+        let store = try formerIdentity(disk, names) ?? .random(using: &random)
         let file = try disk.create(storeFile, bytes: ChunkStoreLimits.alignment)
-        try file.write(header.encoded(), at: 0)
+        try file.write(StoreFile.header(of: store, version: SegmentHeader.version), at: 0)
         try file.sync()
-        return header.store
+        return store
     }
 
     /// The store that the other files name, for when the file `store` was deleted.

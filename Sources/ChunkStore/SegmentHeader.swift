@@ -15,8 +15,11 @@ package enum SegmentKind: UInt16, Sendable, CaseIterable {
     case small = 1
     case large = 2
 
-    init(payloadBytes: Int) {
-        self = payloadBytes <= ChunkStoreLimits.smallBytesMax ? .small : .large
+    /// The fragments of a chunk differ in size, yet must be of one kind: recovery tells which of
+    /// two extents replaced the other by their order.
+    init(of chunk: ChunkID, payloadBytes: Int) {
+        self =
+            chunk.profile == nil && payloadBytes <= ChunkStoreLimits.smallBytesMax ? .small : .large
     }
 }
 
@@ -35,7 +38,7 @@ enum HeaderProblem: Error, Equatable {
 /// |-------:|------:|----------|----------------------------------------|
 /// |      0 |     4 | checksum | CRC-32C of bytes 4..<64                |
 /// |      4 |     4 | mark     | "DSTS"                                 |
-/// |      8 |     2 | version  | 1; 2 in tombstone files                |
+/// |      8 |     2 | version  | 1; see TombstoneLog and StoreFile for 2|
 /// |     10 |     2 | kind     | 1 small, 2 large; 0 in the store file  |
 /// |     12 |     4 | number   | of the segment; 0 in the store file    |
 /// |     16 |    16 | store    | identity, big-endian                   |

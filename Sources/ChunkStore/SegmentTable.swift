@@ -44,6 +44,8 @@ struct SegmentTable: Sendable {
     private(set) var liveCount = 0
     /// Chunks that live here, by partition: none is 0.
     private(set) var partitionCounts: [PartitionID: Int] = [:]
+    /// How many of them are fragments.
+    private(set) var fragmentCount = 0
     /// Bytes promised to writes that have not ended; with or without an extent.
     private(set) var promisedBytes = 0
     /// Segments whose mark moved, and segments that are gone, since ``takeChanges()``.
@@ -100,6 +102,7 @@ struct SegmentTable: Sendable {
         segment.reserved.remove(at: place)
         if let chunk {
             partitionCounts[chunk.partition, default: 0] += 1
+            if chunk.profile != nil { fragmentCount += 1 }
             segment.liveCount += 1
             segment.liveBytes += extent.bytes
             liveCount += 1
@@ -137,6 +140,7 @@ struct SegmentTable: Sendable {
         segments[extent.segment] = segment
         let left = partitionCounts[chunk.partition, default: 0] - count
         partitionCounts[chunk.partition] = left > 0 ? left : nil
+        if chunk.profile != nil { fragmentCount = max(0, fragmentCount - count) }
     }
 
     /// A copy without a chunk is in the extent: the segment stays until a record names it.
@@ -173,6 +177,7 @@ struct SegmentTable: Sendable {
     /// too that have nothing any more.
     mutating func add(_ counts: [PartitionID: Int]) {
         partitionCounts.merge(counts.filter { $0.value > 0 }, uniquingKeysWith: +)
+        fragmentCount = partitionCounts.reduce(0) { $0 + ($1.key.profile == nil ? 0 : $1.value) }
     }
 
     /// New extents of its kind go into the segment from now on.

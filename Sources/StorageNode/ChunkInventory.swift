@@ -16,18 +16,23 @@ struct ChunkInventory: Sendable {
             return .with { ($0.status, $0.timeMs) = (.done, clocks.wall.milliseconds) }
         }
         let result = await store.onRepairThread { () throws(ChunkStoreError) in
-            try store.presence(of: chunks).map { presence -> ProtoChunkPresence in
-                switch presence {
-                case .stored: .present
-                case .deleted: .tombstone
-                // A copy that is known to be corrupt protects nothing.
-                case .absent, .corrupt: .absent
-                }
-            }
+            try store.lookUp(chunks)
         }
         return .with { reply in
             switch result {
-            case .success(let presence): (reply.status, reply.presence) = (.done, presence)
+            case .success(let found):
+                reply.status = .done
+                reply.presence = found.map {
+                    switch $0.presence {
+                    case .stored: .present
+                    case .deleted: .tombstone
+                    // A copy that is known to be corrupt protects nothing.
+                    case .absent, .corrupt: .absent
+                    }
+                }
+                if chunks.contains(where: { $0.profile != nil }) {
+                    reply.slots = found.map { $0.presence == .stored ? UInt32($0.slot ?? 0) : 0 }
+                }
             case .failure(let error):
                 let status = ChunkStatus(error)
                 (reply.status, reply.detail) = (status.status, status.detail)

@@ -18,6 +18,7 @@ enum ChunkReceiver {
             admit(
                 Announcement(
                     chunk: chunk, bytes: Int(request.bytes), owner: Array(request.owner),
+                    fragment: request.hasFragment ? FragmentInfo(request.fragment) : nil,
                     epoch: Epoch(rawValue: request.epoch), isChecksummed: request.isChecksummed,
                     logger: logger), call, store, gate)
         } catch {
@@ -29,6 +30,7 @@ enum ChunkReceiver {
         let chunk: ChunkID
         let bytes: Int
         let owner: [UInt8]
+        let fragment: FragmentInfo?
         let epoch: Epoch
         let isChecksummed: Bool
         let logger: Logger
@@ -50,14 +52,15 @@ enum ChunkReceiver {
         _ announced: Announcement, _ call: ServerCall, _ store: ChunkStore, _ gate: WriteGate
     ) {
         let partition = announced.chunk.partition
-        switch gate.begin(partition, writerEpoch: announced.epoch) {
+        let slot = announced.fragment?.slot
+        switch gate.begin(partition, slot: slot, writerEpoch: announced.epoch) {
         case .admitted: take(announced, call, store, gate)
         case .refused: refuse(call, .staleEpoch, gate)
         case .stopping: refuse(call, .stopping, gate)
         case .behind:
             call.run { call in
                 _ = await gate.reached(announced.epoch, atMost: StorageNodeLimits.mapWait)
-                switch gate.begin(partition, writerEpoch: announced.epoch) {
+                switch gate.begin(partition, slot: slot, writerEpoch: announced.epoch) {
                 case .admitted: take(announced, call, store, gate)
                 case .stopping: refuse(call, .stopping, gate)
                 case .refused, .behind: refuse(call, .staleEpoch, gate)
@@ -78,7 +81,7 @@ enum ChunkReceiver {
         _ announced: Announcement, _ call: ServerCall, _ store: ChunkStore, _ gate: WriteGate
     ) {
         let answer = WriteAnswer(call: call, gate: gate, partition: announced.chunk.partition)
-        if announced.bytes <= ChunkStoreLimits.smallBytesMax {
+        if announced.bytes <= ChunkStoreLimits.smallBytesMax, announced.fragment == nil {
             SmallWrite(announced, store: store, answer: answer).start()
         } else {
             LargeWrite(announced, store: store, answer: answer).start()
@@ -183,7 +186,7 @@ private final class SmallWrite: Sendable {
     }
 }
 
-/// A chunk that is written as it comes, on the store's thread for it.
+/// A large chunk or a fragment, written as it comes, on the store's thread for it.
 private final class LargeWrite: Sendable {
     private let announced: ChunkReceiver.Announcement
     private let store: ChunkStore
@@ -207,7 +210,8 @@ private final class LargeWrite: Sendable {
         job { [self] () throws(ChunkStoreError) in
             guard store.takesLargeWrites else { throw .overloaded }
             let begun = try store.beginWrite(
-                announced.chunk, bytes: announced.bytes, owner: announced.owner)
+                announced.chunk, bytes: announced.bytes, owner: announced.owner,
+                fragment: announced.fragment)
             guard let begun else { return answer.give(.success(.known)) }
             write.withLock { $0 = begun }
             buffer.withLock { $0.isAdmitted = true }

@@ -28,8 +28,9 @@ enum ChunkSender {
         _ call: ServerCall, _ request: ProtoReadChunkRequest, _ chunk: ChunkID,
         _ store: ChunkStore
     ) -> Bool {
-        guard let reader = store.openCached(chunk),
-            let blocks = blocks(of: request, in: reader),
+        guard let reader = store.openCached(chunk) else { return false }
+        if refuseOtherSlot(call, request, reader) { return true }
+        guard let blocks = blocks(of: request, in: reader),
             blocks.count <= StorageNodeLimits.blocksOnLoopMax
         else { return false }
         var bytes = ByteBufferAllocator().buffer(capacity: reader.byteRange(of: blocks).count)
@@ -46,6 +47,7 @@ enum ChunkSender {
     ) {
         do throws(ChunkStoreError) {
             let reader = try store.open(chunk)
+            if refuseOtherSlot(call, request, reader) { return }
             guard let blocks = blocks(of: request, in: reader) else {
                 throw .invalid(chunk, "the chunk has \(reader.blockCount) blocks")
             }
@@ -53,6 +55,19 @@ enum ChunkSender {
         } catch {
             fail(call, error, isBegun: false)
         }
+    }
+
+    /// - Returns: Whether the request names a slot that is not the one here, and was answered.
+    static func refuseOtherSlot(
+        _ call: ServerCall, _ request: ProtoReadChunkRequest, _ reader: ChunkReader
+    ) -> Bool {
+        guard request.hasSlot, let fragment = reader.fragment, fragment.slot != request.slot else {
+            return false
+        }
+        call.startReply(
+            ProtoReadChunkReply.with { ($0.status, $0.fragment) = (.otherSlot, fragment.message) })
+        call.finish()
+        return true
     }
 
     static func fail(_ call: ServerCall, _ error: ChunkStoreError, isBegun: Bool) {
@@ -85,6 +100,7 @@ enum ChunkSender {
         .with {
             $0.status = .done
             $0.chunkBytes = UInt32(reader.bytes)
+            if let fragment = reader.fragment { $0.fragment = fragment.message }
             if isWhole { $0.owner = .init(reader.owner) }
         }
     }

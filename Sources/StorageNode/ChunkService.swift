@@ -46,7 +46,7 @@ package struct ChunkService: WireService {
     private var copyStatus: ProtoCopyStatus {
         let (usage, figures) = (store.usage, puller.budget.figures)
         let me = puller.pool.identity.node
-        let assigned = gate.map.partitions.count { $0.nodes.contains(me) }
+        let assigned = gate.map.allPlaces.count { $0.nodes.contains(me) }
         return .with {
             $0.storedChunks = UInt64(usage.chunkCount)
             $0.storedBytes = UInt64(usage.usedBytes)

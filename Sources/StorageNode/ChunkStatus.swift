@@ -11,6 +11,7 @@ struct ChunkStatus {
         case .notFound: (status, detail) = (.notFound, "")
         case .deleted: (status, detail) = (.deleted, "")
         case .corrupt(let chunk): (status, detail) = (.corrupt, "\(chunk) is corrupt on this node")
+        case .otherSlot: (status, detail) = (.otherSlot, "")
         case .full: (status, detail) = (.full, "no free space")
         case .invalid(_, let text): (status, detail) = (.invalid, text)
         // The caller goes elsewhere, as for a node that is about to leave.

@@ -23,6 +23,7 @@ struct CopySender: Sendable {
         var isBegun = false
         do {
             let reader = try await store.openForRepair(chunk)
+            if ChunkSender.refuseOtherSlot(call, request, reader) { return }
             guard let blocks = ChunkSender.blocks(of: request, in: reader) else {
                 throw ChunkStoreError.invalid(chunk, "the chunk has \(reader.blockCount) blocks")
             }

@@ -13,7 +13,7 @@ package final class WriteGate: Sendable {
         case admitted
         /// Moving, or not this node's, by a map as new as the writer's or newer; or this node may
         /// have been given up, and what it holds by its map be others'; or the writer's map is
-        /// from before the replication factor was raised.
+        /// from before the replication factor was raised, or an erasure-coded partition changed.
         case refused
         /// The writer knows a newer map: wait for it, then ask again.
         case behind
@@ -41,7 +41,7 @@ package final class WriteGate: Sendable {
         }
     }
 
-    private let me: NodeID
+    let me: NodeID
     private let clocks: any Clocks
     private let state: Mutex<State>
 
@@ -69,17 +69,26 @@ package final class WriteGate: Sendable {
     /// A newer map has come.
     package func take(_ map: ClusterState) { state.withLock { $0.map = map } }
 
-    package func begin(_ partition: PartitionID, writerEpoch: Epoch) -> Admission {
+    /// - Parameter slot: Of a fragment: it must be this node's.
+    package func begin(
+        _ partition: PartitionID, slot: Int? = nil, writerEpoch: Epoch
+    ) -> Admission {
         let now = clocks.monotonic
         return state.withLock { state in
             if state.isStopping { return .stopping }
             if state.mayBeGivenUp(now), !Mutation.isOn(.givenUpTakesWrites) { return .refused }
             let place = state.map[partition]
             let isAtRest = place.next.isEmpty || Mutation.isOn(.writeDuringMove)
-            guard isAtRest && place.nodes.contains(me) || Mutation.isOn(.skipEpochCheck) else {
+            let isMine = place.nodes.contains(me) && (slot == nil || slot == place.slot(of: me))
+            guard isAtRest && isMine || Mutation.isOn(.skipEpochCheck) else {
                 return writerEpoch > state.map.epoch ? .behind : .refused
             }
-            guard writerEpoch >= state.map.oldestWriterEpoch(of: partition) else { return .refused }
+            // Another slot may have moved: the writer would count a fragment on the former node,
+            // and queue no repair for the new one.
+            let oldest =
+                place.profile == nil
+                ? state.map.oldestWriterEpoch(of: partition) : state.map.epoch(of: partition)
+            guard writerEpoch >= oldest else { return .refused }
             state.underWay[partition, default: 0] += 1
             return .admitted
         }
