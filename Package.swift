@@ -322,8 +322,8 @@ let package = Package(
         tests(
             "StorageNode",
             [
-                "StorageNode", "ChunkStore", "ClusterView", "Core", "Messages", "Wire", nioPosix,
-                logging,
+                "StorageNode", "ChunkStore", "ClusterView", "Core", "Messages", "Wire",
+                "ErasureCoding", "Placement", nioPosix, logging,
             ]),
         tests("Simulation", ["Simulation", "Core", "Messages", "Wire", grdb, nioCore]),
         tests("NodeConfiguration", ["NodeConfiguration", "Backup", "Core", "Wire", logging]),

@@ -4,6 +4,7 @@ import Core
 import Logging
 import Messages
 import NIOCore
+import Placement
 import Synchronization
 import Wire
 
@@ -55,7 +56,7 @@ package final class CatchUp: Sendable {
     }
 
     private func fetchMissingCopies() async throws {
-        var partitions = Array(PartitionID.all)
+        var partitions = node.map.allPartitions
         var (copied, skipped) = (0, 0)
         var backoff = StorageNodeLimits.comparisonRetryMin
         while true {
@@ -68,7 +69,7 @@ package final class CatchUp: Sendable {
                 skipped += outcome.skippedCount
                 node.recovered.add(outcome.copiedCount)
                 // A store that was opened again may have lost chunks of any partition.
-                partitions = node.openStore === store ? outcome.incomplete : Array(PartitionID.all)
+                partitions = node.openStore === store ? outcome.incomplete : node.map.allPartitions
                 if partitions.isEmpty { break }
                 if let peer = outcome.unresponsive.min().flatMap({ node.map.nodes[$0] }) {
                     report("cannot compare copies with \(peer.label): it does not respond")

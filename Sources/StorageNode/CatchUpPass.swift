@@ -1,4 +1,3 @@
-import ChunkStore
 import ClusterView
 import Core
 import Messages
@@ -55,30 +54,25 @@ struct CatchUpPass: Sendable {
             else { return Outcome(incomplete: [partition], unresponsive: [node]) }
             for chunk in chunks { sources[chunk, default: []].append(node) }
         }
-        guard let missing = await absent(of: sources.keys.sorted()) else {
+        guard let missing = await puller.missing(among: sources.keys.sorted()).map(Set.init) else {
             return Outcome(incomplete: [partition])
         }
         let results = await puller.repair(sources.filter { missing.contains($0.key) }).values
-        let copied = results.count { $0 == .settled || $0 == .present }
-        let isFull = results.contains { if case .refused(.full, _) = $0 { true } else { false } }
-        guard isFull || copied + results.count(where: { $0 == .failed }) == missing.count else {
+        let awaited = puller.gate.map.catchUpSources(of: partition, for: me) + [me]
+        var (copied, partial, unreadable, isFull) = (0, 0, 0, false)
+        for result in results {
+            switch result {
+            case .settled, .present: copied += 1
+            case .partial: partial += 1
+            case .failed: unreadable += 1
+            case .unreachable(let node):
+                if partition.profile != nil, !awaited.contains(node) { unreadable += 1 }
+            case .refused(let status, _): isFull = isFull || status == .full
+            }
+        }
+        guard isFull || copied + partial + unreadable == missing.count else {
             return Outcome(incomplete: [partition], copiedCount: copied)
         }
-        return Outcome(copiedCount: copied, skippedCount: missing.count - copied)
-    }
-
-    /// - Returns: `nil` if the store is overloaded, closed or has failed.
-    private func absent(of chunks: [ChunkID]) async -> Set<ChunkID>? {
-        let store = puller.store
-        var missing: Set<ChunkID> = []
-        for start in stride(from: 0, to: chunks.count, by: StorageNodeLimits.chunksPerProbe) {
-            let batch = Array(chunks[start...].prefix(StorageNodeLimits.chunksPerProbe))
-            let lookup = await store.onRepairThread { () throws(ChunkStoreError) in
-                try store.presence(of: batch)
-            }
-            guard case .success(let presence) = lookup else { return nil }
-            missing.formUnion(zip(batch, presence).filter { $1 == .absent }.map(\.0))
-        }
-        return missing
+        return Outcome(copiedCount: copied, skippedCount: missing.count - copied - partial)
     }
 }

@@ -42,10 +42,19 @@ package struct ChunkPuller: Sendable {
         case present
         /// Every source was asked, and none has a good copy.
         case failed
+        /// Too few fragments, and no sign of a loss: its write was aborted or is in flight, or the
+        /// node that this one replaces lacks it too.
+        case partial
         /// None gave it, and this one could not be asked: it may have a good copy.
         case unreachable(NodeID)
         /// This node can't take it.
         case refused(ProtoChunkStatus, String)
+
+        /// Of a write that failed here.
+        init(_ error: ChunkStoreError) {
+            let status = ChunkStatus(error)
+            self = status.status == .deleted ? .settled : .refused(status.status, status.detail)
+        }
     }
 
     // MARK: Single chunks
@@ -70,7 +79,7 @@ package struct ChunkPuller: Sendable {
             switch outcomes[chunk] {
             case .settled: break
             case .present: reply.present += 1
-            case .failed, .unreachable, nil: reply.failed.append(chunk.data)
+            case .failed, .partial, .unreachable, nil: reply.failed.append(chunk.data)
             case .refused(let status, let detail):
                 reply.status = status
                 reply.detail = detail
@@ -89,13 +98,33 @@ package struct ChunkPuller: Sendable {
         }
     }
 
+    /// The chunks that are absent here, or of which another slot than this node's is here.
+    ///
+    /// - Returns: `nil` if the store is overloaded, closed or has failed.
+    func missing(among chunks: [ChunkID]) async -> [ChunkID]? {
+        let map = gate.map
+        var missing: [ChunkID] = []
+        for start in stride(from: 0, to: chunks.count, by: StorageNodeLimits.chunksPerProbe) {
+            let batch = Array(chunks[start...].prefix(StorageNodeLimits.chunksPerProbe))
+            let lookup = await store.onRepairThread { () throws(ChunkStoreError) in
+                try store.lookUp(batch)
+            }
+            guard case .success(let found) = lookup else { return nil }
+            for (chunk, (presence, slot)) in zip(batch, found) {
+                let isMisplaced = slot != nil && slot != map.place(of: chunk).slot(of: gate.me)
+                if presence == .absent || isMisplaced { missing.append(chunk) }
+            }
+        }
+        return missing
+    }
+
     private static func fewestSourcesFirst(_ holders: [ChunkID: [NodeID]]) -> [ChunkID] {
         holders.map { (Redundancy(of: $0, available: $1.count).lossesTolerated, $0) }
             .sorted { $0 < $1 }.map(\.1)
     }
 
-    /// A chunk is a last copy if at most one of its sources is up. With a replication factor of 1
-    /// that is the normal state, and no reason to hurry.
+    /// A chunk is a last copy if no more of its sources are up than a read needs. With a
+    /// replication factor of 1 that is the normal state, and no reason to hurry.
     static func kind(
         of chunk: ChunkID, from sources: some Collection<NodeID>, _ map: ClusterState
     ) -> RepairPacer.Class {
@@ -132,8 +161,12 @@ package struct ChunkPuller: Sendable {
     /// - Parameter isKnownGood: Takes a copy that is here by its header.
     private func pull(
         _ chunk: ChunkID, from sources: [NodeID], _ kind: RepairPacer.Class,
-        isKnownGood: Bool = false
+        isKnownGood: Bool = false, isMove: Bool = false
     ) async -> Outcome {
+        if chunk.profile != nil {
+            var pull = FragmentPull(chunk, from: sources, kind, isMove: isMove, puller: self)
+            return await pull?.run(isKnownGood: isKnownGood) ?? FragmentPull.staleMap
+        }
         await slots.take(kind)
         defer { if !(Mutation.isOn(.cancelledKeepsSlot) && Task.isCancelled) { slots.give(kind) } }
         // Nobody waits for the outcome any more.
@@ -159,7 +192,7 @@ package struct ChunkPuller: Sendable {
             switch await transfer.run(from: source) {
             case .settled, .present: return .settled
             case .failed where Mutation.isOn(.firstBadSourceEnds): return .failed
-            case .failed: continue
+            case .failed, .partial: continue
             case .unreachable(let node): unasked = node
             case .refused(let status, let detail): return .refused(status, detail)
             }
@@ -167,18 +200,19 @@ package struct ChunkPuller: Sendable {
         return unasked.map { .unreachable($0) } ?? .failed
     }
 
-    private enum Local {
-        case good, bad, absent, deleted, cancelled
+    enum Local {
+        case good(slot: Int?)
+        case bad, absent, deleted, cancelled
         case refused(ProtoChunkStatus, String)
     }
 
-    private func local(
+    func local(
         _ chunk: ChunkID, _ kind: RepairPacer.Class, verifying: Bool
     ) async -> Local {
         do {
             let reader = try await store.openForRepair(chunk)
             if verifying { try await verify(reader, kind) }
-            return .good
+            return .good(slot: reader.fragment?.slot)
         } catch let error as ChunkStoreError {
             switch error {
             case .notFound: return .absent
@@ -251,7 +285,7 @@ package struct ChunkPuller: Sendable {
         reply.chunksCopied = UInt64(outcomes.count { $0.value == .settled })
         for (chunk, outcome) in outcomes {
             switch outcome {
-            case .settled, .present: break
+            case .settled, .present, .partial: break
             case .failed:
                 reply.failedCount += 1
                 if reply.failed.count < StorageNodeLimits.failedNamesMax {
@@ -288,7 +322,7 @@ package struct ChunkPuller: Sendable {
     private func pullForMove(_ chunk: ChunkID, from sources: [NodeID]) async -> Outcome {
         let isKnownGood = readBack.contains(chunk)
         let kind = Self.kind(of: chunk, from: sources, gate.map)
-        var outcome = await pull(chunk, from: sources, kind, isKnownGood: isKnownGood)
+        var outcome = await pull(chunk, from: sources, kind, isKnownGood: isKnownGood, isMove: true)
         if outcome == .present { outcome = .settled }
         if outcome != .settled {
             readBack.remove(chunk)

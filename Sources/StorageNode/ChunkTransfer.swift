@@ -25,7 +25,7 @@ struct ChunkTransfer: Sendable {
         }
         let stream = pool.read(
             .chunkRead, to: source, request, deadline: pool.now + CopyLimits.throttledDeadline)
-        var timer = cancelIfStalled(stream, throttledMilliseconds: 0)
+        var timer = Self.cancelIfStalled(stream, throttledMilliseconds: 0)
         defer { timer.cancel() }
         do {
             let head = try await stream.reply(as: ProtoReadChunkReply.self)
@@ -49,7 +49,7 @@ struct ChunkTransfer: Sendable {
             let throttled = max(head.throttleMs, budget.milliseconds(until: 1, of: reservation))
             if throttled > 0 {
                 timer.cancel()
-                timer = cancelIfStalled(stream, throttledMilliseconds: throttled)
+                timer = Self.cancelIfStalled(stream, throttledMilliseconds: throttled)
             }
             if head.chunkBytes <= ChunkStoreLimits.smallBytesMax {
                 try await writeSmall(head, stream, reservation)
@@ -60,9 +60,7 @@ struct ChunkTransfer: Sendable {
             return .settled
         } catch let error as ChunkStoreError {
             stream.cancel()
-            if case .deleted = error { return .settled }
-            let status = ChunkStatus(error)
-            return .refused(status.status, status.detail)
+            return Outcome(error)
         } catch {
             stream.cancel()
             logger.debug(
@@ -73,7 +71,7 @@ struct ChunkTransfer: Sendable {
     }
 
     /// The timeout of a transfer does not count the time that either node's budget delays it.
-    private func cancelIfStalled(
+    static func cancelIfStalled(
         _ stream: ClientStream, throttledMilliseconds: UInt64
     ) -> Scheduled<Void> {
         let throttled = TimeAmount.milliseconds(Int64(UInt32(clamping: throttledMilliseconds)))
@@ -83,7 +81,7 @@ struct ChunkTransfer: Sendable {
     }
 
     /// Whether asking again would end the same way: the copy there is bad in its middle.
-    private static func isOfTheCopy(_ error: any Error) -> Bool {
+    static func isOfTheCopy(_ error: any Error) -> Bool {
         if case WireError.remote(let failure) = error { return failure.code == .internalError }
         return Mutation.isOn(.brokenLinkIsBadCopy)
     }
@@ -126,11 +124,7 @@ struct ChunkTransfer: Sendable {
                 received += bytes.readableBytes
                 try await budget.wait(
                     until: Double(received) / Double(head.chunkBytes), of: reservation)
-                try await store.onWriteThread(for: chunk) { () throws(ChunkStoreError) in
-                    try bytes.withUnsafeReadableBytes { raw in
-                        Result { () throws(ChunkStoreError) in try write.append(raw) }
-                    }.get()
-                }.get()
+                try await store.append(bytes, to: write)
                 budget.noteReceived(bytes: bytes.readableBytes)
             }
             _ = try await write.commit()
@@ -150,9 +144,18 @@ extension ChunkStore {
 
     /// Begins to write a copy that another node gives.
     func beginCopy(
-        _ chunk: ChunkID, bytes: Int, owner: [UInt8], replacing: Bool
+        _ chunk: ChunkID, bytes: Int, owner: [UInt8], fragment: FragmentInfo? = nil, replacing: Bool
     ) throws(ChunkStoreError) -> ChunkWrite? {
         try checkSpaceForCopy(replacing: replacing)
-        return try beginWrite(chunk, bytes: bytes, owner: owner, replacing: replacing)
+        return try beginWrite(
+            chunk, bytes: bytes, owner: owner, fragment: fragment, replacing: replacing)
+    }
+
+    func append(_ bytes: ByteBuffer, to write: ChunkWrite) async throws(ChunkStoreError) {
+        try await onWriteThread(for: write.chunk) { () throws(ChunkStoreError) in
+            try bytes.withUnsafeReadableBytes { raw in
+                Result { () throws(ChunkStoreError) in try write.append(raw) }
+            }.get()
+        }.get()
     }
 }

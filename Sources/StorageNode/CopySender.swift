@@ -43,7 +43,7 @@ struct CopySender: Sendable {
                 let piece = first..<min(first + size, blocks.upperBound)
                 let sent = reader.byteRange(of: blocks.lowerBound..<piece.upperBound).count
                 try await budget.wait(until: Double(sent) / Double(total), of: reservation)
-                let bytes = try await read(piece, reader)
+                let bytes = try await store.readForRepair(piece, reader)
                 if !isBegun { call.startReply(head) }
                 isBegun = true
                 budget.count { $0.sentBytes += UInt64(bytes.readableBytes) }
@@ -60,11 +60,13 @@ struct CopySender: Sendable {
             call.fail(WireFailure(.unavailable, "\(error)"))
         }
     }
+}
 
-    private func read(
+extension ChunkStore {
+    func readForRepair(
         _ piece: Range<Int>, _ reader: ChunkReader
     ) async throws(ChunkStoreError) -> ByteBuffer {
-        try await store.onRepairThread { () throws(ChunkStoreError) in
+        try await onRepairThread { () throws(ChunkStoreError) in
             var bytes = ByteBufferAllocator().buffer(capacity: reader.byteRange(of: piece).count)
             try ChunkSender.fill(&bytes, piece, reader) { raw in
                 Result { () throws(ChunkStoreError) in try reader.read(piece, into: raw) }
@@ -72,9 +74,7 @@ struct CopySender: Sendable {
             return bytes
         }.get()
     }
-}
 
-extension ChunkStore {
     func openForRepair(_ chunk: ChunkID) async throws(ChunkStoreError) -> ChunkReader {
         try await onRepairThread { () throws(ChunkStoreError) in try self.open(chunk) }.get()
     }

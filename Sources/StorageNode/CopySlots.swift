@@ -7,13 +7,15 @@ package final class CopySlots: Sendable {
     private struct Pool {
         let count: Int
         var taken = 0
-        var waiters: [CheckedContinuation<Void, Never>] = []
+        var waiters: [(count: Int, continuation: CheckedContinuation<Void, Never>)] = []
     }
 
     private let other: Mutex<Pool>
     private let lastCopy: Mutex<Pool>
 
-    /// - Parameter divisor: Lowers the limits, for a process with many disks.
+    /// - Parameter divisor: Lowers the limits, for a process with many disks.    /// Here because all pullers of a node share it, like the slots.
+    let handOvers = HandOvers()
+
     package init(divisor: Int = 1) {
         other = Mutex(Pool(count: max(1, CopyLimits.copiesAtOnce / divisor)))
         lastCopy = Mutex(Pool(count: max(1, CopyLimits.lastCopySlots / divisor)))
@@ -27,28 +29,35 @@ package final class CopySlots: Sendable {
         kind == .lastCopy ? lastCopy.withLock { body(&$0) } : other.withLock { body(&$0) }
     }
 
-    func take(_ kind: RepairPacer.Class = .other) async {
+    /// - Parameter count: One for each source that is read at once, and at most the whole pool.
+    ///   They are taken together: transfers that each held some could wait for each other.
+    func take(_ kind: RepairPacer.Class = .other, count: Int = 1) async {
         await withCheckedContinuation { continuation in
             let isFree = with(kind) { pool in
-                guard pool.taken < pool.count else {
-                    pool.waiters.append(continuation)
+                let count = min(count, pool.count)
+                guard pool.waiters.isEmpty, pool.taken + count <= pool.count else {
+                    pool.waiters.append((count, continuation))
                     return false
                 }
-                pool.taken += 1
+                pool.taken += count
                 return true
             }
             if isFree { continuation.resume() }
         }
     }
 
-    func give(_ kind: RepairPacer.Class = .other) {
-        let next = with(kind) { pool -> CheckedContinuation<Void, Never>? in
-            if pool.waiters.isEmpty || Mutation.isOn(.copyWakesNobody) {
-                pool.taken -= 1
-                return nil
+    func give(_ kind: RepairPacer.Class = .other, count: Int = 1) {
+        let admitted = with(kind) { pool in
+            pool.taken -= min(count, pool.count)
+            var admitted: [CheckedContinuation<Void, Never>] = []
+            while let next = pool.waiters.first, pool.taken + next.count <= pool.count,
+                !Mutation.isOn(.copyWakesNobody)
+            {
+                pool.taken += next.count
+                admitted.append(pool.waiters.removeFirst().continuation)
             }
-            return pool.waiters.removeFirst()
+            return admitted
         }
-        next?.resume()
+        for continuation in admitted { continuation.resume() }
     }
 }

@@ -12,7 +12,8 @@ struct CorruptChunks: Sendable {
     enum Outcome {
         /// A good copy is here now, or none is wanted any more.
         case replaced
-        /// Every other replica node has answered, and none has a good copy.
+        /// Every other replica node has answered, and none has a good copy, or fewer than K have
+        /// good fragments.
         case irreparable
         case postponed
     }
@@ -84,7 +85,7 @@ struct CorruptChunks: Sendable {
         let sources = place.nodes.prefix(askedMax).filter { $0 != me }
         switch await puller.repair([chunk: sources])[chunk] {
         case .settled, .present: return .replaced
-        case .failed: return .irreparable
+        case .failed, .partial: return .irreparable
         case .unreachable, .refused, nil: return .postponed
         }
     }

@@ -3,6 +3,7 @@ import ClusterView
 import Core
 import Logging
 import Messages
+import Placement
 
 /// Copies chunks here that another replica node of their partition has and this node lacks: at once
 /// when the store is damaged, soon after a start, and on a schedule.
@@ -93,7 +94,11 @@ struct MissingChunks: Sendable {
     /// Compares every partition, and retries those that could not be completed, until none is left
     /// or new damage calls for a new round. An ordinary round gives up after one interval.
     private func complete(_ round: Round) async throws {
-        var pending = Mutation.isOn(.emptyNotCompared) ? store.partitions : Array(PartitionID.all)
+        // The map says which pools there are.
+        while !isCurrent(), store.damage == round.damage {
+            try await sleep(StorageNodeLimits.comparisonRetryMin, round.damage)
+        }
+        var pending = Mutation.isOn(.emptyNotCompared) ? store.partitions : gate.map.allPartitions
         var backoff = StorageNodeLimits.comparisonRetryMin
         let backoffMax =
             round.damage == nil ? care.comparison / 8 : StorageNodeLimits.repairRetryMax
@@ -157,6 +162,7 @@ struct MissingChunks: Sendable {
         guard result.isComplete else { return result }
         var holders: [ChunkID: [NodeID]] = [:]
         for other in place.nodes where other != me {
+            if place.profile != nil, gate.map.isGone(other) { continue }
             guard !unresponsive.contains(other),
                 case .chunks(let chunks) = await puller.list(partition, on: other, epoch: 0)
             else {
@@ -181,26 +187,21 @@ struct MissingChunks: Sendable {
     /// - Returns: Whether all that can be fetched of them is here now.
     private func copyMissing(of chunks: [ChunkID], from holders: [ChunkID: [NodeID]]) async -> Bool
     {
-        let store = self.store
-        let looked = await store.onRepairThread { () throws(ChunkStoreError) in
-            try store.presence(of: chunks)
-        }
-        // The store has failed, which the node reports, or has too much to do.
-        guard case .success(let presence) = looked else { return false }
-        let missing = zip(chunks, presence).filter { $1 == .absent }.map(\.0)
+        guard let missing = await puller.missing(among: chunks) else { return false }
         guard let first = missing.first else { return true }
         let outcomes = await puller.repair(
             Dictionary(uniqueKeysWithValues: missing.map { ($0, holders[$0] ?? []) }))
+        let wanted = missing.count - outcomes.values.count { $0 == .partial }
         let copied = outcomes.values.count { $0 == .settled || $0 == .present }
         // A node whose copy turns out to be corrupt reports that itself.
-        let isDone = copied + outcomes.values.count { $0 == .failed } == missing.count
+        let isDone = copied + outcomes.values.count { $0 == .failed } == wanted
         found.add(copied)
         logger.log(
-            level: copied == missing.count ? .debug : .warning,
-            copied == missing.count
+            level: copied == wanted ? .debug : .warning,
+            copied == wanted
                 ? "repaired copies that were missing on this node"
                 : "copies missing on this node could not be repaired yet",
-            metadata: ["count": "\(missing.count)", "copied": "\(copied)", "first": "\(first)"])
+            metadata: ["count": "\(wanted)", "copied": "\(copied)", "first": "\(first)"])
         return isDone
     }
 }

@@ -7,6 +7,8 @@ package final class RepairBudget: Sendable {
     package struct Figures: Sendable, Equatable {
         package var receivedBytes: UInt64 = 0
         package var receivedChunks: UInt64 = 0
+        /// Those of them that were computed from other fragments.
+        package var reconstructedFragments: UInt64 = 0
         package var sentBytes: UInt64 = 0
         /// Chunks that a partition's move left behind, because no source had a readable copy.
         package var uncopiedChunks: UInt64 = 0

@@ -4,11 +4,13 @@ import Core
 import Logging
 import Messages
 import NIOCore
+import Placement
 import Wire
 
 /// Drops what is left here of partitions that have moved away: last, and only what every present
 /// holder has read back whole. A node that comes back after a long time may hold the only copy of
-/// a chunk: then the holders fetch it from here first.
+/// a chunk: then the holders fetch it from here first. A fragment needs only the node that has
+/// its slot.
 struct StrayChunks: Sendable {
     let me: NodeID
     let store: ChunkStore
@@ -28,13 +30,8 @@ struct StrayChunks: Sendable {
             let map = gate.map
             guard map.revision > 0 else { continue }
             let now = clocks.monotonic.milliseconds
-            for partition in PartitionID.all {
-                if isAway(partition, in: map) {
-                    awaySince[partition] = awaySince[partition] ?? now
-                } else {
-                    awaySince[partition] = nil
-                }
-            }
+            let away = map.allPartitions.filter { isAway($0, in: map) }
+            awaySince = Dictionary(uniqueKeysWithValues: away.map { ($0, awaySince[$0] ?? now) })
             guard awaySince.values.contains(where: { now - $0 >= graceMilliseconds }) else {
                 continue
             }
@@ -93,7 +90,8 @@ struct StrayChunks: Sendable {
         var after: ChunkID?
         var isClear = true
         repeat {
-            guard silent.isDisjoint(with: gate.map[partition].nodes) else { return false }
+            guard partition.profile != nil || silent.isDisjoint(with: gate.map[partition].nodes)
+            else { return false }
             let last = after
             let listed = await store.onRepairThread { () throws(ChunkStoreError) in
                 try store.list(partition, after: last, limit: limit)
@@ -116,6 +114,11 @@ struct StrayChunks: Sendable {
         // chunk is listed there is no proof that it can be read.
         let map = gate.map
         guard isAway(partition, in: map) else { return false }
+        if partition.profile != nil {
+            let confirmed = await offerFragments(chunks, to: map[partition].nodes, &silent)
+            guard !confirmed.isEmpty else { return false }
+            return await remove(confirmed, of: partition, map) && confirmed.count == chunks.count
+        }
         for holder in map[partition].nodes where holder != me {
             // From here, or from each other: a copy here may be bad as well.
             let others = map[partition].nodes.filter { $0 != me && $0 != holder }
@@ -128,6 +131,34 @@ struct StrayChunks: Sendable {
                 return false
             }
         }
+        return await remove(chunks, of: partition, map)
+    }
+
+    /// - Parameter owners: By slot.
+    /// - Returns: The chunks whose fragment here was read back or deleted on its slot's owner.
+    private func offerFragments(
+        _ chunks: [ChunkID], to owners: [NodeID], _ silent: inout Set<NodeID>
+    ) async -> [ChunkID] {
+        let lookup = await store.onRepairThread { () throws(ChunkStoreError) in
+            try store.lookUp(chunks)
+        }
+        guard case .success(let found) = lookup else { return [] }
+        var confirmed: [ChunkID] = []
+        for (slot, owner) in owners.enumerated() where !silent.contains(owner) {
+            let offered = zip(chunks, found).filter { $1.slot == slot }.map(\.0)
+            if offered.isEmpty { continue }
+            let held = await FragmentPeers(pool: pool)
+                .readBack(offered, on: owner, sources: [me] + owners)
+            if held == nil { silent.insert(owner) }
+            confirmed += offered.filter { held?[$0] == .slot(slot) || held?[$0] == .tombstone }
+        }
+        return confirmed
+    }
+
+    /// - Parameter map: By which the chunks were offered.
+    private func remove(
+        _ chunks: [ChunkID], of partition: PartitionID, _ map: ClusterState
+    ) async -> Bool {
         // The map must still say so: nothing is dropped by an older one, nor while a move back to
         // this node looks at what it has.
         let mayDrop = gate.beginDrop(partition) {

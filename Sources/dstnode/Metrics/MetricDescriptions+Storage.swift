@@ -6,7 +6,8 @@ extension MetricDescriptions {
             .gauge("dst_capacity_bytes", help: "Space that the node may use."),
             .gauge("dst_used_bytes", help: "Space in use."),
             .gauge("dst_free_bytes", help: "Space left for new chunks."),
-            .gauge("dst_chunks_stored", help: "Copies of chunks on this node."),
+            .gauge("dst_chunks_stored", help: "Copies and fragments of chunks on this node."),
+            .gauge("dst_fragments_stored", help: "Fragments of erasure-coded chunks on this node."),
             .gauge("dst_chunks_segments", help: "Segment files."),
             .counter("dst_chunks_written_total", help: "Copies written."),
             .counter("dst_chunks_deleted_total", help: "Copies deleted."),
@@ -66,6 +67,9 @@ extension MetricDescriptions {
             .counter(
                 "dst_repair_received_chunks_total",
                 help: "Chunks copied to this node by repairs and moves."),
+            .counter(
+                "dst_repair_reconstructed_fragments_total",
+                help: "Fragments that this node computed from other fragments."),
             .counter(
                 "dst_repair_sent_bytes_total",
                 help: "Bytes copied from this node by repairs and moves."),

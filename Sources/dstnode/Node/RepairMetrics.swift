@@ -10,6 +10,9 @@ enum RepairMetrics {
         return [
             Sample("repair.received.bytes", [], figures.receivedBytes, isCounter: true),
             Sample("repair.received.chunks", [], figures.receivedChunks, isCounter: true),
+            Sample(
+                "repair.reconstructed.fragments", [], figures.reconstructedFragments,
+                isCounter: true),
             Sample("repair.sent.bytes", [], figures.sentBytes, isCounter: true),
             Sample("repair.uncopied.chunks", [], figures.uncopiedChunks, isCounter: true),
             Sample(

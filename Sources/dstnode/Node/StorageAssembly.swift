@@ -94,6 +94,7 @@ enum StorageAssembly {
             MetricRegistry.Sample("used.bytes", [], usage.usedBytes),
             MetricRegistry.Sample("free.bytes", [], usage.freeBytes),
             MetricRegistry.Sample("chunks.stored", [], usage.chunkCount),
+            MetricRegistry.Sample("fragments.stored", [], usage.fragmentCount),
             MetricRegistry.Sample("chunks.segments", [], usage.segmentCount),
             count("written", counters.chunksWritten),
             count("written.bytes", counters.bytesWritten),

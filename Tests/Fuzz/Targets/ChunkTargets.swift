@@ -238,7 +238,13 @@ private enum ChunkImage {
         TombstoneRecord(
             kind: .dropped, chunk: ChunkID(high: 1, low: 1), milliseconds: 5, place: place
         ).append(to: &writer)
-        return [[0] + extent.encoded(), [1] + segment.encoded(), [2] + writer.bytes]
+        var fragment = extent
+        fragment.chunk = ChunkID(high: 1 << 48, low: 1)
+        fragment.fragment = FragmentInfo(slot: 1, chunkBytes: Limits.sealedBlockBytes + 100)
+        return [
+            [0] + extent.encoded(), [0] + fragment.encoded(), [1] + segment.encoded(),
+            [2] + writer.bytes,
+        ]
     }
 
     static func stores() -> [[UInt8]] {

@@ -1,0 +1,196 @@
+import ChunkStore
+import ClusterView
+import Core
+import Logging
+import Messages
+import Placement
+
+/// Brings this node's fragment of one chunk here. The shell around ``FragmentSurvey``.
+///
+/// It holds no copy slot while it waits for a pull on another node, which may call back.
+struct FragmentPull: Sendable {
+    typealias Outcome = ChunkPuller.Outcome
+
+    private let puller: ChunkPuller
+    private let chunk: ChunkID
+    /// The caller's. For a move: the nodes that list the chunk.
+    private let sources: [NodeID]
+    private let kind: RepairPacer.Class
+    private let isMove: Bool
+    private var survey: FragmentSurvey
+    /// What transfers have shown, which outranks a probe.
+    private var failures: [NodeID: FragmentSurvey.Holding] = [:]
+
+    static let staleMap = Outcome.refused(
+        .staleEpoch, "this node's cluster map does not assign the fragment to it")
+
+    /// - Returns: `nil` if the map has no slot for this node.
+    init?(
+        _ chunk: ChunkID, from sources: [NodeID], _ kind: RepairPacer.Class, isMove: Bool,
+        puller: ChunkPuller
+    ) {
+        let place = puller.gate.map.place(of: chunk)
+        guard let survey = FragmentSurvey(me: puller.gate.me, place: place) else { return nil }
+        (self.puller, self.chunk, self.sources) = (puller, chunk, sources)
+        (self.kind, self.isMove, self.survey) = (kind, isMove, survey)
+    }
+
+    private var me: NodeID { survey.me }
+    private var peers: FragmentPeers { FragmentPeers(pool: puller.pool) }
+    private var candidates: [NodeID] {
+        Set(sources + survey.place.nodes + survey.place.next).sorted()
+    }
+
+    /// - Parameter isKnownGood: Takes a fragment that is here by its header.
+    mutating func run(isKnownGood: Bool) async -> Outcome {
+        if puller.slots.handOvers.contains(chunk) { return .unreachable(me) }
+        await puller.slots.take(kind)
+        let local =
+            Task.isCancelled ? .cancelled : await puller.local(chunk, kind, verifying: !isKnownGood)
+        puller.slots.give(kind)
+        let outcome: Outcome
+        switch local {
+        case .deleted: return .settled
+        case .cancelled: return .failed
+        case .refused(let status, let detail): return .refused(status, detail)
+        case .absent: outcome = await fetch(replacing: false)
+        case .bad: outcome = await fetch(replacing: true)
+        case .good(let held?) where held != survey.slot && !Mutation.isOn(.anySlotConfirms):
+            outcome = await exchange(held)
+        case .good:
+            if isMove { await probe(includingDown: false) }
+            outcome = .present
+        }
+        guard isMove, outcome == .settled || outcome == .present else { return outcome }
+        return await realignOwners() ?? outcome
+    }
+
+    /// - Parameter includingDown: Also the caller's sources that the map reports as down.
+    private mutating func probe(includingDown: Bool) async {
+        let (map, peers, chunk) = (puller.gate.map, peers, chunk)
+        let nodes = candidates.filter { $0 != me }
+        let asked = nodes.filter {
+            failures[$0] == nil && (!map.isDown($0) || includingDown && sources.contains($0))
+        }
+        let found = await withTaskGroup(of: (NodeID, FragmentSurvey.Holding?).self) { group in
+            for node in asked {
+                group.addTask { (node, await peers.probe([chunk], on: node)?.first) }
+            }
+            var found: [NodeID: FragmentSurvey.Holding] = [:]
+            for await (node, holding) in group { found[node] = holding }
+            return found
+        }
+        for node in nodes {
+            let holding = failures[node] ?? found[node] ?? (map.isGone(node) ? .lost : .unreachable)
+            // A fragment that is known to be corrupt is listed, but probes as absent.
+            let isCorrupt = holding == .absent && isMove && sources.contains(node)
+            survey.holdings[node] = isCorrupt ? .corrupt : holding
+        }
+    }
+
+    /// Each failed transfer rules out one source, so there are no more than there are nodes.
+    private mutating func fetch(replacing: Bool) async -> Outcome {
+        // The first survey may be old by the time that its sources have failed.
+        for includingDown in [false, true] {
+            await probe(includingDown: includingDown)
+            while let chosen = survey.sources(seed: chunk.low) {
+                if let outcome = await transfer(survey.slot, from: chosen, replacing: replacing) {
+                    return outcome
+                }
+            }
+        }
+        if Task.isCancelled { return .failed }
+        let holdsGood = survey.holdings[me]?.slot != nil
+        if let departing = survey.departing,
+            let outcome = await transfer(departing.slot, from: [departing], replacing: replacing)
+        {
+            return outcome
+        }
+        let outcome = survey.shortage
+        guard outcome == .settled, replacing, !holdsGood else { return outcome }
+        // The chunk was deleted, and the corrupt fragment here missed that.
+        do {
+            try await puller.store.delete([chunk])
+            return .settled
+        } catch {
+            return Outcome(error)
+        }
+    }
+
+    /// - Returns: `nil` if a source failed; the survey then no longer offers it.
+    private mutating func transfer(
+        _ slot: Int, from chosen: [FragmentSurvey.Source], replacing: Bool
+    ) async -> Outcome? {
+        await puller.slots.take(kind, count: chosen.count)
+        defer { puller.slots.give(kind, count: chosen.count) }
+        let transfer = FragmentTransfer(
+            puller: puller, chunk: chunk, profile: survey.profile, slot: slot, sources: chosen,
+            kind: kind, replacingIn: replacing ? survey.place : nil)
+        do {
+            try Task.checkCancellation()
+            try await transfer.run()
+            survey.holdings[me] = slot == survey.slot ? nil : .slot(slot)
+            return .settled
+        } catch let failure as FragmentInput.Failure {
+            puller.logger.debug(
+                "a source of a fragment failed",
+                metadata: [
+                    "chunk": "\(chunk)", "from": "\(failure.node)", "reason": "\(failure.holding)",
+                ])
+            failures[failure.node] = failure.holding
+            survey.holdings[failure.node] = failure.holding
+            return nil
+        } catch let error as ChunkStoreError {
+            return Outcome(error)
+        } catch {
+            return error is FragmentTransfer.MapChanged ? Self.staleMap : .failed
+        }
+    }
+
+    /// Replaces a good fragment of another slot, once the owner of that slot has read it back.
+    private mutating func exchange(_ held: Int) async -> Outcome {
+        guard puller.slots.handOvers.begin(chunk) else { return .unreachable(me) }
+        defer { puller.slots.handOvers.end(chunk) }
+        survey.holdings[me] = .slot(held)
+        let confirmed =
+            Mutation.isOn(.slotReplacedUnverified)
+            ? .slot(held) : await readBack(on: survey.owners[held])
+        if confirmed == .tombstone { return .settled }
+        if confirmed == .slot(held) { return await fetch(replacing: true) }
+        await probe(includingDown: false)
+        return survey.outcome(keeping: held, isDeclined: confirmed != nil)
+    }
+
+    /// Where fragments are not in their slots, filling this one may only have made a duplicate,
+    /// while the move takes another slot away. The nodes concerned then fetch theirs first.
+    ///
+    /// - Returns: `nil` if the move may be committed.
+    private func realignOwners() async -> Outcome? {
+        if let departing = survey.departing, survey.holdings[me] != .slot(departing.slot) {
+            let owner = survey.owners[departing.slot]
+            if survey.holdings[owner] != .lost, await readBack(on: owner) == nil {
+                return .unreachable(owner)
+            }
+        }
+        // No fragment depends on these; the census queues those that fail.
+        for node in survey.misplaced { _ = await readBack(on: node) }
+        return nil
+    }
+
+    private func readBack(on node: NodeID) async -> FragmentSurvey.Holding? {
+        if puller.gate.map.isDown(node) { return nil }
+        return await peers.readBack([chunk], on: node, sources: candidates)?[chunk]
+    }
+}
+
+extension ClusterState {
+    /// Lost or removed. Such a node stays in its slots until another replaces it.
+    func isGone(_ node: NodeID) -> Bool {
+        nodes[node]?.membership != .member && nodes[node]?.membership != .draining
+    }
+
+    /// A request to such a node could cost a timeout.
+    func isDown(_ node: NodeID) -> Bool {
+        liveness[node].map { $0.state != .up && $0.state != .suspect } ?? isGone(node)
+    }
+}
