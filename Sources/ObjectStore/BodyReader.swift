@@ -3,25 +3,6 @@ import Messages
 import NIOCore
 import Placement
 
-/// What reading chunks needs of the service.
-struct ChunkReading: Sendable {
-    let cluster: any ClusterDoor
-    let chunks: any ChunkDoor
-    let clocks: any Clocks
-    let random: Randomness
-    let avoided: AvoidedNodes
-    let keys: KeyRing
-    /// Parts of a completed upload from the one that holds this byte.
-    let parts:
-        @Sendable (_ upload: UploadID, _ offset: Int) async throws(ObjectStoreError) ->
-            [ProtoPart]
-    /// Told of a chunk without a good copy. Returns why that could not be recorded.
-    var recordDamage: (@Sendable (ProtoDamage, ChunkID) async -> String?)?
-    var encryption = BodyEncryption.standard
-    /// Blocks of chunks are returned whole and encrypted, verified only by their node's checksums.
-    var keepsCiphertext = false
-}
-
 /// Reads a body step by step: fetches one step ahead, opens every block, and goes on with another
 /// copy where one fails. Used by one task.
 final class BodyReader {
@@ -34,6 +15,8 @@ final class BodyReader {
     private var failed: (chunk: ChunkID, nodes: Set<NodeID>)?
     /// Where blocks were found that no holder gave: it is asked for the rest of them, too.
     private(set) var stray: StrayCopy?
+    /// Of the last erasure-coded chunk that was begun.
+    private var fragments: FragmentReader?
 
     /// A copy on a node that is no holder.
     struct StrayCopy: Equatable {
@@ -42,9 +25,16 @@ final class BodyReader {
     }
 
     /// The first fetch of a span, and where its bytes go.
-    private struct Transfer {
-        let fetch: PendingFetch
-        let decryptor: BlockDecryptor
+    private enum Transfer {
+        case copy(PendingFetch, BlockDecryptor)
+        case fragments(FragmentReader.Transfer)
+
+        func cancel() {
+            switch self {
+            case .copy(let fetch, _): fetch.cancel()
+            case .fragments(let transfer): transfer.fetches?.cancel()
+            }
+        }
     }
 
     init(_ reading: ChunkReading, _ cursor: ReadCursor, blocksMax: Int, stray: StrayCopy? = nil) {
@@ -54,7 +44,7 @@ final class BodyReader {
         self.blocksMax = blocksMax
     }
 
-    deinit { ahead?.transfer?.fetch.cancel() }
+    deinit { ahead?.transfer?.cancel() }
 
     /// - Returns: the next verified bytes; `nil` at the end.
     func next(fetchesAhead: Bool = true) async throws(ObjectStoreError) -> ByteBuffer? {
@@ -69,11 +59,13 @@ final class BodyReader {
             do throws(ObjectStoreError) {
                 if fetchesAhead { try await lookAhead() }
             } catch {
-                transfer?.fetch.cancel()
+                transfer?.cancel()
                 throw error
             }
-            let reply = await transfer?.fetch.take()
-            return try await read(span, transfer, reply)
+            var output = try await read(span, transfer)
+            if reading.keepsCiphertext { return output }
+            output.moveReaderIndex(forwardBy: span.skippedBytes)
+            return output.readSlice(length: span.takenBytes) ?? ByteBuffer()
         }
     }
 
@@ -110,12 +102,26 @@ final class BodyReader {
 
     /// - Returns: `nil` without a node or a key; reading the span then searches, or throws.
     private func start(_ step: ReadStep) -> Transfer? {
-        guard case .blocks(let span) = step, let node = candidates(span.chunk).first,
-            let decryptor = try? makeDecryptor(span)
+        guard case .blocks(let span) = step else { return nil }
+        if span.chunk.profile != nil { return try? .fragments(startFragments(span)) }
+        guard let node = candidates(span.chunk).first, let decryptor = try? makeDecryptor(span)
         else { return nil }
-        return Transfer(
-            fetch: fetch(span.chunk, span.blocks, from: node, into: decryptor), decryptor: decryptor
-        )
+        return .copy(fetch(span.chunk, span.blocks, from: node, into: decryptor), decryptor)
+    }
+
+    private func startFragments(
+        _ span: BlockSpan
+    ) throws(ObjectStoreError) -> FragmentReader.Transfer {
+        let key = try reading.keepsCiphertext ? nil : unwrap(span.key)
+        let reader =
+            if let fragments, fragments.search.chunk == span.chunk {
+                fragments
+            } else {
+                try FragmentReader(reading, span)
+            }
+        fragments = reader
+        return reader.start(
+            SpanAssembler(span, key: key, keepsCiphertext: reading.keepsCiphertext))
     }
 
     private func fetch(
@@ -147,13 +153,27 @@ final class BodyReader {
 
     // MARK: One span
 
+    /// - Returns: The span's whole blocks.
     private func read(
-        _ span: BlockSpan, _ transfer: Transfer?, _ firstReply: ChunkFetchReply?
+        _ span: BlockSpan, _ transfer: Transfer?
     ) async throws(ObjectStoreError) -> ByteBuffer {
-        let decryptor = if let transfer { transfer.decryptor } else { try makeDecryptor(span) }
+        switch transfer {
+        case .copy(let fetch, let decryptor): return try await readCopies(span, decryptor, fetch)
+        case .fragments(let transfer): return try await transfer.reader.finish(transfer)
+        case nil:
+            if span.chunk.profile == nil {
+                return try await readCopies(span, makeDecryptor(span), nil)
+            }
+            return try await read(span, .fragments(startFragments(span)))
+        }
+    }
+
+    private func readCopies(
+        _ span: BlockSpan, _ decryptor: BlockDecryptor, _ first: PendingFetch?
+    ) async throws(ObjectStoreError) -> ByteBuffer {
         var block = span.blocks.lowerBound
         var answer: (PendingFetch, ChunkFetchReply)?
-        if let transfer, let firstReply { answer = (transfer.fetch, firstReply) }
+        if let first, let reply = await first.take() { answer = (first, reply) }
         var search = CopySearch(span.chunk, random: reading.random)
         while true {
             if let (fetch, reply) = answer {
@@ -186,10 +206,7 @@ final class BodyReader {
                 reading.chunks.report(badCopyOf: span.chunk, on: node, goodSources: [stranger])
             }
         }
-        var output = decryptor.output
-        if reading.keepsCiphertext { return output }
-        output.moveReaderIndex(forwardBy: span.skippedBytes)
-        return output.readSlice(length: span.takenBytes) ?? ByteBuffer()
+        return decryptor.output
     }
 
     /// - Returns: `nil` after the pause between two rounds.
@@ -201,13 +218,7 @@ final class BodyReader {
         }
         switch search.next(in: reading.cluster.snapshot, now: reading.clocks.monotonic) {
         case .ask(let node): return node
-        case .giveUp(let error):
-            if case .damaged(let text) = error,
-                let reason = await reading.recordDamage?(search.damage, chunk)
-            {
-                throw .damaged("\(text); the damage could not be recorded: \(reason)")
-            }
-            throw error
+        case .giveUp(let error): throw await reading.recording(search.damage, of: chunk, error)
         case .askHoldersAgain:
             failed = nil
             try? await reading.clocks.sleep(for: .milliseconds(ObjectStoreLimits.readRoundPause))
@@ -221,7 +232,7 @@ final class BodyReader {
         switch failure {
         case .unreachable:
             if !Task.isCancelled { reading.avoided.note(node, now: reading.clocks.monotonic) }
-        case .deleted: break
+        case .deleted, .otherSlot: break
         case .notFound, .corrupt:
             let nodes = reading.cluster.snapshot.place(of: chunk).nodes
             // A node that the partition moves to, or has moved from, need not have the chunk.

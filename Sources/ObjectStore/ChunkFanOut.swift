@@ -66,19 +66,23 @@ final class ChunkFanOut: Sendable {
     }
 
     /// Opens the streams. Once, before ``send(_:end:)``.
-    func start(_ request: ChunkWriteRequest, door: any ChunkDoor) {
+    /// `request` gets the position of the node.
+    func start(door: any ChunkDoor, request: (Int) -> ChunkWriteRequest) {
         let nodes = state.withLock { $0.replicas.map(\.node) }
         for (index, node) in nodes.enumerated() {
-            let stream = door.write(request, to: node) { [self] reply in answered(index, reply) }
+            let stream = door.write(request(index), to: node) { [self] reply in
+                answered(index, reply)
+            }
             state.withLock { $0.replicas[index].stream = stream }
         }
     }
 
     /// Sends to all replicas that still take part, and waits until each has room for more.
     ///
+    /// - Parameter pieces: One list for each node, or one for all.
     /// - Returns: `.lost` as soon as that is known, else `nil`.
     /// - Throws: `CancellationError`.
-    func send(_ bytes: ByteBuffer, end: Bool) async throws -> Decision? {
+    func send(_ pieces: [[ByteBuffer]], end: Bool) async throws -> Decision? {
         let now = clocks.monotonic.milliseconds
         let live: [(Int, any ChunkWriteStream)] = state.withLock { state in
             if end, !Mutation.isOn(.stuckDiskWaitedFor) {
@@ -89,7 +93,13 @@ final class ChunkFanOut: Sendable {
                 replica.hasAnswered ? nil : replica.stream.map { (index, $0) }
             }
         }
-        for (index, stream) in live where !stream.enqueue(bytes, end: end) && !end {
+        for (index, stream) in live {
+            let own = pieces[pieces.count == 1 ? 0 : index]
+            var isWritable = true
+            for (number, piece) in own.enumerated() {
+                isWritable = stream.enqueue(piece, end: end && number == own.count - 1)
+            }
+            if isWritable || end { continue }
             state.withLock { $0.replicas[index].blockedSince = now }
             stream.onWritable { [self] in writable(index) }
         }

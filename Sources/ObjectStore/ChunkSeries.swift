@@ -28,7 +28,8 @@ struct ChunkSeries {
         owner.bodyBytes = bodyBytes
         let upload = try ChunkUpload(
             writing, sealedBytes: Limits.sealedBytes(ofPlain: plainBytes),
-            owner: owner.sealed(by: keys, random: writing.random))
+            owner: owner.sealed(by: keys, random: writing.random),
+            layout: .preferring(writing.cluster.snapshot.erasureProfile(of: owner.bucket)))
         current = (upload, plainBytes)
     }
 

@@ -10,6 +10,7 @@ struct ChunkWriting: Sendable {
     let avoided: AvoidedNodes
     let watch: WriteWatch
     let chunkClock = ChunkClock()
+    let counters = ErasureCounters()
 
     /// Nothing will name these chunks: one message a node.
     func discard(_ unnamed: [(id: ChunkID, nodes: [NodeID])]) {
@@ -29,47 +30,52 @@ struct ChunkWriting: Sendable {
 /// One chunk being written, and written again to another partition as long as all that was sent of
 /// it is still here. Used by one task.
 struct ChunkUpload {
-    private static let joinedBytesMax = Limits.sealedBlockBytes
+    /// The chunk under one id, in one partition.
+    private struct Attempt {
+        let fanOut: ChunkFanOut
+        let nodes: [NodeID]
+        var encoding: ChunkEncoding
+
+        mutating func send(_ bytes: ByteBuffer, end: Bool) async throws -> ChunkFanOut.Decision? {
+            try await fanOut.send(encoding.streams(for: bytes, end: end), end: end)
+        }
+    }
 
     private let writing: ChunkWriting
     private let sealedBytes: Int
     private let owner: [UInt8]
-    private var fanOut: ChunkFanOut
+    private let layout: ChunkLayout
+    private var attempt: Attempt
     private var kept: [ByteBuffer]? = []
     private var keptBytes = 0
     private var isEnded = false
     private var attempts = 1
-    /// `nil` while storage nodes of release 0.1.0 may run.
-    private var crc: CRC32C?
-    private(set) var chunk: ChunkID
-    private(set) var nodes: [NodeID]
 
-    init(_ writing: ChunkWriting, sealedBytes: Int, owner: [UInt8]) throws(ObjectStoreError) {
+    private(set) var chunk: ChunkID
+    var nodes: [NodeID] { attempt.nodes }
+    private var fanOut: ChunkFanOut { attempt.fanOut }
+
+    init(
+        _ writing: ChunkWriting, sealedBytes: Int, owner: [UInt8], layout: ChunkLayout
+    ) throws(ObjectStoreError) {
         precondition(sealedBytes > 0 && sealedBytes <= Limits.sealedChunkBytesMax)
         self.writing = writing
         self.sealedBytes = sealedBytes
         self.owner = owner
-        let isChecksummed = writing.cluster.snapshot.acceptsChecksums
-        crc = isChecksummed ? CRC32C() : nil
-        (fanOut, chunk, nodes) = try Self.begin(
-            writing, sealedBytes: sealedBytes, owner: owner, isChecksummed: isChecksummed)
+        self.layout = layout
+        attempt = try Self.begin(writing, sealedBytes: sealedBytes, owner: owner, layout)
+        chunk = attempt.fanOut.chunk
     }
 
     private static func begin(
-        _ writing: ChunkWriting, sealedBytes: Int, owner: [UInt8], isChecksummed: Bool
-    ) throws(ObjectStoreError) -> (ChunkFanOut, ChunkID, [NodeID]) {
+        _ writing: ChunkWriting, sealedBytes: Int, owner: [UInt8], _ layout: ChunkLayout
+    ) throws(ObjectStoreError) -> Attempt {
         let now = writing.clocks.monotonic
         let snapshot = writing.cluster.snapshot
         var random = writing.random
-        guard
-            let choice = PartitionChoice.choose(
-                snapshot, avoiding: writing.avoided.current(now: now), random: &random)
-        else {
-            throw .slowDown(
-                PartitionChoice.isClusterFull(snapshot)
-                    ? ObjectStoreError.clusterFull
-                    : "no partition has a write quorum of storage nodes that accept writes")
-        }
+        let (choice, stripes) = try choose(
+            layout, sealedBytes: sealedBytes, snapshot,
+            avoiding: writing.avoided.current(now: now), random: &random)
         let chunk = ChunkID(
             partition: choice.partition,
             born: writing.chunkClock.creationTime(at: writing.clocks.wall), using: &random)
@@ -78,43 +84,54 @@ struct ChunkUpload {
         writing.watch.add(fanOut)
         let deadline = MonotonicTime(
             milliseconds: now.milliseconds + ObjectStoreLimits.chunkWrite)
-        fanOut.start(
+        fanOut.start(door: writing.chunks) { slot in
             ChunkWriteRequest(
-                chunk: chunk, sealedBytes: sealedBytes, owner: owner, epoch: snapshot.epoch,
-                deadline: deadline, isChecksummed: isChecksummed),
-            door: writing.chunks)
-        return (fanOut, chunk, choice.replicas)
-    }
-
-    /// Sends a piece, and waits for room.
-    mutating func send(_ bytes: ByteBuffer, end: Bool) async throws {
-        bytes.withUnsafeReadableBytes { crc?.update($0) }
-        keep(bytes.readableBytes)
-        guard end, let crc else { return try await forward(bytes, end: end) }
-        // Copying a small piece is cheaper than a frame of its own for the checksum.
-        let isJoined = bytes.readableBytes <= Self.joinedBytesMax
-        var last = ByteBufferAllocator().buffer(capacity: (isJoined ? bytes.readableBytes : 0) + 4)
-        if isJoined {
-            last.writeImmutableBuffer(bytes)
-        } else {
-            try await forward(bytes, end: false)
+                chunk: chunk, sealedBytes: stripes?.fragmentBytes(of: slot) ?? sealedBytes,
+                owner: owner, epoch: snapshot.epoch, deadline: deadline,
+                isChecksummed: snapshot.acceptsChecksums,
+                fragment: stripes.map { FragmentInfo(slot: slot, chunkBytes: $0.chunkBytes) })
         }
-        last.writeInteger(crc.value)
-        try await forward(last, end: true)
+        return Attempt(
+            fanOut: fanOut, nodes: choice.replicas,
+            encoding: ChunkEncoding(stripes, isChecksummed: snapshot.acceptsChecksums))
     }
 
-    private mutating func forward(_ bytes: ByteBuffer, end: Bool) async throws {
+    private static func choose(
+        _ layout: ChunkLayout, sealedBytes: Int, _ snapshot: ClusterSnapshot,
+        avoiding: Set<NodeID>, random: inout Randomness
+    ) throws(ObjectStoreError) -> (PartitionChoice, StripeLayout?) {
+        if let stripes = layout.stripes(sealedBytes: sealedBytes) {
+            let profile = stripes.profile
+            if let choice = PartitionChoice.choose(
+                profile, snapshot, avoiding: avoiding, random: &random)
+            {
+                return (choice, stripes)
+            }
+            if case .exactly = layout {
+                throw .slowDown(
+                    "no \(profile) partition has \(profile.width) storage nodes that accept writes")
+            }
+        }
+        guard let choice = PartitionChoice.choose(snapshot, avoiding: avoiding, random: &random)
+        else {
+            throw .slowDown(
+                PartitionChoice.isClusterFull(snapshot)
+                    ? ObjectStoreError.clusterFull
+                    : "no partition has a write quorum of storage nodes that accept writes")
+        }
+        return (choice, nil)
+    }
+
+    /// Sends whole blocks, and waits until the nodes can take more.
+    mutating func send(_ bytes: ByteBuffer, end: Bool) async throws {
         precondition(!isEnded, "nothing comes after the end")
+        keptBytes += bytes.readableBytes
+        if keptBytes > ObjectStoreLimits.keptBytesMax(for: chunk.profile) { kept = nil }
         kept?.append(bytes)
         isEnded = end
-        if case .lost(let why) = try await fanOut.send(bytes, end: end) {
+        if case .lost(let why) = try await attempt.send(bytes, end: end) {
             try await sendAgain(why)
         }
-    }
-
-    private mutating func keep(_ count: Int) {
-        keptBytes += count
-        if keptBytes > ObjectStoreLimits.keptBytesMax { kept = nil }
     }
 
     /// Waits until the chunk is durable enough.
@@ -127,6 +144,11 @@ struct ChunkUpload {
             case .committed(let missing):
                 writing.watch.remove(fanOut)
                 kept = nil
+                if chunk.profile != nil {
+                    writing.counters.count { $0.codedChunks += 1 }
+                } else if layout.stripes(sealedBytes: sealedBytes) != nil {
+                    writing.counters.count { $0.fallbackChunks += 1 }
+                }
                 return missing
             case .lost(let why): try await sendAgain(why)
             }
@@ -145,13 +167,16 @@ struct ChunkUpload {
             }
             attempts += 1
             discard()
-            let former = chunk
-            (fanOut, chunk, nodes) = try Self.begin(
-                writing, sealedBytes: sealedBytes, owner: owner, isChecksummed: crc != nil)
-            if Mutation.isOn(.resendKeepsName) { chunk = former }
+            var layout = layout
+            // The last attempt needs only a write quorum of copies.
+            if attempts == ObjectStoreLimits.chunkAttemptsMax, case .preferring = layout {
+                layout = .preferring(nil)
+            }
+            attempt = try Self.begin(writing, sealedBytes: sealedBytes, owner: owner, layout)
+            if !Mutation.isOn(.resendKeepsName) { chunk = fanOut.chunk }
             for (index, bytes) in kept.enumerated() {
                 let end = isEnded && index == kept.count - 1
-                if case .lost(let why) = try await fanOut.send(bytes, end: end) {
+                if case .lost(let why) = try await attempt.send(bytes, end: end) {
                     reason = why
                     continue attempts
                 }

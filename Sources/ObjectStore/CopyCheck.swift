@@ -14,6 +14,14 @@ package struct CopyCheck: Sendable {
         /// It passes the node's checksums, so a repair would keep it.
         case undecryptable
         case unknown
+
+        init(_ failure: ChunkFetchFailure) {
+            switch failure {
+            case .notFound, .deleted, .otherSlot: self = .absent
+            case .corrupt: self = .corrupt
+            case .unreachable: self = .unknown
+            }
+        }
     }
 
     /// What is to be recorded, if anything.
@@ -39,16 +47,34 @@ package struct CopyCheck: Sendable {
         _ entry: ProtoWalkEntry, _ chunk: ChunkID, bytes: Int,
         replicas: [(node: NodeID, copy: Copy)], elsewhere: Copy
     ) {
+        let copies = replicas.map(\.copy)
+        let good = copies.count { $0 == .good }
+        let available = good + (elsewhere == .good ? 1 : 0)
+        var whole = Copy.unknown
+        if Redundancy(of: chunk, available: available).isReadable {
+            whole = .good
+        } else if !copies.contains(.unknown), elsewhere != .unknown {
+            whole = copies.allSatisfy { $0 == .absent } ? .absent : .corrupt
+        }
+        self.init(entry, chunk, verifiedBytes: good * bytes, replicas: replicas, whole: whole)
+    }
+
+    /// - Parameters:
+    ///   - replicas: Copies or fragments.
+    ///   - whole: Whether the chunk can be read, from any nodes.
+    init(
+        _ entry: ProtoWalkEntry, _ chunk: ChunkID, verifiedBytes: Int,
+        replicas: [(node: NodeID, copy: Copy)], whole: Copy
+    ) {
         func count(_ copy: Copy) -> Int { replicas.count { $0.copy == copy } }
-        verifiedBytes = count(.good) * bytes
+        self.verifiedBytes = verifiedBytes
         corruptCopies = count(.corrupt) + count(.undecryptable)
         unknownCopies = count(.unknown)
-        let good = count(.good) + (elsewhere == .good ? 1 : 0)
-        let hasCopy = Redundancy(of: chunk, available: good).isReadable
+        let hasCopy = whole == .good
         var damage = ProtoDamage.none
         if hasCopy, count(.undecryptable) > 0 {
             damage = .badCopy
-        } else if !hasCopy, corruptCopies > 0, unknownCopies == 0, elsewhere != .unknown {
+        } else if whole == .corrupt {
             damage = .corrupt
         }
         let isVerified = hasCopy && (unknownCopies == 0 || entry.damage.damage != .badCopy)

@@ -101,7 +101,7 @@ struct CopySearch {
 
 extension ChunkFetchFailure {
     /// Whether the node itself has said so.
-    fileprivate var isAnswer: Bool {
+    var isAnswer: Bool {
         if case .unreachable = self { false } else { true }
     }
 }

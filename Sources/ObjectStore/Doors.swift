@@ -147,11 +147,14 @@ package struct ChunkWriteRequest: Sendable {
     package let deadline: MonotonicTime
     /// The chunk's CRC-32C follows its bytes on the stream.
     package let isChecksummed: Bool
+    /// Of an erasure-coded chunk. The length and the checksum are then the fragment's.
+    package let fragment: FragmentInfo?
 
     package init(
         chunk: ChunkID, sealedBytes: Int, owner: [UInt8], epoch: Epoch, deadline: MonotonicTime,
-        isChecksummed: Bool = false
+        isChecksummed: Bool = false, fragment: FragmentInfo? = nil
     ) {
+        self.fragment = fragment
         self.isChecksummed = isChecksummed
         self.chunk = chunk
         self.sealedBytes = sealedBytes
@@ -183,6 +186,8 @@ package protocol ChunkWriteStream: Sendable {
 
 package struct ChunkFetchRequest: Sendable {
     package let chunk: ChunkID
+    /// Of an erasure-coded chunk: the fragment that is wanted. `blocks` are then the fragment's.
+    package let slot: Int?
     package let blocks: Range<Int>
     package let deadline: MonotonicTime
     /// A door may pass all bytes to this as they arrive, in order and before it replies, instead of
@@ -190,11 +195,12 @@ package struct ChunkFetchRequest: Sendable {
     package let receiver: (@Sendable (ByteBuffer) -> Void)?
 
     package init(
-        chunk: ChunkID, blocks: Range<Int>, deadline: MonotonicTime,
+        chunk: ChunkID, slot: Int? = nil, blocks: Range<Int>, deadline: MonotonicTime,
         receiver: (@Sendable (ByteBuffer) -> Void)? = nil
     ) {
         self.receiver = receiver
         self.chunk = chunk
+        self.slot = slot
         self.blocks = blocks
         self.deadline = deadline
     }
@@ -218,6 +224,8 @@ package enum ChunkFetchFailure: Error, Hashable, Sendable, CustomStringConvertib
     case corrupt
     /// The node has a tombstone: the object is gone since it was looked up. Nothing is reported.
     case deleted
+    /// The node has this fragment of the chunk, instead of the one that was asked for.
+    case otherSlot(Int)
     /// No (complete) answer in time. Another copy is read.
     case unreachable(String)
 
@@ -226,6 +234,7 @@ package enum ChunkFetchFailure: Error, Hashable, Sendable, CustomStringConvertib
         case .notFound: "no copy"
         case .corrupt: "corrupt"
         case .deleted: "deleted"
+        case .otherSlot(let slot): "holds fragment \(slot)"
         case .unreachable(let reason): "unreachable (\(reason))"
         }
     }

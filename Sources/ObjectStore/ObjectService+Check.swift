@@ -17,7 +17,8 @@ extension ObjectService {
         _ entries: [ProtoWalkEntry], formerMembers: Set<NodeID>
     ) async throws(ObjectStoreError) -> [CopyCheck] {
         let reservation = try await budget.reserve(
-            CopyReader.concurrency * ObjectStoreLimits.getStreamBytes)
+            CopyReader.concurrency * ObjectStoreLimits.getStreamBytes
+                * (widestProfile == nil ? 1 : 2))
         defer { withExtendedLifetime(reservation) {} }
         let reader = CopyReader(reading(BucketID(rawValue: 0)), formerMembers: formerMembers)
         let jobs = entries.flatMap { entry in
@@ -110,6 +111,16 @@ private final class CopyReader: Sendable {
             firstBlock: (Int(entry.firstChunk) + position) * blocksPerChunk,
             blocks: 0..<(size + Limits.blockBytes - 1) / Limits.blockBytes, skippedBytes: 0,
             takenBytes: size)
+        if id.profile != nil {
+            let found = await FragmentCheck(
+                span, key: wrapped.hasCustomerKey ? nil : key, reading, formerMembers: formerMembers
+            ) {
+                await fetch(id, slot: $0, $1, from: $2)
+            }
+            return CopyCheck(
+                entry, id, verifiedBytes: found.verifiedBytes, replicas: found.fragments,
+                whole: found.whole)
+        }
         var replicas: [(node: NodeID, copy: CopyCheck.Copy)] = []
         let nodes = snapshot.place(of: id).nodes
         for node in nodes { replicas.append((node, await read(span, key, on: node))) }
@@ -127,37 +138,32 @@ private final class CopyReader: Sendable {
     }
 
     private func read(_ span: BlockSpan, _ key: [UInt8], on node: NodeID) async -> CopyCheck.Copy {
-        guard let health = reading.cluster.snapshot.health[node], !health.hasLeft else {
-            return .absent
-        }
-        var block = 0
-        var attemptsLeft = health.state == .up ? Self.attemptsMax : 1
-        while block < span.blocks.upperBound {
-            if Task.isCancelled || unresponsive.withLock({ $0.contains(node) }) { return .unknown }
-            let blocks =
-                block..<min(block + ObjectStoreLimits.fetchBlocksMax, span.blocks.upperBound)
-            let deadline = MonotonicTime(
-                milliseconds: reading.clocks.monotonic.milliseconds + ObjectStoreLimits.fetch)
-            let reply = await PendingFetch(
-                ChunkFetchRequest(chunk: span.chunk, blocks: blocks, deadline: deadline),
-                from: node, door: reading.chunks
-            ).take()
-            switch reply?.failure {
-            case .notFound, .deleted: return .absent
-            case .corrupt: return .corrupt
-            case .unreachable:
-                attemptsLeft -= 1
-                if attemptsLeft == 0 { unresponsive.withLock { _ = $0.insert(node) } }
-                // A node reopens its store when it detects damage.
-                if attemptsLeft > 0 { try? await reading.clocks.sleep(for: .seconds(1)) }
-            case nil:
-                guard Self.decrypts(reply?.pieces ?? [], blocks, of: span, key) else {
-                    return .undecryptable
-                }
-                block = blocks.upperBound
-            }
+        let step = ObjectStoreLimits.fetchBlocksMax
+        for first in stride(from: 0, to: span.blocks.upperBound, by: step) {
+            let blocks = first..<min(first + step, span.blocks.upperBound)
+            let reply = await fetch(span.chunk, slot: nil, blocks, from: node)
+            if let failure = reply.failure { return CopyCheck.Copy(failure) }
+            guard Self.decrypts(reply.pieces, blocks, of: span, key) else { return .undecryptable }
         }
         return .good
+    }
+
+    /// Retries a node that does not respond, and then leaves it out of this page.
+    private func fetch(
+        _ chunk: ChunkID, slot: Int?, _ blocks: Range<Int>, from node: NodeID
+    ) async -> ChunkFetchReply {
+        guard let health = reading.cluster.snapshot.health[node], !health.hasLeft else {
+            return ChunkFetchReply(pieces: [], failure: .notFound)
+        }
+        for attempt in 0..<(health.state == .up ? Self.attemptsMax : 1) {
+            // A node reopens its store when it detects damage.
+            if attempt > 0 { try? await reading.clocks.sleep(for: .seconds(1)) }
+            if Task.isCancelled || unresponsive.withLock({ $0.contains(node) }) { break }
+            let reply = await reading.fetch(chunk, slot: slot, blocks: blocks, from: node).take()
+            if let reply, reply.failure?.isAnswer ?? true { return reply }
+        }
+        unresponsive.withLock { _ = $0.insert(node) }
+        return ChunkFetchReply(pieces: [], failure: .unreachable("no response"))
     }
 
     private static func decrypts(

@@ -168,8 +168,10 @@ extension ObjectService {
             ? ObjectStoreLimits.getStreamBytesLean : ObjectStoreLimits.getStreamBytes
         let readBytes = min(
             streamBytes, max(ObjectStoreLimits.smallStreamBytesMin, 2 * range.count))
+        let widest = found.info.size < ErasureProfile.codedBytesMin ? nil : widestProfile
         let reservation = try await budget.reserve(
-            readBytes + (isCopied ? Self.memoryForWrite(of: range.count) : 0))
+            readBytes + FragmentReader.memory(widest, stepBytes: stepBytes, length: range.count)
+                + (isCopied ? Self.memoryForWrite(of: range.count, widest) : 0))
         let cursor = try ReadCursor(found.body, size: found.info.size, range: range)
         var reading = reading(bucket.id)
         reading.encryption = found.encryption

@@ -107,7 +107,8 @@ extension ObjectService {
         try await checkQuota(
             forBytes: request.length, key, part: (request.address.upload, request.number),
             in: bucket)
-        let reservation = try await hasMemory ? nil : reserveForWrite(of: request.length)
+        let reservation =
+            try await hasMemory ? nil : reserveForWrite(of: request.length, in: bucket.id)
         defer { withExtendedLifetime(reservation) {} }
         let stored = try await writer.store(
             body, length: request.length,

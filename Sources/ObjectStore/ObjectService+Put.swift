@@ -32,7 +32,8 @@ extension ObjectService {
             $0 <= ObjectStoreLimits.chunkBytesMin / 2 ? 2 * $0 : nil
         }
         let reservation =
-            try await hasMemory ? nil : reserveForWrite(of: request.length ?? buffered)
+            try await hasMemory
+            ? nil : reserveForWrite(of: request.length ?? buffered, in: bucket.id)
         defer { withExtendedLifetime(reservation) {} }
         let stored = try await writer.store(
             body, length: request.length,
@@ -59,15 +60,20 @@ extension ObjectService {
     }
 
     func reserveForWrite(
-        of length: Int?
+        of length: Int?, in bucket: BucketID
     ) async throws(ObjectStoreError) -> MemoryBudget.Reservation {
-        try await budget.reserve(
-            length.map(Self.memoryForWrite) ?? ObjectStoreLimits.putStreamBytesUnknownLength)
+        let profile = cluster.snapshot.erasureProfile(of: bucket)
+        return try await budget.reserve(
+            length.map { Self.memoryForWrite(of: $0, profile) }
+                ?? ObjectStoreLimits.putStreamBytesUnknownLength
+                + ObjectStoreLimits.putStreamExtraBytes(for: profile))
     }
 
-    static func memoryForWrite(of length: Int) -> Int {
-        min(
-            Mutation.isOn(.putsUncounted) ? 0 : ObjectStoreLimits.putStreamBytes,
+    static func memoryForWrite(of length: Int, _ profile: ErasureProfile?) -> Int {
+        let streamBytes =
+            ObjectStoreLimits.putStreamBytes + ObjectStoreLimits.putStreamExtraBytes(for: profile)
+        return min(
+            Mutation.isOn(.putsUncounted) ? 0 : streamBytes,
             max(ObjectStoreLimits.smallStreamBytesMin, 2 * length))
     }
 

@@ -17,6 +17,7 @@ package final class ObjectService: Sendable {
     private let chunks: any ChunkDoor
     let keys: KeyRing
     private let watch: WriteWatch
+    private let stragglers = StragglerWatch()
     /// The high half of the newest upload id.
     let lastUpload = Mutex<UInt64>(0)
     /// The ids of the last buckets that were created here, or are being created.
@@ -58,6 +59,7 @@ package final class ObjectService: Sendable {
     func tick() {
         let now = clocks.monotonic
         watch.tick(now: now)
+        stragglers.tick(now: now)
         budget.tick(now: now)
     }
 
@@ -65,6 +67,19 @@ package final class ObjectService: Sendable {
     package var chunkWritesInFlight: Int { watch.count }
     /// What operations hold just now, as counted against the limit.
     package var memoryBytesUsed: Int { budget.usedBytes }
+
+    package var erasureCounters: ErasureCounters { writer.writing.counters }
+
+    /// Bounds the memory for chunks whose profile is not known yet.
+    var widestProfile: ErasureProfile? { cluster.snapshot.codedPartitions.keys.max() }
+
+    /// For reading a body of any size and profile while writing it again.
+    var memoryForCopy: Int {
+        let (profile, length) = (widestProfile, Limits.chunkBytesMax)
+        let stepBytes = ObjectStoreLimits.fetchBlocksMax * Limits.blockBytes
+        return ObjectStoreLimits.getStreamBytes + Self.memoryForWrite(of: length, profile)
+            + FragmentReader.memory(profile, stepBytes: stepBytes, length: length)
+    }
 
     /// Memory for a buffer that the caller holds, such as a document. A caller holds at most one
     /// reservation at a time.
@@ -80,7 +95,7 @@ package final class ObjectService: Sendable {
     func reading(_ bucket: BucketID) -> ChunkReading {
         ChunkReading(
             cluster: cluster, chunks: chunks, clocks: clocks, random: random, avoided: avoided,
-            keys: keys
+            stragglers: stragglers, counters: erasureCounters, keys: keys
         ) { [self] upload, offset throws(ObjectStoreError) in
             try await parts(of: upload, in: bucket, from: offset)
         }

@@ -12,6 +12,14 @@ package enum ObjectStoreLimits {
     /// Sealed bytes of a chunk kept so that it can be sent again to another partition. More than
     /// a stream's window and queue, which can fill before a moving partition refuses the write.
     package static let keptBytesMax = 2 << 20
+    /// Fragments have a window each, so more is sent before a refusal arrives.
+    static func keptBytesMax(for profile: ErasureProfile?) -> Int {
+        profile == nil ? keptBytesMax : 2 * keptBytesMax
+    }
+    /// Sets of K fragments that a read tries when what it reconstructs fails verification.
+    static let fragmentSetsMax = 32
+    /// Nodes that are asked at once which fragment of a chunk they have.
+    static let surveyNodesMax = 32
     /// Partitions that one chunk is sent to before the client is told to slow down.
     package static let chunkAttemptsMax = 4
     /// Rounds over all copies of a chunk before a read gives up, and the pause between them.
@@ -60,6 +68,10 @@ package enum ObjectStoreLimits {
     package static let chunkBytesMin = 1 << 20
     /// One fetch from one copy.
     package static let fetch: UInt64 = 4_000
+    /// A fetch of a fragment is slow after this long, and after so many times what the fetches
+    /// beside it took. One that has none beside it gets that multiple of the minimum.
+    static let hedgeMin: UInt64 = 150
+    static let hedgeFactor: UInt64 = 4
     /// Nodes that are no holders are asked for a copy so long; the last one may add ``fetch``.
     package static let copySearch: UInt64 = 6_000
     /// One command or question, retries by the door included.
@@ -83,6 +95,10 @@ package enum ObjectStoreLimits {
     package static let memoryWait: UInt64 = 5_000
     /// What one stream is counted as: see the module's page.
     package static let putStreamBytes = 3 << 20
+    /// More for an erasure-coded stream: it keeps more, and each fragment has its own send queue.
+    static func putStreamExtraBytes(for profile: ErasureProfile?) -> Int {
+        profile.map { $0.width * (512 << 10) } ?? 0
+    }
     /// With the buffer that reads a chunk ahead, which grows to the next power of two.
     static let putStreamBytesUnknownLength = putStreamBytes + 2 * chunkBytesMin
     package static let getStreamBytes = 3 << 20

@@ -36,6 +36,36 @@ struct PartitionChoice: Hashable, Sendable {
         return nil
     }
 
+    /// Picks a partition of the profile at random. All its nodes must be able to take a fragment,
+    /// so that one of them may still fail during the write.
+    static func choose(
+        _ profile: ErasureProfile, _ snapshot: ClusterSnapshot, avoiding: Set<NodeID>,
+        random: inout some RandomNumberGenerator
+    ) -> PartitionChoice? {
+        let pool = snapshot.pool(of: profile)
+        func isAble(_ node: NodeID) -> Bool {
+            guard let health = snapshot.health[node] else { return false }
+            return health.state == .up && health.acceptsWrites && !avoiding.contains(node)
+        }
+        func isUsable(_ number: Int) -> Bool {
+            let place = pool[number]
+            return place.next.isEmpty && place.nodes.count == profile.width
+                && place.nodes.allSatisfy(isAble)
+        }
+        guard var number = pool.indices.randomElement(using: &random) else { return nil }
+        if !isUsable(number) {
+            guard snapshot.health.keys.count(where: isAble) >= profile.width,
+                let other = pool.indices.filter(isUsable).randomElement(using: &random)
+            else { return nil }
+            number = other
+        }
+        return PartitionID(number: number, profile: profile).map {
+            PartitionChoice(
+                partition: $0, replicas: pool[number].nodes, absent: [],
+                ackedCountMin: profile.writeQuorum)
+        }
+    }
+
     /// Whether free space alone is missing: a write quorum of nodes is up, counting the full ones.
     static func isClusterFull(_ snapshot: ClusterSnapshot) -> Bool {
         let up = snapshot.health.values.filter {

@@ -134,7 +134,11 @@ struct ReadCursor: Sendable {
         let first = (position - chunkStart) / Limits.blockBytes
         let wantedEnd = min(end - chunkStart, chunkBytes)
         let last = (wantedEnd - (Mutation.isOn(.readPassesBorder) ? 0 : 1)) / Limits.blockBytes
-        let blocks = first..<min(last + 1, first + blocksMax)
+        var blocks = first..<min(last + 1, first + blocksMax)
+        // A step ends with a stripe, so that a degraded read fetches no stripe twice.
+        if let count = id.profile?.dataCount, blocks.upperBound <= last, blocks.count >= count {
+            blocks = first..<blocks.upperBound / count * count
+        }
         let skipped = position - chunkStart - first * Limits.blockBytes
         let taken = min(wantedEnd, blocks.upperBound * Limits.blockBytes) - (position - chunkStart)
         position += taken

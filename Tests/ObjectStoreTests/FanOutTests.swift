@@ -49,11 +49,11 @@ import Testing
                 partition: partition, replicas: nodes, absent: [], ackedCountMin: 2),
             clocks: clocks, avoided: avoided)
         let door = HeldDoor()
-        fanOut.start(
+        fanOut.start(door: door) { _ in
             ChunkWriteRequest(
                 chunk: ChunkID(high: 0, low: 1), sealedBytes: 1, owner: [],
-                epoch: Epoch(rawValue: 1), deadline: clocks.monotonic),
-            door: door)
+                epoch: Epoch(rawValue: 1), deadline: clocks.monotonic)
+        }
         fanOut.cancel()
         // The nodes say so before the writer has woken up.
         door.answer(.lost("cancelled"))

@@ -27,6 +27,7 @@ final class ModelChunks: ChunkDoor {
     struct Node: Sendable {
         var chunks: [ChunkID: [UInt8]] = [:]
         var owners: [ChunkID: [UInt8]] = [:]
+        var slots: [ChunkID: Int] = [:]
         var fault = Fault.none
         var writes = 0
         var fetches = 0
@@ -110,6 +111,9 @@ final class ModelChunks: ChunkDoor {
             guard let sealed = entry.chunks[request.chunk] else {
                 let isDeleted = state.tombstones.contains(request.chunk)
                 return ChunkFetchReply(pieces: [], failure: isDeleted ? .deleted : .notFound)
+            }
+            if let slot = entry.slots[request.chunk], request.slot ?? slot != slot {
+                return ChunkFetchReply(pieces: [], failure: .otherSlot(slot))
             }
             let start = request.blocks.lowerBound * Limits.sealedBlockBytes
             let end = min(sealed.count, request.blocks.upperBound * Limits.sealedBlockBytes)
@@ -261,6 +265,7 @@ final class ModelStream: ChunkWriteStream {
             guard !model.tombstones.contains(request.chunk) else { return false }
             model.nodes[node]?.chunks[request.chunk] = received
             model.nodes[node]?.owners[request.chunk] = request.owner
+            model.nodes[node]?.slots[request.chunk] = request.fragment?.slot
             return true
         }
         over(isStored ? .acked : .refused(.deleted))

@@ -40,6 +40,7 @@ package final class ChunksOverWire: ChunkDoor {
         message.owner = Data(request.owner)
         message.epoch = request.epoch.rawValue
         message.isChecksummed = request.isChecksummed
+        if let fragment = request.fragment { message.fragment = fragment.message }
         let answer = Answer(onReply)
         let stream = pool.open(
             .chunkWrite, to: node, ByteBuffer(message: message),
@@ -63,6 +64,7 @@ package final class ChunksOverWire: ChunkDoor {
         message.chunk = Data(request.chunk.bytes)
         message.firstBlock = UInt32(request.blocks.lowerBound)
         message.blockCount = UInt32(request.blocks.count)
+        if let slot = request.slot { message.slot = UInt32(slot) }
         let fetch = Fetch(receiver: request.receiver, onDone: onDone)
         let stream = pool.read(
             .chunkRead, to: node, ByteBuffer(message: message),

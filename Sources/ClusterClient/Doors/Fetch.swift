@@ -64,6 +64,7 @@ final class Fetch: ChunkFetch {
         case .notFound: finish(.notFound)
         case .deleted: finish(.deleted)
         case .corrupt: finish(.corrupt)
+        case .otherSlot: finish(.otherSlot(Int(reply.fragment.slot)))
         default: finish(.unreachable("\(reply.status): \(reply.detail)"))
         }
     }

@@ -84,8 +84,7 @@ struct SalvageCopy: Sendable {
         var attempt = 1
         while true {
             do {
-                let reservation = try await objects.reserveMemory(
-                    ObjectStoreLimits.getStreamBytes + ObjectStoreLimits.putStreamBytes)
+                let reservation = try await objects.reserveMemory(objects.memoryForCopy)
                 defer { withExtendedLifetime(reservation) {} }
                 return try await body()
             } catch {

@@ -1,0 +1,62 @@
+import Core
+import ErasureCoding
+import NIOCore
+
+/// How a chunk is to be stored; a `nil` profile means copies.
+enum ChunkLayout: Hashable, Sendable {
+    /// Falls back to copies if the profile's nodes cannot take the chunk now.
+    case preferring(ErasureProfile?)
+    case exactly(ErasureProfile?)
+
+    /// - Returns: `nil` for copies, which is also how small chunks are stored.
+    func stripes(sealedBytes: Int) -> StripeLayout? {
+        switch self {
+        case .preferring(let profile), .exactly(let profile):
+            let blocks = (sealedBytes + Limits.sealedBlockBytes - 1) / Limits.sealedBlockBytes
+            guard let profile,
+                profile.applies(toPlainBytes: sealedBytes - blocks * Limits.sealTagBytes)
+            else { return nil }
+            return StripeLayout(profile, chunkBytes: sealedBytes)
+        }
+    }
+}
+
+/// Turns a chunk's encrypted blocks into what its nodes are sent: a copy or a fragment, followed by
+/// its CRC-32C. Pure.
+struct ChunkEncoding {
+    private var encoder: StripeEncoder?
+    /// One for each distinct stream; none while storage nodes of release 0.1.0 may run.
+    private var checksums: [CRC32C]
+
+    init(_ stripes: StripeLayout?, isChecksummed: Bool) {
+        encoder = stripes.map(StripeEncoder.init)
+        checksums = Array(
+            repeating: CRC32C(), count: isChecksummed ? stripes?.profile.width ?? 1 : 0)
+    }
+
+    /// - Returns: The next bytes of each slot, or one list for all copies. At the end, no list is
+    ///   empty.
+    mutating func streams(for bytes: ByteBuffer, end: Bool) -> [[ByteBuffer]] {
+        var streams = encoder?.encode(bytes) ?? [[bytes]]
+        for index in checksums.indices {
+            for piece in streams[index] {
+                piece.withUnsafeReadableBytes { checksums[index].update($0) }
+            }
+            if end { Self.append(checksums[index].value, to: &streams[index]) }
+        }
+        for index in streams.indices where end && streams[index].isEmpty {
+            streams[index] = [ByteBuffer()]
+        }
+        return streams
+    }
+
+    private static func append(_ checksum: UInt32, to pieces: inout [ByteBuffer]) {
+        // Copying a small piece is cheaper than a frame of its own for the checksum.
+        let isJoined = pieces.last?.readableBytes ?? .max <= Limits.sealedBlockBytes
+        let joined = isJoined ? pieces.removeLast() : ByteBuffer()
+        var last = ByteBufferAllocator().buffer(capacity: joined.readableBytes + 4)
+        last.writeImmutableBuffer(joined)
+        last.writeInteger(checksum)
+        pieces.append(last)
+    }
+}

@@ -1,0 +1,110 @@
+import Core
+import Synchronization
+
+/// The concurrent fetches of one plan. Any thread; one task waits for them.
+final class FragmentFetches: Sendable {
+    enum Outcome: Equatable, Sendable {
+        case complete
+        case failed(ChunkFetchFailure)
+        /// Abandoned, because other fragments can replace it.
+        case slow
+    }
+
+    private struct State {
+        var outcomes: [Outcome?]
+        var handles: [Int: any ChunkFetch] = [:]
+        var abandoned: [Int] = []
+        /// How long the last complete fetch took.
+        var milliseconds: UInt64?
+        var waiter: CheckedContinuation<Void, Never>?
+
+        var pending: [Int] { outcomes.indices.filter { outcomes[$0] == nil } }
+    }
+
+    let plan: FragmentPlan
+    let receivers: [FragmentReceiver]
+    private let began: UInt64
+    private let state: Mutex<State>
+
+    init(
+        _ plan: FragmentPlan, _ layout: StripeLayout, into assembler: SpanAssembler,
+        _ reading: ChunkReading
+    ) {
+        self.plan = plan
+        receivers = plan.fetches.map {
+            FragmentReceiver($0, layout, into: assembler, retains: !plan.targets.isEmpty)
+        }
+        began = reading.clocks.monotonic.milliseconds
+        state = Mutex(State(outcomes: plan.fetches.map { $0.stripes.isEmpty ? .complete : nil }))
+        let (clocks, watch) = (reading.clocks, reading.stragglers)
+        let ticket = watch.add(self)
+        for (index, receiver) in receivers.enumerated() where !receiver.fetch.stripes.isEmpty {
+            let request = ChunkFetchRequest(
+                chunk: assembler.span.chunk, slot: receiver.fetch.slot,
+                blocks: receiver.fetch.stripes,
+                deadline: MonotonicTime(milliseconds: began + ObjectStoreLimits.fetch)
+            ) { receiver.receive($0) }
+            let handle = reading.chunks.fetch(request, from: receiver.fetch.node) { [self] reply in
+                if finish(index, reply, now: clocks.monotonic) { watch.remove(ticket) }
+            }
+            state.withLock { if $0.outcomes[index] == nil { $0.handles[index] = handle } }
+        }
+    }
+
+    /// - Returns: Whether it was the last.
+    private func finish(_ index: Int, _ reply: ChunkFetchReply, now: MonotonicTime) -> Bool {
+        let receiver = receivers[index]
+        for piece in reply.pieces { receiver.receive(piece) }
+        let failure: ChunkFetchFailure =
+            receiver.isCorrupt
+            ? .corrupt : reply.failure ?? .unreachable("fewer bytes than were asked for")
+        let isComplete = receiver.isComplete
+        let (isLast, waiter) = state.withLock { state in
+            let isSlow = state.abandoned.contains(index) && !failure.isAnswer
+            state.outcomes[index] = isComplete ? .complete : isSlow ? .slow : .failed(failure)
+            state.handles[index] = nil
+            if isComplete { state.milliseconds = now.milliseconds - began }
+            let isLast = !state.outcomes.contains(nil)
+            return (isLast, isLast ? state.waiter.take() : nil)
+        }
+        waiter?.resume()
+        return isLast
+    }
+
+    /// - Returns: In the order of the plan.
+    func outcomes() async -> [Outcome] {
+        await withTaskCancellationHandler {
+            await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
+                let isPending = state.withLock { state in
+                    if state.outcomes.contains(nil) { state.waiter = continuation }
+                    return state.waiter != nil
+                }
+                if !isPending { continuation.resume() }
+            }
+        } onCancel: {
+            cancel()
+        }
+        return state.withLock { $0.outcomes.compactMap { $0 } }
+    }
+
+    func cancel() {
+        let handles = state.withLock { state in state.pending.compactMap { state.handles[$0] } }
+        for handle in handles { handle.cancel() }
+    }
+
+    /// Abandons fetches that take much longer than the others. If all nodes are slow, too many are
+    /// pending to be replaced, and the read adds no load.
+    func abandonStragglers(now: MonotonicTime) {
+        let handles = state.withLock { state -> [any ChunkFetch] in
+            let usual = state.milliseconds ?? ObjectStoreLimits.hedgeMin
+            let limit = max(ObjectStoreLimits.hedgeMin, usual * ObjectStoreLimits.hedgeFactor)
+            guard now.milliseconds >= began + limit,
+                state.outcomes.count(where: { $0 != .complete }) <= plan.spareCount
+            else { return [] }
+            let late = state.pending.filter { plan.fetches[$0].isReplaceable }
+            state.abandoned = late
+            return late.compactMap { state.handles[$0] }
+        }
+        for handle in handles { handle.cancel() }
+    }
+}

@@ -1,0 +1,165 @@
+import Core
+import ErasureCoding
+import NIOCore
+import Placement
+
+/// Reads spans of one erasure-coded chunk: the shell around ``FragmentSearch``. Used by one task.
+final class FragmentReader {
+    /// A span whose first fetches are in flight.
+    struct Transfer {
+        let reader: FragmentReader
+        let assembler: SpanAssembler
+        let fetches: FragmentFetches?
+    }
+
+    /// No node has it, so each responds with its own slot and sends no bytes.
+    private static let noSlot = ErasureProfile.widthMax
+
+    private let reading: ChunkReading
+    private(set) var search: FragmentSearch
+    /// Nodes that were told to repair their fragment; `nil` if none is to be told.
+    private var reported: Set<NodeID>?
+
+    init(
+        _ reading: ChunkReading, _ span: BlockSpan, requestsRepair: Bool = true
+    ) throws(ObjectStoreError) {
+        let chunkBytes = Limits.sealedBytes(ofPlain: span.chunkBytes)
+        guard let layout = span.chunk.profile.flatMap({ StripeLayout($0, chunkBytes: chunkBytes) })
+        else { throw .damaged("chunk \(span.chunk) is too short for its erasure profile") }
+        self.reading = reading
+        search = FragmentSearch(span.chunk, layout)
+        reported = requestsRepair ? [] : nil
+    }
+
+    /// What a degraded read of `length` bytes holds beyond its plaintext: the stripes of two steps.
+    static func memory(_ profile: ErasureProfile?, stepBytes: Int, length: Int) -> Int {
+        guard let profile else { return 0 }
+        let stripeBytes = profile.dataCount * Limits.blockBytes
+        return min(2 * max(stepBytes, stripeBytes), max(length, stripeBytes))
+    }
+
+    func start(_ assembler: SpanAssembler) -> Transfer {
+        Transfer(reader: self, assembler: assembler, fetches: fetch(assembler, isSurveyed: false))
+    }
+
+    /// Every pass excludes a node or a set of sources, or uses up a survey or a round.
+    ///
+    /// - Returns: The whole blocks of the span.
+    func finish(_ transfer: Transfer) async throws(ObjectStoreError) -> ByteBuffer {
+        let assembler = transfer.assembler
+        var fetches = transfer.fetches ?? fetch(assembler, isSurveyed: false)
+        var (isSurveyed, rounds) = (false, 1)
+        while true {
+            if let fetches {
+                await collect(fetches, into: assembler)
+            } else if !isSurveyed {
+                await survey()
+                isSurveyed = true
+            } else if rounds < ObjectStoreLimits.readRoundsMax, !search.isDeleted {
+                // The map may be about to name other nodes.
+                let pause = Duration.milliseconds(ObjectStoreLimits.readRoundPause)
+                try? await reading.clocks.sleep(for: pause)
+                search = FragmentSearch(search.chunk, search.layout)
+                (isSurveyed, rounds) = (false, rounds + 1)
+            } else {
+                let verdict = search.verdict(in: reading.cluster.snapshot)
+                throw await reading.recording(search.damage, of: search.chunk, verdict)
+            }
+            if let output = assembler.output {
+                requestRepairs()
+                return output
+            }
+            if Task.isCancelled { throw .slowDown("cancelled") }
+            fetches = fetch(assembler, isSurveyed: isSurveyed)
+        }
+    }
+
+    private func fetch(_ assembler: SpanAssembler, isSurveyed: Bool) -> FragmentFetches? {
+        let now = reading.clocks.monotonic
+        let avoided = reading.avoided.current(now: now)
+            .union(reading.stragglers.slowNodes.current(now: now))
+        // A node that is down can cost a timeout, and a restored map may name only such nodes.
+        guard
+            let plan = search.plan(
+                for: assembler.missingBlocks, in: reading.cluster.snapshot, avoiding: avoided),
+            isSurveyed || !plan.usesDownNode
+        else { return nil }
+        return FragmentFetches(plan, search.layout, into: assembler, reading)
+    }
+
+    private func collect(_ fetches: FragmentFetches, into assembler: SpanAssembler) async {
+        let outcomes = await fetches.outcomes()
+        if Task.isCancelled { return }
+        for (fetch, outcome) in zip(fetches.plan.fetches, outcomes) {
+            switch outcome {
+            case .complete: break
+            case .slow:
+                search.noteSlow(fetch.node)
+                reading.stragglers.slowNodes.note(fetch.node, now: reading.clocks.monotonic)
+                reading.counters.count { $0.hedgedReads += 1 }
+            case .failed(let failure):
+                search.note(failure, from: fetch.node, asked: fetch.slot)
+                if !failure.isAnswer {
+                    reading.avoided.note(fetch.node, now: reading.clocks.monotonic)
+                }
+            }
+        }
+        if !fetches.plan.targets.isEmpty { reconstruct(from: fetches, into: assembler) }
+    }
+
+    /// Computes the missing blocks of each stripe for which all sources have arrived.
+    private func reconstruct(from fetches: FragmentFetches, into assembler: SpanAssembler) {
+        let (layout, plan) = (search.layout, fetches.plan)
+        let count = layout.profile.dataCount
+        let code = ReedSolomon(
+            layout.profile, sources: plan.fetches.map(\.slot), targets: plan.targets)
+        let missing = assembler.missingBlocks
+        var outputs = plan.targets.map { _ in ByteBuffer() }
+        for stripe in Set(missing.map { $0 / count }).sorted() {
+            let inputs = fetches.receivers.compactMap { $0.block(in: stripe) }
+            guard inputs.count == count else { return }
+            for index in outputs.indices { outputs[index].clear() }
+            code.append(
+                count: layout.blockBytes(slot: 0, stripe: stripe), from: inputs, to: &outputs)
+            for (slot, output) in zip(plan.targets, outputs)
+            where missing.contains(stripe * count + slot) {
+                let length = layout.blockBytes(slot: slot, stripe: stripe)
+                let isGenuine = output.withUnsafeReadableBytes {
+                    assembler.add(stripe * count + slot, .init(rebasing: $0[..<length]))
+                }
+                guard isGenuine else { return search.reject(plan) }
+                reading.counters.count { $0.reconstructedBlocks += 1 }
+            }
+        }
+    }
+
+    /// Asks the storage nodes which fragment they have. After an incomplete move or a restore,
+    /// fragments are on nodes that the map does not name.
+    private func survey() async {
+        let snapshot = reading.cluster.snapshot
+        var random = reading.random
+        var nodes = search.unasked(in: snapshot).filter { snapshot.health[$0]?.state != .down }
+            .shuffled(using: &random)[...]
+        let end = reading.clocks.monotonic.milliseconds + ObjectStoreLimits.copySearch
+        while !nodes.isEmpty, !Task.isCancelled, reading.clocks.monotonic.milliseconds < end {
+            let probes = nodes.prefix(ObjectStoreLimits.surveyNodesMax).map {
+                reading.fetch(search.chunk, slot: Self.noSlot, blocks: 0..<1, from: $0)
+            }
+            nodes.removeFirst(probes.count)
+            for probe in probes {
+                let failure = await probe.take()?.failure ?? .unreachable("it ignored the slot")
+                search.note(failure, from: probe.node, asked: Self.noSlot)
+            }
+        }
+    }
+
+    private func requestRepairs() {
+        guard !search.failures.isEmpty else { return }
+        let nodes = reading.cluster.snapshot.place(of: search.chunk).nodes
+        for node in nodes where [.notFound, .corrupt].contains(search.failures[node]) {
+            guard reported?.insert(node).inserted == true else { continue }
+            let sources = Set(nodes + search.foundNodes).subtracting([node]).sorted()
+            reading.chunks.report(badCopyOf: search.chunk, on: node, goodSources: sources)
+        }
+    }
+}
