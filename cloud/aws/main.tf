@@ -68,6 +68,8 @@ module "user_data" {
   coordinator_count  = var.coordinator_count
   form_cluster       = coalesce(var.form_cluster, terraform_data.form_cluster.input)
   replication_factor = var.replication_factor
+  erasure_coding     = var.erasure_coding
+  storage_count      = var.storage_count
   root_access_key    = var.root_access_key
   s3_region          = var.s3_region
   secrets            = { for name, arn in local.secrets[each.key] : name => "aws:${arn}" }

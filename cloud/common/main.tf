@@ -8,7 +8,10 @@ locals {
   # dstnode reads the join token itself, and again when it is refused. The other secrets are credentials.
   credentials = { for name, reference in var.secrets : name => reference if name != "join-token" }
 
+  erasure_width = try(sum([for count in split("+", var.erasure_coding) : tonumber(count)]), 0)
+
   settings = merge(
+    var.role == "coordinator" && var.erasure_coding != "off" ? { ERASURE_CODING = var.erasure_coding } : {},
     { for name, reference in var.secrets : "JOIN_TOKEN_SOURCE" => reference if name == "join-token" },
     { for role, reference in var.token_targets : "${upper(role)}_TOKEN_TARGET" => reference if var.role == "coordinator" },
     var.role == "gateway" ? {

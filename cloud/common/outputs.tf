@@ -16,6 +16,11 @@ output "user_data" {
   }
 
   precondition {
+    condition     = var.role != "coordinator" || var.storage_count >= local.erasure_width
+    error_message = "erasure_coding ${var.erasure_coding} needs ${local.erasure_width} storage nodes, but storage_count is ${var.storage_count}. Raise it, or choose a narrower profile."
+  }
+
+  precondition {
     # EC2's limit, the smallest of the three clouds'.
     condition     = length(local.user_data) < 16384
     error_message = "The user-data is larger than 16 KiB."

@@ -57,6 +57,26 @@ variable "replication_factor" {
   default     = 3
 }
 
+variable "erasure_coding" {
+  description = "off, auto or K+M; applies when the cluster forms."
+  type        = string
+  default     = "off"
+
+  validation {
+    condition = contains(
+      ["off", "auto", "2+1", "2+2", "3+1", "3+2", "4+2", "4+4", "6+2", "6+3", "8+3", "8+4", "10+4", "12+4"],
+      var.erasure_coding
+    )
+    error_message = "erasure_coding is off, auto or one of 2+1, 2+2, 3+1, 3+2, 4+2, 4+4, 6+2, 6+3, 8+3, 8+4, 10+4, 12+4."
+  }
+}
+
+variable "storage_count" {
+  description = "Storage nodes, which must be enough for erasure_coding."
+  type        = number
+  default     = 5
+}
+
 variable "root_access_key" {
   description = "Name of the access key that has all rights; its secret is one of the secrets."
   type        = string

@@ -52,6 +52,8 @@ module "user_data" {
   coordinator_count  = var.coordinator_count
   form_cluster       = var.form_cluster
   replication_factor = var.replication_factor
+  erasure_coding     = var.erasure_coding
+  storage_count      = var.storage_count
   root_access_key    = var.root_access_key
   s3_region          = var.s3_region
   secrets            = { for name, id in local.secrets[each.key] : name => "gcp:${id}/versions/latest" }

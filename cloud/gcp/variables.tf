@@ -208,6 +208,13 @@ variable "replication_factor" {
   default     = 3
 }
 
+variable "erasure_coding" {
+  description = "off, auto, or K+M such as 3+2, which needs a storage_count of K+M or more. Applies when the cluster forms; later, use dstnode erasure set."
+  type        = string
+  default     = "off"
+  nullable    = false
+}
+
 variable "s3_region" {
   description = "Region that S3 clients must sign for; empty: any."
   type        = string

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any, NoReturn
 from urllib.parse import urlsplit
 
+from . import erasure
 from .aws import AWS
 from .azure import Azure
 from .deployment import default_state_root
@@ -111,6 +112,10 @@ def _add_cluster_options(parser: Parser) -> None:
     add("--storage-nodes", type=_between(3, 100), metavar="N", help="default: 3")
     add("--storage-disk-gb", type=_between(10, 16384), metavar="GB", help="default: 50")
     add(
+        "--erasure-coding", choices=erasure.CHOICES, metavar="PROFILE",
+        help="of a new cluster: off, auto, or K+M such as 3+2 on K+M storage nodes (default: off)",
+    )
+    add(
         "--instance-type", type=_matching(r"[A-Za-z][\w.-]{1,63}", "an instance type"),
         metavar="TYPE", help="of all machines (default: one with 2 vCPUs and 8 GiB)",
     )
@@ -157,6 +162,9 @@ def parse_up() -> argparse.Namespace:
     options = parser.parse_args()
     if options.project and options.cloud != "gcp":
         parser.error("--project is for gcp only")
+    if options.erasure_coding:
+        value = None if options.erasure_coding == "off" else options.erasure_coding
+        options.set.append((erasure.VARIABLE, value))
     return options
 
 

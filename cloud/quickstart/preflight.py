@@ -8,7 +8,7 @@ import os
 import urllib.request
 from collections.abc import Iterator, Sequence
 
-from . import module_settings, terraform
+from . import erasure, module_settings, terraform
 from .console import Failure, say, warn
 from .deployment import COORDINATOR_DISK_GB, Deployment
 from .gateway import fetch
@@ -48,10 +48,11 @@ def apply_options(deployment: Deployment, options: argparse.Namespace) -> None:
                 " remaining disks might not hold the data"
             )
         setattr(deployment, field, wanted or current)
-    coordinators = deployment.counts["coordinator"]
+    coordinators, profile = deployment.counts["coordinator"], erasure.chosen(deployment)
     settings = {**deployment.settings, **dict(options.set)}
     deployment.settings = {name: value for name, value in settings.items() if value is not None}
     module_settings.check(options.cloud, deployment.settings)
+    erasure.check(deployment, before=profile)
     if deployment.counts["coordinator"] < coordinators and deployment.is_formed:
         raise Failure(f"coordinator_count cannot shrink from {coordinators}: it risks the quorum")
     deployment.allow = options.allow or deployment.allow

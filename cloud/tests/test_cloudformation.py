@@ -51,7 +51,7 @@ class StackTests(unittest.TestCase):
     def setUpClass(cls):
         cls.server = MotoServer()
         cls.addClassCleanup(cls.server.stop)
-        cls.stack = Stack(cls.server, LogUrl=LOG_URL, ScraperCidr="10.1.0.0/24")
+        cls.stack = Stack(cls.server, LogUrl=LOG_URL, ScraperCidr="10.1.0.0/24", ErasureCoding="3+2")
 
     def test_is_created_with_the_instances_of_each_role(self):
         self.assertEqual(self.stack.status(), "CREATE_COMPLETE")
@@ -80,6 +80,7 @@ class StackTests(unittest.TestCase):
                     cluster_name="c1",
                     coordinator_count=3,
                     form_cluster=FORM_UNTIL,
+                    erasure_coding="3+2",
                     secrets={name: f"aws:{SECRETS[arn]}" for name, arn in arns[role].items()},
                     data_disk=[] if role == "gateway" else ["auto"],
                     token_targets={
@@ -169,6 +170,17 @@ class TemplateTests(unittest.TestCase):
 
     def test_fits_into_a_request_with_room_for_a_users_additions(self):
         self.assertLess(len(self.text.encode()), TEMPLATE_BYTES_MAX - 5000)
+
+    def test_each_profile_refuses_too_few_storage_nodes(self):
+        template, refused = yaml.load(self.text, Loader), {}
+        for rule in template["Rules"].values():
+            if "RuleCondition" in rule:
+                counts, _ = rule["Assertions"][0]["Assert"]["Not"][0]["Fn::Contains"]
+                refused[rule["RuleCondition"]["Equals"][1]] = list(map(int, counts))
+        least = template["Parameters"]["StorageCount"]["MinValue"]
+        for profile in set(template["Parameters"]["ErasureCoding"]["AllowedValues"]) - {"off", "auto"}:
+            width = sum(map(int, profile.split("+")))
+            self.assertEqual(refused.get(profile, []), list(range(least, width)), profile)
 
     def test_data_outlives_the_stack(self):
         for name in ("CoordinatorGroup", "StorageGroup", "BackupBucket"):

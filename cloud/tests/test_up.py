@@ -127,7 +127,7 @@ class UpGoogleTests(EveryCloud, StandInCase):
             ["--name=Big"], ["--name=abcdefghijkl"], ["--name=a--b"], ["--name=../a"],
             ["--allow=10.0.0.1/8"], ["--allow=::/0"], ["--storage-nodes=2"], ["--timeout=soon"],
             ["--endpoint=ftp://host"], ["--endpoint=http://host:99999"], ["--build", "--rollback"],
-            ["--set=log_url"], ["--set=scraper_cidrs=[10.0.0.0/8]"],
+            ["--erasure-coding=5+5"], ["--set=log_url"], ["--set=scraper_cidrs=[10.0.0.0/8]"],
         ):
             with self.subTest(arguments):
                 self.assertIn(arguments[0].split("=")[0], self.up(*arguments, code=64))
@@ -150,6 +150,7 @@ class UpGoogleTests(EveryCloud, StandInCase):
         for arguments, message in (
             (["--region=europe-west9"], "in three zones of europe-west9"),
             (["--instance-type=t2a-standard-2"], "is arm64, but the package is amd64"),
+            (["--erasure-coding=3+2"], "needs 5 storage nodes, but there would be 3"),
         ):
             self.assertIn(message, self.up(self.package(), *arguments, code=1))
         self.gateway.client_address = "<html>"
@@ -162,7 +163,10 @@ class UpGoogleTests(EveryCloud, StandInCase):
         self.check_empty()
 
     def test_changes_that_could_lose_data_are_refused(self):
-        self.up(self.package())
+        self.up(self.package(), "--erasure-coding=2+1")
+        (override,) = self.state.rglob("override.tf.json")
+        self.assertIn('"erasure_coding": "2+1"', override.read_text())
+        self.assertIn("dstnode erasure set off", self.up("--erasure-coding=off", code=1))
         applied = self.account["applied"]
         self.assertIn("cannot move", self.up("--region=us-east1", code=1))
         self.assertIn("cannot shrink", self.up("--storage-disk-gb=20", code=1))

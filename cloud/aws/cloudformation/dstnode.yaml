@@ -114,6 +114,11 @@ Parameters:
     Type: Number
     Description: Copies of each chunk; settled when the cluster forms.
     Default: 3
+  ErasureCoding:
+    Type: String
+    Description: K+M needs K+M storage nodes. Applies when the cluster forms; later, use dstnode erasure set.
+    AllowedValues: ["off", auto, 2+1, 3+2, 4+2, 6+3, 8+4]
+    Default: "off"
   S3Region:
     Type: String
     Description: Region that S3 clients must sign for; empty is any.
@@ -176,6 +181,30 @@ Rules:
           - !And [!Equals [!Ref DebUrl, ""], !Equals [!Ref DebSha256, ""]]
           - !And [!Not [!Equals [!Ref DebUrl, ""]], !Not [!Equals [!Ref DebSha256, ""]]]
         AssertDescription: DebUrl and DebSha256 belong together, nothing is installed unchecked.
+  Erasure3Plus2:
+    RuleCondition: !Equals [!Ref ErasureCoding, 3+2]
+    Assertions:
+      - Assert: !Not
+          - Fn::Contains: [["3", "4"], !Ref StorageCount]
+        AssertDescription: ErasureCoding 3+2 needs a StorageCount of 5 or more.
+  Erasure4Plus2:
+    RuleCondition: !Equals [!Ref ErasureCoding, 4+2]
+    Assertions:
+      - Assert: !Not
+          - Fn::Contains: [["3", "4", "5"], !Ref StorageCount]
+        AssertDescription: ErasureCoding 4+2 needs a StorageCount of 6 or more.
+  Erasure6Plus3:
+    RuleCondition: !Equals [!Ref ErasureCoding, 6+3]
+    Assertions:
+      - Assert: !Not
+          - Fn::Contains: [["3", "4", "5", "6", "7", "8"], !Ref StorageCount]
+        AssertDescription: ErasureCoding 6+3 needs a StorageCount of 9 or more.
+  Erasure8Plus4:
+    RuleCondition: !Equals [!Ref ErasureCoding, 8+4]
+    Assertions:
+      - Assert: !Not
+          - Fn::Contains: [["3", "4", "5", "6", "7", "8", "9", "10", "11"], !Ref StorageCount]
+        AssertDescription: ErasureCoding 8+4 needs a StorageCount of 12 or more.
 
 Mappings:
   # One more, while a new coordinator stands beside the one it replaces.
@@ -627,6 +656,7 @@ Resources:
                     BOOTSTRAP_EXPECT=${CoordinatorCount}
                     FORM_CLUSTER=${FormCluster}
                     REPLICATION_FACTOR=${ReplicationFactor}
+                    ERASURE_CODING=${ErasureCoding}
                     GATEWAY_TOKEN_TARGET=aws:${GatewayJoinTokenSecret}
                     LAUNCH_HOOK=dst-launching
                     STORAGE_TOKEN_TARGET=aws:${StorageJoinTokenSecret}

@@ -111,14 +111,38 @@ run "another_clouds_bucket_is_refused" {
   expect_failures = [output.user_data]
 }
 
+run "erasure_coding" {
+  command = plan
+  variables {
+    role           = "coordinator"
+    erasure_coding = "10+4"
+    storage_count  = 14
+  }
+  assert {
+    condition     = strcontains(output.user_data, "ERASURE_CODING=10+4\n")
+    error_message = "A coordinator must form the cluster with the profile."
+  }
+}
+
+run "too_few_nodes_for_the_profile_are_refused" {
+  command = plan
+  variables {
+    role           = "coordinator"
+    erasure_coding = "3+2"
+    storage_count  = 4
+  }
+  expect_failures = [output.user_data]
+}
+
 run "bad_settings_are_refused" {
   command = plan
   variables {
     token_targets   = { storage = "aws:arn:same", gateway = "aws:arn:same" }
     backup_interval = "daily"
     backup_keep     = 0
+    erasure_coding  = "5+5"
     log_url         = "https://user:password@logs.example"
     settings        = { LOG_LEVEL = "info\nZONE=a" }
   }
-  expect_failures = [var.token_targets, var.backup_interval, var.backup_keep, var.log_url, var.settings]
+  expect_failures = [var.token_targets, var.backup_interval, var.backup_keep, var.erasure_coding, var.log_url, var.settings]
 }
