@@ -50,6 +50,7 @@ x-coordinator-settings: &coordinator-settings
   NODE_TYPE: coordinator
   # Settled when the cluster forms:
   REPLICATION_FACTOR: ${REPLICATION_FACTOR:-3}
+  ERASURE_CODING: ${ERASURE_CODING:-}
   METADATA_RANGES: ${METADATA_RANGES:-4}
   REPAIR_DELAY: ${REPAIR_DELAY:-10m}
   GARBAGE_GRACE: ${GARBAGE_GRACE:-10m}

@@ -11,6 +11,7 @@ PROJECT=${COMPOSE_PROJECT_NAME:-dstorage}
 # Layouts exclude each other. Without one, a cluster has ten single-role nodes.
 LAYOUTS='one-node three-nodes single'
 OVERLAYS='single faults load-balancer https monitoring no-grafana'
+ERASURE_PROFILES='2+1 2+2 3+1 3+2 4+2 4+4 6+2 6+3 8+3 8+4 10+4 12+4'
 # Written by compose/up for Prometheus: the nodes to scrape, and their METRICS_TOKEN.
 TARGETS=$SECRETS/targets-$PROJECT
 STARTED=$SECONDS
@@ -79,6 +80,27 @@ add_overlays() {
     if [ -n "${DSTORAGE_SECRETS-}" ] && ! grep -qs '^TLS_DIRECTORY=' "$HERE/.env"; then
         export TLS_DIRECTORY=${TLS_DIRECTORY:-$SECRETS/tls}
     fi
+}
+
+# check_erasure_coding NAME...: refuses a profile that this layout and these overlays cannot hold.
+check_erasure_coding() {
+    local resolved profile count width
+    [ -n "${ERASURE_CODING-}" ] || grep -qs ERASURE_CODING "$HERE/.env" || return 0
+    resolved=$("${COMPOSE[@]}" config | tr -d " '\"" | grep -Ev ':(null)?$')
+    profile=$(awk -F : '$1 == "ERASURE_CODING" && !seen++ { print tolower($2) }' <<<"$resolved")
+    case $profile in '' | off | auto) return 0 ;; esac
+    [[ " $ERASURE_PROFILES " = *" $profile "* ]] ||
+        die "ERASURE_CODING is '$profile': use off, auto or one of $ERASURE_PROFILES"
+    # The file does not show the nodes on other machines.
+    if has_overlay one-node "$@" && grep -q '^SEED_NODES:' <<<"$resolved"; then return 0; fi
+    count=$(awk -F , '
+        /^NODE_TYPE:(storage|all)$/ { count++ }
+        /^DATA_PATHS:/ { count += NF - 1 }
+        END { print count + 0 }' <<<"$resolved")
+    width=$((profile))
+    [ "$count" -ge "$width" ] ||
+        die "ERASURE_CODING=$profile needs $width storage nodes or disks, but this layout has $count: \
+add some, or choose a narrower profile or off"
 }
 
 # has_overlay NAME NAMES...

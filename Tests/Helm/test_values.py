@@ -17,6 +17,10 @@ REFUSALS = {
     "mode=distributed,replicas=0": "replicas",
     "mode=distributed,replicas=2": "at least 3 replicas",
     "mode=distributed,replicationFactor=4": "only 3 replicas",
+    "erasureCoding=3+2": "needs mode=distributed and at least 5 replicas",
+    "mode=distributed,erasureCoding=5+5": "erasureCoding",
+    "mode=distributed,replicas=4,erasureCoding=3+2": "needs 5 replicas, but there are only 4",
+    "settings.ERASURE_CODING=auto": "erasureCoding",
     "mode=distributed,persistence.enabled=false": "a claim for each pod",
     "persistence.size=10GB": "size",
     "auth.rootSecretKey=short": "rootSecretKey",
@@ -68,6 +72,16 @@ class Values(ReleaseCase):
             },
         )
         self.kubectl("wait", "--for=condition=Established", f"crd/{plural}.{group}")
+
+    def test_erasure_coding(self):
+        """the profile reaches a new cluster and the upgrade hook, and changing it restarts no pod"""
+        pods = []
+        for value, expected in (("3+2", "3+2"), (False, "off"), (None, "")):
+            objects = self.render(mode="distributed", replicas=5, erasureCoding=value)
+            self.assertEqual(objects["ConfigMap", f"{NAME}-mode"]["data"].get("ERASURE_CODING", ""), expected)
+            self.assertEqual(variables(objects["Job", f"{NAME}-after-upgrade"]).get("CHART_PROFILE", ""), expected)
+            pods.append(objects["StatefulSet", NAME]["spec"]["template"])
+        self.assertEqual(pods, pods[:1] * 3)
 
     def test_everything(self):
         """every optional object is valid, numbers keep their digits, and alerts cover only this release"""

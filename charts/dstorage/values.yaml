@@ -7,6 +7,9 @@ mode: standalone
 replicas: null
 # Distributed only: 2 to 8 copies, by default 3. It can be raised, but not lowered.
 replicationFactor: null
+# Distributed only: "off", auto, or a profile K+M such as 3+2, which needs K+M replicas or more. Each upgrade
+# applies it, and stored data is converted. With null, a new cluster keeps copies and upgrades change nothing.
+erasureCoding: null
 
 nameOverride: ""
 fullnameOverride: ""

@@ -1,5 +1,6 @@
 # shellcheck shell=bash
-# Raises the replication factor once enough pods have joined, and removes the gateways of deleted pods.
+# Raises the replication factor and sets the erasure profile once enough pods have joined, and removes the
+# gateways of deleted pods.
 
 remove_gateways() {
     local ids id
@@ -8,10 +9,21 @@ remove_gateways() {
     for id in $ids; do admin node remove "$id" || return; done
 }
 
+have_all_joined() {
+    list_nodes | awk -v count="$CHART_REPLICAS" '
+        $1 < count && $2 == "storage" && $4 == "member" && !seen[$1]++ { joined++ }
+        END { exit joined < count }'
+}
+
 copies=$(retry "$CHART_TIMEOUT_SECONDS" replication_factor)
 if [ "$copies" -lt "$CHART_COPIES" ]; then
     retry "$CHART_TIMEOUT_SECONDS" admin settings set REPLICATION_FACTOR "$CHART_COPIES"
 else
     echo "the cluster keeps $copies copies"
+fi
+if [ -n "${CHART_PROFILE:-}" ]; then
+    # auto goes by the pods that have joined.
+    retry "$CHART_TIMEOUT_SECONDS" have_all_joined || fail "not all $CHART_REPLICAS pods have joined"
+    retry "$CHART_HEALTH_SECONDS" admin erasure set "$CHART_PROFILE"
 fi
 retry "$CHART_TIMEOUT_SECONDS" remove_gateways

@@ -27,6 +27,7 @@ containers:
       - {name: CHART_PEERS, value: {{ include "dstorage.peers" . | quote }}}
       - {name: CHART_REPLICAS, value: {{ include "dstorage.replicas" . | quote }}}
       - {name: CHART_COPIES, value: {{ include "dstorage.copies" . | quote }}}
+      - {name: CHART_PROFILE, value: {{ include "dstorage.erasureCoding" . | quote }}}
       - {name: CHART_TIMEOUT_SECONDS, value: {{ int .Values.hooks.timeoutSeconds | quote }}}
       - {name: CHART_HEALTH_SECONDS, value: {{ int .Values.hooks.healthTimeoutSeconds | quote }}}
       {{- include "dstorage.sharedEnv" . | nindent 6 }}

@@ -47,6 +47,16 @@ labels: {{- include "dstorage.labels" (prepend (rest (rest .)) $root) | nindent 
 {{- .Values.replicationFactor | default (ternary 3 1 (eq .Values.mode "distributed")) | int -}}
 {{- end -}}
 
+{{/* Empty if it is not set. YAML reads an unquoted off as false. */}}
+{{- define "dstorage.erasureCoding" -}}
+{{- ternary "off" (.Values.erasureCoding | default "") (kindIs "bool" .Values.erasureCoding) -}}
+{{- end -}}
+
+{{/* Takes K+M and gives the sum; 0 for off and auto. */}}
+{{- define "dstorage.erasureWidth" -}}
+{{- add (splitList "+" . | first | atoi) (splitList "+" . | last | atoi) -}}
+{{- end -}}
+
 {{- define "dstorage.peers" -}}
 {{ include "dstorage.fullname" . }}-peers.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end -}}

@@ -188,7 +188,7 @@ tolerations: {{- toYaml . | nindent 2 }}
 
 {{/*
 A node's pod template. Takes the context and the NODE_TYPE.
-It depends on neither mode, replicas nor replicationFactor, so that changing those restarts no pod.
+It depends on none of mode, replicas, replicationFactor and erasureCoding, so changing those restarts no pod.
 */}}
 {{- define "dstorage.pod" -}}
 {{- $arguments := . -}}

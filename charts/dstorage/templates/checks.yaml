@@ -2,12 +2,16 @@
 {{- $name := include "dstorage.fullname" . }}
 {{- $replicas := include "dstorage.replicas" . | int }}
 {{- $copies := include "dstorage.copies" . | int }}
+{{- $profile := include "dstorage.erasureCoding" . }}
+{{- $width := include "dstorage.erasureWidth" $profile | int }}
 {{- $isDistributed := eq .Values.mode "distributed" }}
 
 {{- with .Values }}
 {{- if not $isDistributed }}
   {{- if or (gt $replicas 1) (gt $copies 1) .gateway.replicas }}
     {{- fail "replicas, replicationFactor and gateway.replicas need mode=distributed" }}
+  {{- else if not (has $profile (list "" "off")) }}
+    {{- fail (printf "erasureCoding %s needs mode=distributed and at least %d replicas; standalone has 1" $profile (max $width 3)) }}
   {{- end }}
 {{- else if lt $replicas 3 }}
   {{- fail "mode=distributed needs at least 3 replicas" }}
@@ -15,6 +19,8 @@
   {{- fail "mode=distributed needs a replicationFactor of at least 2" }}
 {{- else if gt $copies $replicas }}
   {{- fail (printf "replicationFactor is %d, but there are only %d replicas to hold the copies" $copies $replicas) }}
+{{- else if gt $width $replicas }}
+  {{- fail (printf "erasureCoding %s needs %d replicas, but there are only %d: add replicas, or choose a narrower profile" $profile $width $replicas) }}
 {{- else if not (include "dstorage.claim" $) }}
   {{- fail "mode=distributed needs a claim for each pod: enable persistence, without existingClaim" }}
 {{- end }}
@@ -36,9 +42,9 @@
 
 {{- $owners := dict
   "NODE_TYPE|NODE_ID|(LISTEN|ADVERTISE)_ADDRESS|SEED_NODES|DISCOVERY_(METHOD|DNS_NAMES)|BOOTSTRAP_EXPECT" "mode"
-  "REPLICATION_FACTOR" "replicationFactor" "DATA_PATH" "persistence" "ZONE" "zone" "TLS_.*" "tls"
+  "REPLICATION_FACTOR" "replicationFactor" "DATA_PATHS?" "persistence" "ZONE" "zone" "TLS_.*" "tls"
   "ROOT_(ACCESS|SECRET)_KEY" "auth" "CLUSTER_SECRET|ENCRYPTION_KEY" "keys.existingSecret"
-  "METRICS_TOKEN" "metrics.existingSecret" "DEFAULT_BUCKETS" "defaultBuckets" }}
+  "METRICS_TOKEN" "metrics.existingSecret" "DEFAULT_BUCKETS" "defaultBuckets" "ERASURE_CODING" "erasureCoding" }}
 {{- if include "dstorage.provisioning" $ }}{{ $_ := set $owners "PROVISION_FILE" "provisioning" }}{{ end }}
 {{- $variables := keys .settings }}
 {{- range .extraEnv }}{{ $variables = append $variables .name }}{{ end }}

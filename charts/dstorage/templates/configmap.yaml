@@ -8,4 +8,7 @@ data:
   DISCOVERY_METHOD: dns
   DISCOVERY_DNS_NAMES: "{{ include "dstorage.peers" . }}.:9000"
   REPLICATION_FACTOR: {{ include "dstorage.copies" . | quote }}
+  {{- with include "dstorage.erasureCoding" . }}
+  ERASURE_CODING: {{ quote . }}
+  {{- end }}
   {{- end }}
