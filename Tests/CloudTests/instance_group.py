@@ -9,6 +9,7 @@ import sys
 import threading
 import time
 from http.server import ThreadingHTTPServer
+from itertools import cycle, islice
 
 from cloud_cluster import (
     ENDPOINTS,
@@ -32,8 +33,9 @@ WAIT_SECONDS = 240
 class GroupCluster(Cluster):
     """One group for each role. `nodes` holds the instances that are not terminated."""
 
-    def __init__(self, name):
-        super().__init__(name, coordinators=0, storage=0, gateways=0, BOOTSTRAP_EXPECT=3)
+    def __init__(self, name, storage=COUNTS["storage"], **settings):
+        super().__init__(name, coordinators=0, storage=0, gateways=0, BOOTSTRAP_EXPECT=3, **settings)
+        self.counts = {**COUNTS, "storage": storage}
         self.port = free_ports(1)[0]
         self.fake = FakeAWS()
         self.fake.state["secrets"] = empty_token_secrets("aws")
@@ -41,8 +43,8 @@ class GroupCluster(Cluster):
 
     def start(self, seconds=WAIT_SECONDS):
         """All groups at once, as their first formation."""
-        for role, count in COUNTS.items():
-            for zone in ZONES["aws"][:count]:
+        for role, count in self.counts.items():
+            for zone in islice(cycle(ZONES["aws"]), count):
                 self.launch(role, zone)
         for node in list(self.nodes):
             assert self.await_launch(node, seconds), f"{node.name} is not in service: {node.tail()}"

@@ -5,10 +5,12 @@ import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
+from typing import ClassVar
 
 from cloud_cluster import DiscoveryCase
 from cluster import wait_until
-from content import content
+from content import MIB, content
+from fragments import coded_chunks, inspect, wait_for_coded_writes
 from instance_group import COUNTS, WAIT_SECONDS, GroupCluster, LoadBalancer
 from writers import Writers, verify
 
@@ -16,10 +18,13 @@ from writers import Writers, verify
 BROKEN_HOOK_SECONDS = 8
 
 
-class InstanceRefresh(DiscoveryCase):
+class RefreshCase(DiscoveryCase):
+    options: ClassVar = {}
+    object_bytes = 200_000
+
     def setUp(self):
         super().setUp()
-        self.cluster = GroupCluster("instance-refresh")
+        self.cluster = GroupCluster("instance-refresh", **self.options)
         self.cluster.start()
         self.cluster.s3().create_bucket(Bucket="load")
         self.pool = ThreadPoolExecutor(16)
@@ -32,7 +37,7 @@ class InstanceRefresh(DiscoveryCase):
         writers = Writers(
             balancer, "load", count=2, large=False, overwrite=True, delete=True, pause_seconds=0.1
         )
-        bodies = {f"k{number}": content(f"k{number}", 200_000) for number in range(40)}
+        bodies = {f"k{number}": content(f"k{number}", self.object_bytes) for number in range(40)}
         balancer.create_bucket(Bucket="before")
         for key, body in bodies.items():
             balancer.put_object(Bucket="before", Key=key, Body=body)
@@ -80,6 +85,37 @@ class InstanceRefresh(DiscoveryCase):
 
         wait_until("full fault tolerance", check, WAIT_SECONDS, pause=0.5)
 
+
+class ErasureCodedRefresh(RefreshCase):
+    options: ClassVar = {"storage": 5, "ERASURE_CODING": "3+2"}
+    object_bytes = MIB + 1
+    seconds_max = 1800
+
+    def test_a_refresh_without_a_spare_node(self):
+        """all five nodes of 3+2 are replaced, new one first, and then a zone can fail"""
+        cluster = self.cluster
+        old = cluster.in_service("storage")
+        wait_for_coded_writes(cluster, "load")
+        with self.load():
+            chunks = coded_chunks(inspect(cluster))
+            self.assertEqual(len(chunks), 40)
+            self.assertIsNone(cluster.refresh("storage", self.pool))
+            fragments = inspect(cluster).fragments()
+            self.assertEqual([len(set(fragments[chunk]) - {None}) for chunk in chunks], [5] * 40)
+        self.assertEqual([node.name for node in old if node.data.exists()], [])
+        self.assert_full_fault_tolerance()
+        zone = cluster.in_service("storage")[0].instance["zone"]
+        for node in cluster.in_service("storage"):
+            if node.instance["zone"] == zone:
+                node.kill()
+        client = cluster.s3()
+        for key in (f"k{number}" for number in range(40)):
+            body = client.get_object(Bucket="before", Key=key)["Body"].read()
+            self.assertTrue(body == content(key, self.object_bytes), key)
+        self.failed = False
+
+
+class InstanceRefresh(RefreshCase):
     def test_a_good_refresh(self):
         """every node is replaced, new one first, with no failed request and full fault tolerance"""
         cluster = self.cluster

@@ -19,6 +19,7 @@ from chunk_counts import wait_for_chunks
 from cluster import Cluster, clock_ahead, free_ports, http_get, s3_client, wait_until
 from content import MIB, content
 from first_release import FirstReleaseChecks
+from fragments import coded_chunks, inspect, live_chunks, set_profile, wait_for_none
 from half_upload import HalfUpload
 from key_rotation import rotate_encryption_key
 from test_recovery import offline
@@ -268,6 +269,30 @@ class Release020(FixtureCase):
         self.check_features()
         backups = self.admin("backup", "list")["backups"]
         self.assertEqual([backup["id"] for backup in backups], [self.manifest["backup"]])
+
+    def test_erasure_coding(self):
+        """chunks of 0.2.0 convert to 3+2 after finalization, and read back without two of its nodes"""
+        cluster = self.cluster
+        for name in ("s4", "s5"):
+            cluster.add_storage(name)
+        # The fixture's chunks are below the usual minimum. The largest has a block for each data fragment.
+        self.restart(DST_TEST_CODED_BYTES_MIN="1")
+        self.assertIn("finish the upgrade", cluster.dstnode("erasure", "set", "3+2").stderr.lower())
+        wait_until("finalization", lambda: not self.admin("upgrade", "finalize")["isPending"], pause=0.5)
+        large = [stored["key"] for stored in self.manifest["objects"] if stored["size"] > MIB // 8]
+        copies = {chunk for key in large for chunk in inspect(cluster).objects()[key]}
+        self.assertTrue(copies)
+
+        def unfinished_chunks(audit):
+            return [*(copies & live_chunks(audit)), *audit.missing(live_chunks(audit))]
+
+        set_profile(cluster, "3+2")
+        wait_for_none(cluster, unfinished_chunks)
+        self.assertEqual(len(coded_chunks(inspect(cluster))), len(copies))
+        self.check_features()
+        for name in ("s1", "s2"):
+            cluster.node(name).kill()
+        self.check_objects(cluster.s3())
 
     def test_backup(self):
         """the backup of 0.2.0 is verified, and restored after the loss of all coordinators"""

@@ -8,7 +8,7 @@ otherwise, before the next disk fails:
 - nothing waits to be removed or to be repaired;
 - each chunk that is named belongs to an object, and is on the nodes that the map says; no chunk is
   anywhere that is not named;
-- the copies of a chunk are the same bytes.
+- the copies of a chunk are the same bytes, and the fragments of a coded chunk all differ.
 
 A copy that is left where its partition was before goes a minute later, which is not waited for.
 """
@@ -144,14 +144,31 @@ class Audit:
 
     def holders(self, chunk, places):
         """Who should have a chunk, by the map."""
-        return places[int.from_bytes(chunk[:2], "big") >> 4]
+        return set(places[_partition(chunk)])
+
+    def fragments(self):
+        """For each named coded chunk, the checksums of what the map's nodes hold, by slot; None
+        where a node has nothing."""
+        places = self.places()
+        return {
+            chunk: [
+                _checksum(self.storage[name], self.held[name][chunk])
+                if chunk in self.held.get(name, {}) else None
+                for name in places[_partition(chunk)]
+            ]
+            for chunk in filter(is_coded, self.named())
+        }
+
+    def slots(self, chunk):
+        """The names of a coded chunk's nodes, by slot."""
+        return self.places()[_partition(chunk)]
 
     def places(self):
         labels = {row[0]: row[1] for row in self._table("system.sqlite", "nodes")}
         found = {}
         for partition, nodes, *_ in self._table("system.sqlite", "partitions"):
             ids = [nodes[at : at + ID_BYTES] for at in range(0, len(nodes), ID_BYTES)]
-            found[partition] = {labels[node] for node in ids}
+            found[partition] = [labels[node] for node in ids]
         return found
 
     # Verdicts: what is wrong, in words
@@ -205,17 +222,33 @@ class Audit:
                 yield f"{len(chunks)} chunks on {where} are named by nothing: {chunks[:2]}"
 
     def odd_copies(self):
-        """Copies whose bytes are not those of most others: pairs of node and chunk."""
+        """Copies whose bytes are not those of most others, and fragments that two slots have: pairs of
+        node and chunk."""
         sums = {}
         for name, chunks in self.held.items():
             for chunk, place in chunks.items():
-                sums.setdefault(chunk, {})[name] = _checksum(self.storage[name], place)
-        found = set()
+                if not is_coded(chunk):
+                    sums.setdefault(chunk, {})[name] = _checksum(self.storage[name], place)
+        found = {
+            (self.slots(chunk)[slot], chunk)
+            for chunk, values in self.fragments().items()
+            for slot, value in enumerate(values)
+            if value and values.count(value) > 1
+        }
         for chunk, by_node in sums.items():
             values = list(by_node.values())
             usual = max(set(values), key=values.count)
             found |= {(name, chunk) for name, value in by_node.items() if value != usual}
         return found
+
+
+def is_coded(chunk):
+    """An id starts with twelve bits of partition number and four of erasure profile."""
+    return chunk[1] & 0xF != 0
+
+
+def _partition(chunk):
+    return (chunk[1] & 0xF) << 12 | int.from_bytes(chunk[:2], "big") >> 4
 
 
 def _applied(tables):
