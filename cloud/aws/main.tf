@@ -70,6 +70,7 @@ module "user_data" {
   replication_factor = var.replication_factor
   erasure_coding     = var.erasure_coding
   storage_count      = var.storage_count
+  zone_count         = length(var.subnet_ids)
   root_access_key    = var.root_access_key
   s3_region          = var.s3_region
   secrets            = { for name, arn in local.secrets[each.key] : name => "aws:${arn}" }

@@ -8,7 +8,10 @@ locals {
   # dstnode reads the join token itself, and again when it is refused. The other secrets are credentials.
   credentials = { for name, reference in var.secrets : name => reference if name != "join-token" }
 
-  erasure_width = try(sum([for count in split("+", var.erasure_coding) : tonumber(count)]), 0)
+  # K and M; zeros without a profile. Only for coordinators, so that a refusal is reported once.
+  erasure        = try([for count in split("+", var.role == "coordinator" ? var.erasure_coding : "off") : tonumber(count)], [0, 0])
+  erasure_width  = sum(local.erasure)
+  erasure_copies = min(3, local.erasure[1] + 1)
 
   settings = merge(
     var.role == "coordinator" && var.erasure_coding != "off" ? { ERASURE_CODING = var.erasure_coding } : {},

@@ -16,8 +16,18 @@ output "user_data" {
   }
 
   precondition {
-    condition     = var.role != "coordinator" || var.storage_count >= local.erasure_width
+    condition     = var.storage_count >= local.erasure_width
     error_message = "erasure_coding ${var.erasure_coding} needs ${local.erasure_width} storage nodes, but storage_count is ${var.storage_count}. Raise it, or choose a narrower profile."
+  }
+
+  precondition {
+    condition     = var.zone_count * local.erasure[1] >= local.erasure_width
+    error_message = "erasure_coding ${var.erasure_coding} may lose ${local.erasure[1]} of ${local.erasure_width} fragments, but one of the ${var.zone_count} zones would hold more. Add zones, or choose a profile with more parity."
+  }
+
+  precondition {
+    condition     = local.erasure_width == 0 || var.replication_factor >= local.erasure_copies
+    error_message = "erasure_coding ${var.erasure_coding} needs a replication_factor of ${local.erasure_copies} for small chunks, but it is ${var.replication_factor}."
   }
 
   precondition {

@@ -77,6 +77,12 @@ variable "storage_count" {
   default     = 5
 }
 
+variable "zone_count" {
+  description = "Zones of the storage nodes, which must be enough for erasure_coding."
+  type        = number
+  default     = 3
+}
+
 variable "root_access_key" {
   description = "Name of the access key that has all rights; its secret is one of the secrets."
   type        = string

@@ -54,6 +54,7 @@ module "user_data" {
   replication_factor = var.replication_factor
   erasure_coding     = var.erasure_coding
   storage_count      = var.storage_count
+  zone_count         = length(distinct(var.zones))
   root_access_key    = var.root_access_key
   s3_region          = var.s3_region
   secrets            = { for name, id in local.secrets[each.key] : name => "gcp:${id}/versions/latest" }

@@ -6,7 +6,8 @@ from .console import Failure
 from .deployment import Deployment
 
 VARIABLE = "erasure_coding"
-PROFILES = ("2+1", "2+2", "3+1", "3+2", "4+2", "4+4", "6+2", "6+3", "8+3", "8+4", "10+4", "12+4")
+# Those that survive the loss of one of three zones.
+PROFILES = ("2+1", "2+2", "3+2", "4+2", "4+4", "6+3", "8+4")
 CHOICES = ("off", "auto", *PROFILES)
 
 

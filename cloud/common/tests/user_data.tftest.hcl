@@ -117,6 +117,7 @@ run "erasure_coding" {
     role           = "coordinator"
     erasure_coding = "10+4"
     storage_count  = 14
+    zone_count     = 4
   }
   assert {
     condition     = strcontains(output.user_data, "ERASURE_CODING=10+4\n")
@@ -130,6 +131,25 @@ run "too_few_nodes_for_the_profile_are_refused" {
     role           = "coordinator"
     erasure_coding = "3+2"
     storage_count  = 4
+  }
+  expect_failures = [output.user_data]
+}
+
+run "too_few_zones_for_the_profile_are_refused" {
+  command = plan
+  variables {
+    role           = "coordinator"
+    erasure_coding = "3+1"
+  }
+  expect_failures = [output.user_data]
+}
+
+run "too_few_copies_for_the_profile_are_refused" {
+  command = plan
+  variables {
+    role               = "coordinator"
+    erasure_coding     = "3+2"
+    replication_factor = 2
   }
   expect_failures = [output.user_data]
 }
