@@ -82,25 +82,43 @@ add_overlays() {
     fi
 }
 
+# storage_zones PROFILE: reads `compose config`, and prints the zone of each storage node that starts.
+# Compose 1 also lists the services of inactive profiles.
+storage_zones() {
+    awk -v active="$1" '
+        /^  [^ ]/ { service = $1 }
+        /NODE_TYPE: (storage|all)$/ { stores[service] = 1 }
+        $1 == "ZONE:" { zone[service] = $2 }
+        previous == "profiles:" && $2 != active { unused[service] = 1 }
+        { previous = $1 }
+        END { for (service in stores) if (!unused[service]) print "zone " zone[service] }'
+}
+
 # check_erasure_coding NAME...: refuses a profile that this layout and these overlays cannot hold.
 check_erasure_coding() {
-    local resolved profile count width
+    local services profile zones count width active=
     [ -n "${ERASURE_CODING-}" ] || grep -qs ERASURE_CODING "$HERE/.env" || return 0
-    resolved=$("${COMPOSE[@]}" config | tr -d " '\"" | grep -Ev ':(null)?$')
-    profile=$(awk -F : '$1 == "ERASURE_CODING" && !seen++ { print tolower($2) }' <<<"$resolved")
+    services=$("${COMPOSE[@]}" config | tr -d "'\"" | awk '
+        /^[^ ]/ { section = $1 }
+        section == "services:" && !/: (null)?$/')
+    profile=$(tr -d ' ' <<<"$services" | awk -F : '$1 == "ERASURE_CODING" && !seen++ { print tolower($2) }')
     case $profile in '' | off | auto) return 0 ;; esac
     [[ " $ERASURE_PROFILES " = *" $profile "* ]] ||
         die "ERASURE_CODING is '$profile': use off, auto or one of $ERASURE_PROFILES"
-    # The file does not show the nodes on other machines.
-    if has_overlay one-node "$@" && grep -q '^SEED_NODES:' <<<"$resolved"; then return 0; fi
-    count=$(awk -F , '
-        /^NODE_TYPE:(storage|all)$/ { count++ }
-        /^DATA_PATHS:/ { count += NF - 1 }
-        END { print count + 0 }' <<<"$resolved")
-    width=$((profile))
+    # Only the cluster can count its disks, and its nodes on other machines.
+    if [[ $services = *DATA_PATHS:* ]]; then return 0; fi
+    if has_overlay one-node "$@" && [[ $services = *SEED_NODES:* ]]; then return 0; fi
+
+    if has_overlay more "$@"; then active='more'; fi
+    zones=$(storage_zones "$active" <<<"$services")
+    count=$(($(wc -l <<<"$zones"))) width=$((profile))
     [ "$count" -ge "$width" ] ||
         die "ERASURE_CODING=$profile needs $width storage nodes or disks, but this layout has $count: \
 add some, or choose a narrower profile or off"
+    count=$(($(sort -u <<<"$zones" | wc -l)))
+    [ "$count" = 1 ] || [ $((count * ${profile#*+})) -ge "$width" ] ||
+        die "ERASURE_CODING=$profile may lose ${profile#*+} of $width fragments, but one of the $count zones \
+would hold more: choose a profile with more parity"
 }
 
 # has_overlay NAME NAMES...

@@ -1,5 +1,7 @@
 """one-node.yaml and three-nodes.yaml, with the scripts and the commands of docs/deploy/compose.md."""
 
+import json
+import os
 import re
 import shutil
 import unittest
@@ -37,6 +39,23 @@ class Files(unittest.TestCase):
                 done = run(*command, *files, "config")
                 self.assertIn("/etc/dstorage/tls/cert.pem", done.stdout)
                 self.assertEqual(done.stderr, "")
+
+    def test_profiles_that_do_not_fit(self):
+        """compose/up counts the layout's storage nodes and zones before it starts anything"""
+        script = '. compose/lib.sh; find_compose; add_overlays "$@"; check_erasure_coding "$@"'
+        for profile, overlays, refusal in (
+            ("3+2", [], ""), ("4+2", ["more"], ""), ("2+1", ["three-nodes"], ""),
+            ("4+2", [], "needs 6 storage nodes or disks, but this layout has 5"),
+            ("2+1", ["single"], "has 1"), ("2+1", ["one-node"], "has 1"),
+            ("3+1", [], "one of the 3 zones"), ("5+5", [], "use off, auto or one of"),
+        ):
+            with self.subTest(profile, overlays=overlays):
+                done = run(
+                    "bash", "-c", script, "up", *overlays,
+                    cwd=CHECKOUT, env={**os.environ, "ERASURE_CODING": profile}, check=False,
+                )
+                self.assertEqual(done.returncode, bool(refusal), done.stderr)
+                self.assertIn(refusal, done.stderr)
 
 
 class Layouts(unittest.TestCase):
@@ -120,6 +139,20 @@ class Layouts(unittest.TestCase):
         self.shell("compose/up three-nodes https")
         cluster.lose_volume("node-1")
         self.assert_serves(cluster.s3(gateway=1, attempts=10))
+
+    def test_erasure_coding(self):
+        """the variable in .env is refused where it does not fit, and otherwise forms a coded cluster"""
+        cluster = self.project()
+        self.shell("echo ERASURE_CODING=2+1 >> compose/.env")
+        self.assertIn("needs 3 storage nodes", self.shell("! compose/up one-node").stderr)
+        self.assertEqual(project_containers(cluster.name), [])
+        self.shell("compose/up three-nodes")
+        body = content("large", 2048 * KIB)
+        cluster.s3().put_object(Bucket="data", Key="large", Body=body)
+        status = "compose/ctl exec -T node-1 dstnode erasure status --wait --json"
+        wait_until("2+1 is in effect", lambda: json.loads(self.shell(status).stdout)["profile"] == "2+1")
+        cluster.node("node-3").kill_for_good()
+        self.assertTrue(cluster.s3(attempts=10).get_object(Bucket="data", Key="large")["Body"].read() == body)
 
     def test_copied_file(self):
         """a file works alone in an empty directory"""

@@ -95,6 +95,23 @@ class Variants(ContainerCase):
         self.start(*MINIO_KEY, "-v", f"{self.name}:/data", command=("minio", "server", "data"))
         self.assert_kept()
 
+    def test_several_disks(self):
+        """four new volumes take 2+2, and the next container serves their data with one of them missing"""
+        mounts = []
+        for number in range(1, 5):
+            self.addCleanup(docker, "volume", "rm", "--force", f"{self.name}-{number}")
+            mounts += ["-v", f"{self.name}-{number}:/mnt/disk{number}"]
+        self.addCleanup(self.remove)
+        settings = ("DATA_PATHS=/mnt/disk{1...4}", "REQUIRE_MOUNTS=false", "ERASURE_CODING=2+2", "DEFAULT_BUCKETS=files")
+        options = ("--user", "4321", "--read-only", *OWN_KEY, *(f"--env={setting}" for setting in settings))
+        self.start(*options, *mounts)
+        body = os.urandom(2 << 20)
+        self.client().put_object(Bucket="files", Key="large", Body=body)
+        status = ("exec", self.name, "dstnode", "erasure", "status", "--wait", "--json")
+        wait_until("2+2 is in effect", lambda: json.loads(docker(*status))["profile"] == "2+2")
+        self.start(*options, *mounts[:-2])
+        self.assertTrue(self.client().get_object(Bucket="files", Key="large")["Body"].read() == body)
+
     def test_no_volume(self):
         self.start(*MINIO_KEY, "--init", command=("server", "/data", "--address=:9100"), port=9100)
         self.client(9100).create_bucket(Bucket="files")

@@ -127,6 +127,19 @@ class Scaling(RunningCase):
         )
         self.smoke_test()
 
+    def test_erasure_coding(self):
+        """an upgrade adds a pod and converts the data; the pods roll, but cannot become too few"""
+        self.upgrade("--wait", mode="distributed")
+        traffic, body = self.traffic(), secrets.token_bytes(2 << 20)
+        traffic.client.put_object(Bucket=BUCKET, Key="large", Body=body)
+        self.upgrade("--wait", replicas=4, erasureCoding="2+2")
+        report = json.loads(self.pod(0).execute("dstnode", "erasure", "status", "--wait", "--json").stdout)
+        self.assertEqual((report["profile"], report["conversion"]["convertedChunks"]), ("2+2", 1))
+        with traffic.running():
+            self.upgrade("--wait", settings={"SCRUB_INTERVAL": "14d"})
+        self.assert_hook_refuses("4 fragments need 4 pods", lambda: self.upgrade(replicas=3, erasureCoding="off"))
+        self.assertTrue(traffic.client.get_object(Bucket=BUCKET, Key="large")["Body"].read() == body)
+
     def test_disruptions(self):
         """a pod that is down blocks evictions and upgrades; kubectl scale and reinstalling lose nothing"""
         self.upgrade("--wait", mode="distributed")

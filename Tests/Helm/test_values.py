@@ -20,6 +20,7 @@ REFUSALS = {
     "erasureCoding=3+2": "needs mode=distributed and at least 5 replicas",
     "mode=distributed,erasureCoding=5+5": "erasureCoding",
     "mode=distributed,replicas=4,erasureCoding=3+2": "needs 5 replicas, but there are only 4",
+    "mode=distributed,replicas=5,replicationFactor=2,erasureCoding=3+2": "replicationFactor of 3",
     "settings.ERASURE_CODING=auto": "erasureCoding",
     "mode=distributed,persistence.enabled=false": "a claim for each pod",
     "persistence.size=10GB": "size",

@@ -72,6 +72,33 @@ class OneNode(ClusterCase):
         machine.run("cmp encryption-key /etc/dstnode/encryption-key")
 
 
+class SeveralDisks(ClusterCase):
+    @classmethod
+    def make_cluster(cls):
+        return AllRolesCluster(1)
+
+    def test_disks_in_the_sandbox(self):
+        """the service writes to four disks, leaves an unmounted one empty, and a purge keeps their key"""
+        machine = self.cluster.machines["n1"]
+        machine.run("systemctl stop dstnode; rm -r /var/lib/dstorage/*")
+        machine.run("for n in 1 2 3 4; do mkdir /mnt/disk$n; mount -t tmpfs -o size=1g tmpfs /mnt/disk$n; done")
+        machine.run(block("disks") + "echo ERASURE_CODING=2+2 >> /etc/dstnode/dstnode.env")
+        machine.run(block("restart"), SECONDS_MAX)
+        self.cluster.wait_healthy()
+        self.cluster.aws("s3 mb s3://mine")
+        self.cluster.put("object")
+        self.assertEqual(len(machine.run("ls /mnt/disk*/*/node.json").split()), 4)
+
+        machine.run("systemctl stop dstnode; umount /mnt/disk4; chown dstnode /mnt/disk4; systemctl start dstnode")
+        machine.wait_ready()
+        self.cluster.check("object")
+        self.assertEqual(machine.run("ls -A /mnt/disk4").strip(), "")
+
+        machine.run("systemctl stop dstnode; rm -r /var/lib/dstorage/*")
+        self.assertIn("kept the node's data in /mnt/disk", machine.run("apt-get purge --yes dstnode"))
+        machine.run("cmp encryption-key /etc/dstnode/encryption-key")
+
+
 class ThreeNodes(ClusterCase):
     @classmethod
     def make_cluster(cls):

@@ -263,7 +263,8 @@ def _id(key):
 
 def _held(node):
     found = {}
-    query = "SELECT high, low, segment, offset, header, bytes FROM chunks WHERE segment > 0"
+    # The upper bits of `header` hold a fragment's slot.
+    query = "SELECT high, low, segment, offset, header & 65535, bytes FROM chunks WHERE segment > 0"
     for high, low, *place in rows(node.data / "chunks" / "index.sqlite", query):
         # Numbers without a sign, in the order of SQLite's, which have one.
         halves = (half + (1 << 63) for half in (high, low))

@@ -42,6 +42,12 @@ is_out_of_ranges() {
     ! grep -Eq "\"isStale\"|has no leader|^ *\"$1\",?$" <<<"$report"
 }
 
+# The most fragments per chunk that the cluster or a bucket asks for.
+erasure_width() {
+    admin erasure status --json |
+        awk -F '["+]' '$2 == "profile" && $4 + $5 > most { most = $4 + $5 } END { print most + 0 }'
+}
+
 has_pod() { getent hosts "$CHART_NAME-$1.$CHART_PEERS" >/dev/null; }
 
 if ! retry 5 refresh; then
@@ -65,6 +71,9 @@ fi
 [ "$CHART_REPLICAS" -ge 3 ] || fail "a distributed cluster cannot become standalone"
 copies=$(retry "$CHART_HEALTH_SECONDS" replication_factor)
 [ "$CHART_REPLICAS" -ge "$copies" ] || fail "cannot scale down: $copies copies need $copies pods"
+width=$(retry "$CHART_HEALTH_SECONDS" erasure_width | tail -n 1)
+[ "$CHART_REPLICAS" -ge "$width" ] ||
+    fail "cannot scale down to $CHART_REPLICAS: $width fragments need $width pods. Convert to a narrower profile first"
 retry "$CHART_HEALTH_SECONDS" are_up "$CHART_REPLICAS" ||
     fail "cannot scale down while one of the remaining pods is down"
 

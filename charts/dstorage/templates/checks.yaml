@@ -21,6 +21,8 @@
   {{- fail (printf "replicationFactor is %d, but there are only %d replicas to hold the copies" $copies $replicas) }}
 {{- else if gt $width $replicas }}
   {{- fail (printf "erasureCoding %s needs %d replicas, but there are only %d: add replicas, or choose a narrower profile" $profile $width $replicas) }}
+{{- else if and $width (lt $copies 3) (not (hasSuffix "+1" $profile)) }}
+  {{- fail (printf "erasureCoding %s needs a replicationFactor of 3 for small chunks, but it is %d" $profile $copies) }}
 {{- else if not (include "dstorage.claim" $) }}
   {{- fail "mode=distributed needs a claim for each pod: enable persistence, without existingClaim" }}
 {{- end }}
