@@ -25,6 +25,7 @@ struct WholeStateTests {
                 $0.membership = .member
                 $0.joinedMs = now
                 $0.version = "10.10.10"
+                ($0.machine, $0.disk) = ($0.label, "/mnt/disks/data-12")
             }
         }
     }
@@ -37,6 +38,16 @@ struct WholeStateTests {
                 $0.next = (3..<6).map(id)
             }
         }
+    }
+
+    /// Pools are fenced one at a time.
+    private func pool(of profile: ErasureProfile) -> [ProtoPartitionNodes] {
+        let partition = ProtoPartitionNodes.with {
+            $0.partition = UInt32(UInt16.max)
+            $0.nodes = (0..<profile.width).map(id)
+            if profile.width == ErasureProfile.widthMax { $0.next = $0.nodes }
+        }
+        return Array(repeating: partition, count: PartitionID.count(of: profile))
     }
 
     private func buckets() -> [ProtoBucket] {
@@ -52,6 +63,7 @@ struct WholeStateTests {
                 $0.hasLifecycle_p = true
                 $0.omitsDefaultOwnership = true
                 $0.omitsDefaultBlock = true
+                $0.erasureProfile = 1
             }
         }
     }
@@ -101,7 +113,7 @@ struct WholeStateTests {
     @Test func `the whole state fits a message when every limit is reached`() throws {
         var reply = ProtoWatchReply()
         reply.changes.nodes = nodes()
-        reply.changes.partitions = partitions()
+        reply.changes.partitions = partitions() + ErasureProfile.all.flatMap(pool)
         reply.changes.buckets = buckets()
         reply.changes.accessKeys = accessKeys()
         reply.changes.users = users()
