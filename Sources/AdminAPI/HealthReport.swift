@@ -78,6 +78,11 @@ package struct HealthReport: Codable, Sendable, Equatable {
             return "It has sent no recent heartbeat. If this persists, check its process and its "
                 + "network."
         }
+        if node.role == "storage", let machine = node.machine, let disk = node.disk {
+            return "Check the process \(machine) and its disk \(disk). The disk's data is rebuilt "
+                + "after REPAIR_DELAY, or as soon as a blank disk is mounted there: see "
+                + "docs/operate/disks.md."
+        }
         let start = "Start it; if it is running, check its network and its log. "
         switch (node.role, node.membership) {
         case ("storage", "lost"):

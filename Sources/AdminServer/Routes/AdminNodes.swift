@@ -8,7 +8,7 @@ import Logging
 import Messages
 import S3
 
-/// What an operator decides about nodes: `POST /-/admin/v1/nodes/{label or UUID}/{drain, undrain,
+/// What an operator decides about nodes: `POST /-/admin/v1/nodes/{name}/{drain, undrain,
 /// remove}`.
 struct AdminNodes: Sendable {
     let door: AdminCatalogue
@@ -22,48 +22,45 @@ struct AdminNodes: Sendable {
         guard parts.count == 2, let bytes = PercentCoding.decode(parts[0].utf8) else {
             throw S3Error(.methodNotAllowed, "The admin API has no \(path).")
         }
-        let node = try find(String(decoding: bytes, as: UTF8.self))
+        let name = String(decoding: bytes, as: UTF8.self)
+        let nodes = cluster.nodes(named: name, withLostDisks: parts[1] == "remove")
+        guard !nodes.isEmpty else { throw Self.refused("No node has the name or id '\(name)'.") }
+        let membership: ProtoMembership
         switch parts[1] {
         case "drain":
-            try checkDrain(node)
-            try await set(node, .draining)
+            try checkDrain(nodes, name: nodes.count == 1 ? nodes[0].label : name)
+            membership = .draining
         case "undrain":
-            guard node.membership == .draining || node.membership == .member else {
-                throw Self.refused("\(node.label) is not draining.")
+            if let lost = nodes.first(where: { $0.membership == .lost }) {
+                throw Self.refused("\(lost.label) is not draining.")
             }
-            try await set(node, .member)
+            membership = .member
         case "remove":
-            if query != "force" { try checkRemoval(node) }
-            try await set(node, .left)
+            for node in nodes where query != "force" { try checkRemoval(node) }
+            membership = .left
         default: throw S3Error(.methodNotAllowed, "The admin API has no \(path).")
         }
+        for node in nodes { try await set(node, membership) }
     }
 
-    /// A label may have passed to a replacement: the one that is in use counts.
-    private func find(_ name: String) throws -> ClusterState.Node {
-        let named = cluster.nodes.values.filter { $0.label == name || "\($0.id)" == name }
-        let living = named.filter { $0.membership == .member || $0.membership == .draining }
-        guard let node = living.first ?? named.first(where: { $0.membership != .left }) else {
-            throw Self.refused("No node has the name or id '\(name)'.")
-        }
-        return node
-    }
-
-    private func checkDrain(_ node: ClusterState.Node) throws {
-        guard node.role == .storage else {
+    private func checkDrain(_ nodes: [ClusterState.Node], name: String) throws {
+        if let node = nodes.first(where: { $0.role != .storage }) {
             throw Self.refused(
                 "\(node.label) is a \(node.role.rawValue): it holds no chunks. Stop it, then remove "
                     + "it.")
         }
-        if let shortage = cluster.shortage(without: [node.id]) {
-            throw Self.refused("Without \(node.label) \(shortage).")
+        if let shortage = cluster.shortage(without: Set(nodes.map(\.id))) {
+            throw Self.refused("Without \(name) \(shortage).")
         }
     }
 
     private func checkRemoval(_ node: ClusterState.Node) throws {
         let state = cluster.liveness[node.id]?.state ?? .unknown
-        guard state == .down || state == .stopped else {
-            throw Self.refused("\(node.label) is running: stop it first, or use force.")
+        // One disk of several cannot be stopped: its removal stops it.
+        let isDisk = node.role == .storage && !node.disk.isEmpty
+        guard state == .down || state == .stopped || isDisk && node.membership == .draining else {
+            let remedy = isDisk ? "drain" : "stop"
+            throw Self.refused("\(node.label) is running: \(remedy) it first, or use force.")
         }
         let held = cluster.partitionCount(of: node.id)
         guard held == 0 else {

@@ -44,11 +44,11 @@ struct AdminScrub: AdminRoute {
         if path == AdminPaths.scrub { return active }
         let segment = path.dropFirst(AdminPaths.scrub.count + 1)
         let name = String(decoding: PercentCoding.decode(segment.utf8) ?? [], as: UTF8.self)
-        let node = (active + storage).first { $0.label == name || "\($0.id)" == name }
-        guard let node else {
+        let named = cluster.nodes(named: name).filter { $0.role == .storage }
+        guard !named.isEmpty else {
             throw S3Error(.invalidRequest, "No storage node has the name or id '\(name)'.")
         }
-        return [node]
+        return named
     }
 
     private func ask(

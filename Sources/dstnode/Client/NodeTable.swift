@@ -31,7 +31,7 @@ enum NodeTable {
         return table.text
     }
 
-    private static func state(of node: ClusterReport.Node) -> String {
+    static func state(of node: ClusterReport.Node) -> String {
         switch node.membership {
         case "member": node.state
         case "draining" where node.partitions == 0: "\(node.state), drained"

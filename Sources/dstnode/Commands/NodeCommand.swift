@@ -12,6 +12,10 @@ struct NodeCommand: AsyncParsableCommand {
             """,
         subcommands: [List.self, DrainCommand.self, Undrain.self, Remove.self])
 
+    static var nameHelp: ArgumentHelp {
+        "NODE_ID or UUID. With DATA_PATHS, NODE_ID:/PATH is one disk and NODE_ID is all its disks."
+    }
+
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "List the nodes with their state, usage and version.",
@@ -35,7 +39,7 @@ struct NodeCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Cancel a drain: the node accepts new chunks again.")
 
-        @Argument(help: "NODE_ID or UUID.") var name: String
+        @Argument(help: NodeCommand.nameHelp) var name: String
         @OptionGroup var options: ClientOptions
 
         func run() async throws {
@@ -48,10 +52,11 @@ struct NodeCommand: AsyncParsableCommand {
             abstract: "Remove a node permanently and reject its certificate.",
             discussion: """
                 Its machine can rejoin only with an empty data directory, as a new node. \
-                Refused while the node is running or holds copies.
+                Refused while the node is running or holds copies. A drained disk of DATA_PATHS \
+                is removed while its process runs.
                 """)
 
-        @Argument(help: "NODE_ID or UUID.") var name: String
+        @Argument(help: NodeCommand.nameHelp) var name: String
         @Flag(
             help:
                 "Remove it even if it is running or holds copies; they are rebuilt on other nodes.")
@@ -76,7 +81,7 @@ struct DrainCommand: AsyncParsableCommand {
             that takes longer than --wait: the drain continues, and the node is still needed.
             """)
 
-    @Argument(help: "NODE_ID or UUID.") var name: String
+    @Argument(help: NodeCommand.nameHelp) var name: String
     @Option(help: "How long to wait; 0s only starts the drain.")
     var wait: DurationOption = "1h"
     @OptionGroup var options: ClientOptions
@@ -87,28 +92,31 @@ struct DrainCommand: AsyncParsableCommand {
         try await client.checked("POST", AdminPaths.node(name) + "/drain")
         let end = ContinuousClock.now + timeout
         var last = -1
+        var draining = 1
         while true {
             let report = try await client.json("GET", AdminPaths.status, as: ClusterReport.self)
             try report.requireCurrent()
-            let node = report.nodes.first {
-                ($0.label == name || $0.id == name) && $0.membership == "draining"
-            }
-            guard let node else {
+            let nodes = report.nodes(named: name).filter { $0.membership == "draining" }
+            let partitions = nodes.reduce(0) { $0 + $1.partitions }
+            // A disk that drops out of its machine's drain still has its data.
+            draining = max(draining, nodes.count)
+            guard nodes.count == draining else {
                 Terminal.complain(
                     "\(name) is no longer draining: it was undrained, removed or marked lost")
                 throw ExitCode(1)
             }
-            if node.partitions == 0 {
-                Terminal.say("\(name) is drained: it can be stopped and removed")
+            if partitions == 0 {
+                let steps = nodes[0].disk == nil ? "stopped and removed" : "removed"
+                Terminal.say("\(name) is drained: it can be \(steps)")
                 return
             }
-            if node.partitions != last {
-                Terminal.say("\(name) holds \(node.partitions) partitions")
-                last = node.partitions
+            if partitions != last {
+                Terminal.say("\(name) holds \(partitions) partitions")
+                last = partitions
             }
             if ContinuousClock.now >= end {
                 Terminal.complain(
-                    "not yet safe: \(name) holds \(node.partitions) partitions; the drain continues"
+                    "not yet safe: \(name) holds \(partitions) partitions; the drain continues"
                 )
                 throw ExitCode(2)
             }
@@ -119,7 +127,7 @@ struct DrainCommand: AsyncParsableCommand {
 
 extension ClusterReport {
     /// Scripts act on these commands, so they must not get the last known state as the current one.
-    fileprivate func requireCurrent() throws(CommandFailure) {
+    func requireCurrent() throws(CommandFailure) {
         guard isStale == true else { return }
         throw CommandFailure(
             "the gateway has lost contact with the coordinators: see `dstnode status`")
