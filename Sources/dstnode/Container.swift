@@ -48,7 +48,7 @@ enum Container {
         return place
     }
 
-    private static func device(of path: String) -> UInt64? {
+    static func device(of path: String) -> UInt64? {
         var status = stat()
         return stat(path, &status) == 0 ? UInt64(status.st_dev) : nil
     }

@@ -19,9 +19,16 @@ enum AllInOneDirectory {
                     + "\(layout.path(of: .coordinator)) is missing: put that directory back, run "
                     + "`dstnode restore`, or set SEED_NODES if the cluster has other nodes")
         }
+        if configuration.disks.paths.isEmpty, layout.exists, !layout.hasIdentity(.storage),
+            try DataDirectory.files(in: layout.path).contains(where: DiskFacts.isDataDirectory)
+        {
+            throw Refusal(
+                description: "\(layout.path) is one disk of a node with DATA_PATHS: set DATA_PATHS "
+                    + "to all disks of this node")
+        }
         var random = SystemRandomNumberGenerator()
         var directories: [NodeRole: DataDirectory] = [:]
-        for role in NodeRole.allCases {
+        for role in NodeRole.allCases where role != .storage || configuration.disks.paths.isEmpty {
             directories[role] = try DataDirectory.open(
                 path: layout.path(of: role), role: role, using: &random)
         }
@@ -48,6 +55,7 @@ enum AllInOneDirectory {
         // Hidden files, such as .gitkeep, are common in a directory that is meant to be empty.
         let foreign = try DataDirectory.files(in: path).first {
             !own.contains($0) && !DataDirectory.isOurs($0) && !$0.hasPrefix(".")
+                && !DiskFacts.isDataDirectory($0)
                 && !BucketDirectories.holdsNoFile("\(path)/\($0)")
         }
         if let foreign { throw DataDirectoryError.foreign(path: path, found: foreign) }

@@ -2,45 +2,86 @@ import Core
 import Logging
 import NIOCore
 import NodeConfiguration
+import ServiceLifecycle
 import Wire
 
-/// `NODE_TYPE=all`: a coordinator, a storage node and a gateway behind one port.
-struct AllInOneNode {
-    /// It serves HTTP and stops first, so it reports to the service manager.
-    let gateway: NodeBase
-    private let coordinator: NodeBase
-    private let storage: NodeBase
+/// `NODE_TYPE=all`: a coordinator, a gateway and a storage node for each disk, behind one port.
+struct AllInOneNode: NodeProcess {
+    private enum Storage {
+        case single(NodeBase)
+        case disks(NodeHost, DiskSurvey)
+    }
+
+    private var gateway: NodeBase
+    private var coordinator: NodeBase
+    private let storage: Storage
     private let shared: SharedProcess
 
+    /// The gateway serves HTTP and stops first, so it reports to the service manager.
+    var host: NodeHost {
+        get { gateway.host }
+        set { gateway.host = newValue }
+    }
+
+    var cluster: ClusterID? { gateway.cluster }
+
     /// Takes the data directory, and generates the secrets that are missing.
-    init(_ configuration: NodeConfiguration, group: any EventLoopGroup, logger: Logger) throws {
+    init(
+        _ configuration: NodeConfiguration, disks: DiskSurvey?, group: any EventLoopGroup,
+        logger: Logger
+    ) throws {
         let shared = SharedProcess(
             configuration, directories: try AllInOneDirectory.open(for: configuration))
-        let complete = try GeneratedSecrets.completing(configuration, logger: logger)
+        var complete = try GeneratedSecrets.completing(configuration, logger: logger)
+        complete.disk = disks?.catalogueDisk ?? ""
         func base(_ role: NodeRole) throws -> NodeBase {
             try NodeBase(complete.configuration(of: role), group: group, shared: shared)
         }
         self.shared = shared
         coordinator = try base(.coordinator)
-        storage = try base(.storage)
         gateway = try base(.gateway)
+        if let disks {
+            var machine = complete.configuration(of: .storage)
+            machine.label = complete.label
+            storage = .disks(try NodeHost(machine, group: group), disks)
+        } else {
+            storage = .single(try base(.storage))
+        }
     }
 
-    /// Runs until SIGTERM or SIGINT.
-    ///
-    /// - Parameter gateway: ``gateway``, with its zone and its supervision.
-    func run(with gateway: NodeBase) async throws {
-        var bases = [coordinator, storage, gateway]
-        for index in bases.indices { bases[index].configuration.zone = gateway.configuration.zone }
+    mutating func run() async throws {
+        try await gateway.resolveZone()
+        coordinator.host.configuration.zone = host.configuration.zone
+        try await serve([
+            NodeService(base: coordinator), storageService(), NodeService(base: gateway),
+        ])
+        // A thread that waits for a hung disk would keep the locks beyond the exit of the process.
+        for directory in shared.directories.values { directory.release() }
+    }
+
+    private func storageService() -> any Service {
+        switch storage {
+        case .single(var base):
+            base.host.configuration.zone = host.configuration.zone
+            return NodeService(base: base)
+        case .disks(var machine, let survey):
+            machine.configuration.zone = host.configuration.zone
+            let disks = DiskSet(machine, survey: survey, shared: shared)
+            shared.add(disks)
+            return DiskSupervisor(disks: disks)
+        }
+    }
+
+    private func serve(_ services: [any Service]) async throws {
         // A dial by address reaches the coordinator, so its identity stands for the directory.
         try await CloneCheck(base: coordinator).guarding {
-            var port = gateway.port(http: { [shared] in shared.acceptClient($0) })
+            var port = host.port(http: { [shared] in shared.acceptClient($0) })
             port.sharedWire = { [shared] in shared.server(for: $0) }
             port.enrolment = coordinator.enrolment
-            let listener = try await gateway.listen(port)
+            let listener = try await host.listen(port, as: gateway.directory.identity.node)
             do {
-                try await ConsolePort.serve(gateway, http: port.http) {
-                    try await NodeService.run(bases, logger: gateway.logger)
+                try await ConsolePort.serve(host, http: port.http) {
+                    try await NodeService.run(services: services, logger: host.logger)
                 }
             } catch {
                 await listener.close()

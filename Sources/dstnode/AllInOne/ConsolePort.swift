@@ -15,7 +15,7 @@ enum ConsolePort {
 
     /// Runs `body` while the port, if there is one, is open.
     static func serve(
-        _ gateway: NodeBase, http: PortListener.Initializer?, _ body: () async throws -> Void
+        _ gateway: NodeHost, http: PortListener.Initializer?, _ body: () async throws -> Void
     ) async throws {
         guard let address = gateway.configuration.http.consoleAddress else {
             return try await body()

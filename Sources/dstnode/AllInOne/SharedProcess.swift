@@ -16,6 +16,8 @@ final class SharedProcess: Sendable {
     private struct State {
         var roles: [NodeRole] = NodeRole.allCases
         var members: [NodeRole: Member] = [:]
+        /// With `DATA_PATHS`, in place of the storage member.
+        var disks: (set: DiskSet, checks: NodeChecks)?
         var http: PortListener.Initializer?
         var cluster: @Sendable () -> ClusterState? = { nil }
     }
@@ -46,6 +48,10 @@ final class SharedProcess: Sendable {
         }
     }
 
+    func add(_ disks: DiskSet) { state.withLock { $0.disks = (disks, disks.makeChecks()) } }
+
+    var disks: DiskSet? { state.withLock { $0.disks?.set } }
+
     func remove(_ role: NodeRole) {
         state.withLock { state in
             state.members[role] = nil
@@ -63,10 +69,13 @@ final class SharedProcess: Sendable {
     // MARK: Connections
 
     /// The catalogue may still have the address of an earlier container.
-    func address(of node: NodeID) -> String? { roles[node] == nil ? nil : advertised }
+    func address(of node: NodeID) -> String? {
+        roles[node] == nil && disks?.server(for: node) == nil ? nil : advertised
+    }
 
     func server(for node: NodeID?) -> WireServer? {
-        member(node.flatMap { roles[$0] } ?? .coordinator)?.base.server
+        if let node, roles[node] == nil, let disks { return disks.server(for: node) }
+        return member(node.flatMap { roles[$0] } ?? .coordinator)?.base.server
     }
 
     func acceptClient(_ channel: any Channel) -> EventLoopFuture<Void> {
@@ -118,7 +127,8 @@ final class SharedProcess: Sendable {
     }
 
     var metricsText: String {
-        MetricRegistry.text(of: NodeRole.allCases.compactMap { member($0)?.base.metrics })
+        MetricRegistry.text(
+            of: NodeRole.allCases.compactMap { member($0)?.base.metrics } + (disks?.metrics ?? []))
     }
 
     private var versionProblem: String? {
@@ -131,8 +141,11 @@ final class SharedProcess: Sendable {
 
     private func firstProblem(_ check: (NodeChecks) async -> String?) async -> String? {
         for role in state.withLock({ $0.roles }) {
-            guard let member = member(role) else { return "\(role.rawValue): is starting" }
-            if let problem = await check(member.checks) { return "\(role.rawValue): \(problem)" }
+            let ofDisks = role == .storage ? state.withLock { $0.disks?.checks } : nil
+            guard let checks = ofDisks ?? member(role)?.checks else {
+                return "\(role.rawValue): is starting"
+            }
+            if let problem = await check(checks) { return "\(role.rawValue): \(problem)" }
         }
         return nil
     }

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Core
 import NodeConfiguration
 
 /// `dstnode config check`: what would be in force, and where it comes from.
@@ -17,6 +18,15 @@ struct ConfigCommand: AsyncParsableCommand {
             let loaded = try flags.load()
             Terminal.say(loaded.report)
             for warning in loaded.warnings { Terminal.complain("warning: \(warning)") }
+            guard !loaded.configuration.disks.paths.isEmpty else { return }
+            let survey = DiskSurvey(loaded.configuration)
+            for line in survey.problems { Terminal.complain("warning: \(line.printable)") }
+            do {
+                try survey.checkConflicts()
+            } catch {
+                Terminal.complain("\(error)".printable)
+                throw ExitReason(error).exitCode
+            }
         }
     }
 }

@@ -91,6 +91,7 @@ struct OfflineRebuild {
             throw CommandFailure(
                 "`dstnode \(kind)` runs on a coordinator, but NODE_TYPE is \(node.role.rawValue)")
         }
+        if !node.disks.paths.isEmpty { try DiskSurvey(node).checkCatalogueMount() }
         let layout = AllInOneLayout(path: node.dataPath)
         try AllInOneDirectory.checkContents(of: layout)
         guard !node.clusterSecrets.isEmpty, !node.encryptionKeys.isEmpty else {

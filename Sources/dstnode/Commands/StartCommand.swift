@@ -26,52 +26,60 @@ struct StartCommand: AsyncParsableCommand {
         let configuration = loaded.configuration
         LoggingSetup.bootstrap(level: configuration.logLevel, format: configuration.logFormat)
         let logger = Logger(label: configuration.isAllInOne ? "all" : configuration.role.rawValue)
-        let group = MultiThreadedEventLoopGroup.singleton
-        var base: NodeBase
-        var allInOne: AllInOneNode?
+        var process: any NodeProcess
         #if DST_MUTATIONS
             try BuiltInBug.announce(ProcessInfo.processInfo.environment, logger)
         #endif
         do {
-            try DataPathCheck.run(loaded, logger: logger)
-            try MissingNetwork.check(loaded)
-            if configuration.isAllInOne {
-                allInOne = try AllInOneNode(configuration, group: group, logger: logger)
-            }
-            base = try allInOne?.gateway ?? NodeBase(configuration, group: group)
+            process = try Self.open(loaded, logger: logger)
         } catch {
             throw end(error, logger)
         }
-        OpenFiles.raiseLimit(base.logger)
+        let host = process.host
+        let paths = configuration.disks.paths.joined(separator: ",")
+        OpenFiles.raiseLimit(host.logger)
         SQLiteFiles.waitForDescriptors()
-        for warning in loaded.warnings { base.logger.warning("\(warning)") }
-        base.logger.info(
+        for warning in loaded.warnings { host.logger.warning("\(warning)") }
+        host.logger.info(
             "starting",
             metadata: [
                 "version": "\(NodeBase.version)", "commit": "\(NodeBase.commit)",
-                "path": "\(configuration.dataPath)",
-                "cluster": "\(base.directory.identity.cluster.map(\.hex) ?? "none yet")",
+                "path":
+                    "\(paths.isEmpty || configuration.isAllInOne ? configuration.dataPath : paths)",
+                "cluster": "\(process.cluster.map(\.hex) ?? "none yet")",
             ])
-        base.serviceManager = ServiceManager(
-            environment: ProcessInfo.processInfo.environment, clocks: base.clocks,
-            logger: base.logger)
-        if base.serviceManager?.watchdog == nil {
-            base.watchdog = .ofProcess(clocks: base.clocks, logger: base.logger)
+        process.host.serviceManager = ServiceManager(
+            environment: ProcessInfo.processInfo.environment, clocks: host.clocks,
+            logger: host.logger)
+        if process.host.serviceManager?.watchdog == nil {
+            process.host.watchdog = .ofProcess(clocks: host.clocks, logger: host.logger)
         }
         let hangups = await UnixSignalsSequence(trapping: .sighup)
-        let reloads = Task { [https = base.https] in
+        let reloads = Task { [https = host.https] in
             for await _ in hangups { https?.reload() }
         }
         defer { reloads.cancel() }
         do {
-            if configuration.isZoneAutomatic {
-                base.configuration.zone = try await AutomaticZone.find(base)
-            }
-            if let allInOne { return try await allInOne.run(with: base) }
-            try await NodeService.run([base], logger: base.logger)
+            try await process.run()
         } catch {
-            throw end(error, base.logger)
+            throw end(error, host.logger)
         }
+    }
+
+    private static func open(_ loaded: LoadedConfiguration, logger: Logger) throws
+        -> any NodeProcess
+    {
+        let (configuration, group) = (loaded.configuration, MultiThreadedEventLoopGroup.singleton)
+        let disks = try DiskSurvey.forStart(configuration)
+        if disks == nil || configuration.isAllInOne {
+            try DataPathCheck.run(loaded, logger: logger)
+        }
+        try MissingNetwork.check(loaded)
+        if configuration.isAllInOne {
+            return try AllInOneNode(configuration, disks: disks, group: group, logger: logger)
+        }
+        guard let disks else { return try NodeBase(configuration, group: group) }
+        return StorageProcess(host: try NodeHost(configuration, group: group), survey: disks)
     }
 
     /// The log's last line says what is wrong and what to do.

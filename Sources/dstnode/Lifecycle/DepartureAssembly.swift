@@ -6,26 +6,19 @@ import NodeConfiguration
 /// `LIFECYCLE`: which cloud is asked whether this machine is about to go.
 enum DepartureAssembly {
     /// Until cancelled.
-    static func run(_ base: NodeBase, _ node: Departing) async {
-        guard let cloud = await cloud(base) else { return }
-        base.logger.info(
+    static func run(_ host: NodeHost, _ node: Departing) async {
+        guard let cloud = await cloud(host) else { return }
+        host.logger.info(
             "watching for instance termination notices", metadata: ["cloud": "\(cloud)"])
-        let watch = base.clouds.lifecycle(
-            of: cloud, hookTimeout: base.configuration.hooks.terminationTimeout)
-        var node = node
-        if base.configuration.role == .storage {
-            // A node that never joined, as after an abandoned launch, holds no data.
-            node.keepsIt = { [keepsIt = node.keepsIt, directory = base.directory] in
-                directory.identity.cluster == nil ? nil : await keepsIt()
-            }
-        }
-        await DepartureWatch(watch: watch, node: node, clocks: base.clocks, logger: base.logger)
+        let watch = host.clouds.lifecycle(
+            of: cloud, hookTimeout: host.configuration.hooks.terminationTimeout)
+        await DepartureWatch(watch: watch, node: node, clocks: host.clocks, logger: host.logger)
             .run()
     }
 
     /// - Returns: `nil` where nobody is to be asked, or when cancelled.
-    private static func cloud(_ base: NodeBase) async -> Cloud? {
-        switch base.configuration.lifecycle {
+    private static func cloud(_ host: NodeHost) async -> Cloud? {
+        switch host.configuration.lifecycle {
         case .none: return nil
         case .aws: return .aws
         case .gcp: return .gcp
@@ -35,10 +28,10 @@ enum DepartureAssembly {
         var isSaid = false
         while !Task.isCancelled {
             do throws(CloudError) {
-                return try await base.clouds.detect()
+                return try await host.clouds.detect()
             } catch {
                 if !isSaid {
-                    base.logger.warning(
+                    host.logger.warning(
                         "LIFECYCLE=cloud: cannot detect the cloud provider; retrying",
                         metadata: ["error": "\(error)"])
                 }

@@ -21,11 +21,11 @@ struct LaunchWatch: Sendable {
     static let retryPauseMax = Duration.seconds(15)
 
     /// Returns at once unless `LAUNCH_HOOK` is set.
-    static func run(_ base: NodeBase, obstacle: @escaping NodeChecks.Check) async {
-        guard let name = base.configuration.hooks.launchHook else { return }
+    static func run(_ host: NodeHost, obstacle: @escaping NodeChecks.Check) async {
+        guard let name = host.configuration.hooks.launchHook else { return }
         await LaunchWatch(
-            hook: AWSLaunchHook(client: base.clouds.aws, name: name), obstacle: obstacle,
-            clocks: base.clocks, logger: base.logger
+            hook: AWSLaunchHook(client: host.clouds.aws, name: name), obstacle: obstacle,
+            clocks: host.clocks, logger: host.logger
         ).run()
     }
 

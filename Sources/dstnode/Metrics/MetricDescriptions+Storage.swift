@@ -1,8 +1,17 @@
 extension MetricDescriptions {
     static let storage = MetricDescription.Section(
         title: "Storage",
-        scope: "Storage nodes, once the chunk store is open.",
+        scope: """
+            Storage nodes, once the chunk store is open. With `DATA_PATHS`, each disk is a node, \
+            and its series also have the label `disk`.
+            """,
         metrics: [
+            .gauge(
+                "dst_disk_up", by: "disk",
+                help: """
+                    1 while this entry of `DATA_PATHS` is in service. `node` is the machine. \
+                    Absent for a removed disk.
+                    """),
             .gauge("dst_capacity_bytes", help: "Space that the node may use."),
             .gauge("dst_used_bytes", help: "Space in use."),
             .gauge("dst_free_bytes", help: "Space left for new chunks."),

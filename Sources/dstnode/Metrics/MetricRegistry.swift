@@ -48,7 +48,10 @@ final class MetricRegistry: MetricsFactory {
     private let providers = Mutex<[Provider]>([])
 
     /// - Parameter node: `NODE_ID`; the label `node` of every series.
-    init(node: String) { common = [("node", node)] }
+    /// - Parameter disk: The entry of `DATA_PATHS`; the label `disk` of every series.
+    init(node: String, disk: String? = nil) {
+        common = [("node", node)] + (disk.map { [("disk", $0)] } ?? [])
+    }
 
     /// Asks `provider` whenever the text is written; for as long as the node lives.
     func add(_ provider: @escaping Provider) { providers.withLock { $0.append(provider) } }

@@ -9,28 +9,27 @@ enum AutomaticZone {
     static let triesMax = 10
     static let pause = Duration.seconds(2)
 
+    /// - Parameter kept: The zone of the last start.
     /// - Throws: ``UnknownZone``.
-    static func find(_ base: NodeBase) async throws -> String {
-        let path = base.directory.path(of: "zone")
+    static func find(_ host: NodeHost, kept: String?) async throws -> String {
         var last = CloudError.noCloud
         // With a zone on disk one try is enough.
-        let kept = read(path)
         for attempt in 1...(kept == nil ? triesMax : 1) {
             do throws(CloudError) {
-                let zone = try await ask(base.clouds)
-                keep(zone, instead: kept, at: path, base)
+                let zone = try await ask(host.clouds)
+                host.logger.info("zone detected", metadata: ["zone": "\(zone)"])
                 return zone
             } catch {
                 last = error
                 if attempt == 1 {
-                    base.logger.warning(
+                    host.logger.warning(
                         "zone lookup failed", metadata: ["error": "\(error)"])
                 }
             }
             if kept == nil { try await Task.sleep(for: pause) }
         }
         guard let kept else { throw UnknownZone(reason: "\(last)") }
-        base.logger.info("using the zone saved at the last start", metadata: ["zone": "\(kept)"])
+        host.logger.info("using the zone saved at the last start", metadata: ["zone": "\(kept)"])
         return kept
     }
 
@@ -50,13 +49,11 @@ enum AutomaticZone {
             }
     }
 
-    private static func keep(
-        _ zone: String, instead kept: String?, at path: String, _ base: NodeBase
-    ) {
-        base.logger.info("zone detected", metadata: ["zone": "\(zone)"])
-        guard zone != kept else { return }
+    /// Saves the node's zone for its next start. Blocks.
+    static func keep(_ zone: String, for base: NodeBase) {
+        guard zone != read(in: base.directory.path) else { return }
         do {
-            try DurableFile.replace(path, with: Array(zone.utf8))
+            try DurableFile.replace(base.directory.path(of: "zone"), with: Array(zone.utf8))
         } catch {
             // The next start asks again.
             base.logger.warning("cannot save the zone", metadata: ["error": "\(error)"])
@@ -64,7 +61,8 @@ enum AutomaticZone {
     }
 
     /// - Returns: `nil` for a file that is missing or damaged.
-    private static func read(_ path: String) -> String? {
+    static func read(in directory: String) -> String? {
+        let path = directory + "/zone"
         guard let data = FileManager.default.contents(atPath: path), data.count <= 64 else {
             return nil
         }

@@ -2,6 +2,7 @@ import ClusterView
 import Core
 import Foundation
 import Logging
+import Messages
 import NIOCore
 import ServiceLifecycle
 import Wire
@@ -56,11 +57,29 @@ struct CloneCheck: Sendable {
                 metadata: ["address": "\(last.address)"])
         }
         while true {
-            let peer = await base.pool.identify(
-                address: last.address, deadline: base.pool.now + Self.timeout)
-            if peer?.node == me { throw DuplicateNode(node: me, address: last.address) }
+            if await responds(me, at: last.address) {
+                throw DuplicateNode(node: me, address: last.address)
+            }
             guard ContinuousClock.now < end else { return }
             try await Task.sleep(for: Self.pause)
+        }
+    }
+
+    private func responds(_ me: NodeID, at address: String) async -> Bool {
+        let deadline = base.pool.now + Self.timeout
+        guard base.configuration.role == .storage, !base.configuration.disk.isEmpty else {
+            return await base.pool.identify(address: address, deadline: deadline)?.node == me
+        }
+        // Disks share a port, so the dial must name one. Any response comes from that identity.
+        base.addresses.set(address, of: me)
+        do {
+            _ = try await base.pool.call(
+                .formationProbe, to: me, ProtoProbeRequest(), deadline: deadline,
+                as: ProtoProbeReply.self)
+            return true
+        } catch {
+            if case .remote = error { return true }
+            return false
         }
     }
 

@@ -32,6 +32,7 @@ enum CoordinatorAssembly {
         settings.erasureCoding = configuration.erasureCoding
         settings.sealKeys = base.sealKeys()
         settings.isAllInOne = configuration.isAllInOne
+        (settings.machine, settings.disk) = (configuration.machine, configuration.disk)
         settings.eventLoops = base.group
         let consensusMetrics = ConsensusMetrics(base)
         var foundation = Coordinator.Foundation(
@@ -46,7 +47,12 @@ enum CoordinatorAssembly {
             })
         let publishers = TokenPublisher.all(of: base)
         foundation.becameIdle = { dst_allocator_trim() }
-        foundation.problems = { base.problems() + publishers.compactMap(\.problem) }
+        let disks = base.shared?.disks
+        foundation.awaitsDisks = { disks?.hasStarted == false }
+        foundation.problems = {
+            base.problems() + publishers.compactMap(\.problem)
+                + (disks?.problems(reportedBy: nil) ?? [])
+        }
         let coordinator = try Coordinator(settings, on: foundation)
         base.shared?.follow { coordinator.clusterState }
         CoordinatorMetrics.register(coordinator, on: base)
@@ -64,7 +70,7 @@ enum CoordinatorAssembly {
             async let _: Void = consensusMetrics.run()
             async let _: Void = ballast.create(clocks: base.clocks)
             async let _: Void = TokenPublisher.run(publishers, coordinator)
-            async let _: Void = LaunchWatch.run(base) { await coordinator.launchObstacle() }
+            async let _: Void = LaunchWatch.run(base.host) { await coordinator.launchObstacle() }
             try await coordinator.run()
         }
     }

@@ -39,13 +39,16 @@ final class DiskProbe: Sendable {
     deinit { thread.stop() }
 
     /// What is wrong with the disk, for operators; `nil` where nothing is known to be.
-    var problem: String? {
+    var problem: String? { fault.map { "the disk of DATA_PATH \($0)" } }
+
+    /// The same without its subject.
+    var fault: String? {
         let state = state.withLock { $0 }
-        if let failure = state.failure { return "the disk of DATA_PATH failed: \(failure)" }
+        if let failure = state.failure { return "failed: \(failure)" }
         guard let beganAt = state.beganAt else { return nil }
         let age = clocks.monotonic.milliseconds - beganAt.milliseconds
         guard age >= Self.patienceMilliseconds else { return nil }
-        return "the disk of DATA_PATH has not responded for \(age / 1000) s"
+        return "has not responded for \(age / 1000) s"
     }
 
     /// Probes until cancelled.

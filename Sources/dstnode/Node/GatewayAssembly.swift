@@ -25,7 +25,7 @@ enum GatewayAssembly {
         settings.sealKeys = base.sealKeys
         settings.provisioning = configuration.provisioning.value
         settings.monitorsBackups = true
-        settings.http = base.httpOptions
+        settings.http = base.host.httpOptions
         let backup = configuration.backup
         settings.backupSchedule = try backup.target.map {
             BackupSchedule(
@@ -56,7 +56,7 @@ enum GatewayAssembly {
                 departing: Departing(depart: { gateway.depart($0) }, keepsIt: { nil })),
             http: gateway.http
         ) {
-            async let _: Void = LaunchWatch.run(base) { gateway.unreadiness }
+            async let _: Void = LaunchWatch.run(base.host) { gateway.unreadiness }
             try await GatewayMetrics.run(gateway, on: base)
         }
     }
@@ -68,6 +68,7 @@ enum GatewayAssembly {
             $0.role = .gateway
             $0.address = base.configuration.advertiseAddress.description
             $0.zone = base.configuration.zone
+            ($0.machine, $0.disk) = (base.configuration.machine, base.configuration.disk)
             $0.membership = .member
             $0.version = NodeBase.version
             $0.rules = UInt32(FeatureVersion.current)

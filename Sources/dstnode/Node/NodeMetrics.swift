@@ -5,18 +5,24 @@ import Wire
 enum NodeMetrics {
     private typealias Sample = MetricRegistry.Sample
 
+    static func registerProcess(in metrics: MetricRegistry) {
+        metrics.add { ProcessMetrics.samples() }
+        metrics.add {
+            [Sample("log.dropped.lines", [], LoggingSetup.droppedLineCount, isCounter: true)]
+        }
+    }
+
     static func register(_ base: NodeBase) {
         let build = [
             ("version", NodeBase.version), ("commit", NodeBase.commit),
             ("role", base.configuration.role.rawValue),
         ]
         base.metrics.add { [Sample("build.info", build, 1)] }
-        // A process that runs all roles counts once.
-        if base.shared == nil || base.configuration.role == .gateway {
-            base.metrics.add { ProcessMetrics.samples() }
-            base.metrics.add {
-                [Sample("log.dropped.lines", [], LoggingSetup.droppedLineCount, isCounter: true)]
-            }
+        // A process that runs several nodes counts once.
+        if base.configuration.role == .gateway
+            || base.shared == nil && base.configuration.disk.isEmpty
+        {
+            registerProcess(in: base.metrics)
         }
         base.metrics.add { [server = base.server, counters = base.pool.counters] in
             let opened = counters.connectionsMade.load(ordering: .relaxed)

@@ -42,8 +42,12 @@ struct NodeService: Service {
     /// Runs nodes until SIGTERM or SIGINT, in order of dependence: what is last in the list stops
     /// first.
     static func run(_ bases: [NodeBase], logger: Logger) async throws {
+        try await run(services: bases.map(NodeService.init), logger: logger)
+    }
+
+    static func run(services: [any Service], logger: Logger) async throws {
         var configuration = ServiceGroupConfiguration(
-            services: bases.map { .init(service: NodeService(base: $0)) },
+            services: services.map { .init(service: $0) },
             gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
         configuration.maximumGracefulShutdownDuration = gracefulStopMax
         try await ServiceGroup(configuration: configuration).run()

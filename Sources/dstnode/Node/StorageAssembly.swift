@@ -8,6 +8,33 @@ import StorageNode
 /// Puts a storage node together.
 enum StorageAssembly {
     static func run(_ base: NodeBase) async throws {
+        let node = node(
+            on: base, sharesCatalogueDisk: base.configuration.isAllInOne, problems: base.problems)
+        let catchUp = CatchUp(node)
+        try await base.serve(
+            NodeChecks(
+                isOpen: { node.isOpen }, disk: DiskProbe(base.directory, clocks: base.clocks),
+                problem: { node.problem }, unreadiness: { await node.unreadiness() },
+                redundancy: { catchUp.obstacle() },
+                departing: Departing(
+                    depart: { node.depart($0) }, keepsIt: { departureObstacle(of: node, base) }))
+        ) {
+            async let _: Void = LaunchWatch.run(base.host) { await node.launchObstacle() }
+            async let _: Void = catchUp.run()
+            try await node.run()
+        }
+    }
+
+    /// A node that never joined, as after an abandoned launch, holds no data.
+    static func departureObstacle(of node: StorageNode, _ base: NodeBase) -> String? {
+        base.directory.identity.cluster == nil ? nil : node.keepsIt
+    }
+
+    /// Creates the node and registers its metrics. Blocks.
+    static func node(
+        on base: NodeBase, disk: StorageNode.Disk? = nil, sharesCatalogueDisk: Bool,
+        problems: @escaping @Sendable () -> [String]
+    ) -> StorageNode {
         let configuration = base.configuration
         let directory = base.directory
         var settings = StorageNode.Configuration(
@@ -15,7 +42,7 @@ enum StorageAssembly {
             address: configuration.advertiseAddress.description, zone: configuration.zone,
             version: NodeBase.version, directory: directory.path,
             capacityBytes: configuration.capacityBytes)
-        if configuration.isAllInOne {
+        if sharesCatalogueDisk {
             settings.keptFreeBytes = CatalogueBudget(directory: directory.path).reservedBytes
         }
         settings.sweepAge = configuration.sweepAge
@@ -27,10 +54,16 @@ enum StorageAssembly {
             clocks: base.clocks, logger: base.logger, seeds: base.seeds,
             cluster: directory.identity.cluster,
             clusterIsKnown: { try directory.join($0) })
-        foundation.problems = base.problems
+        foundation.problems = problems
+        foundation.disk = disk
         let node = StorageNode(settings, on: foundation)
+        registerMetrics(of: node, on: base)
+        return node
+    }
+
+    private static func registerMetrics(of node: StorageNode, on base: NodeBase) {
         NodeMetrics.register(base)
-        if let interval = configuration.maintenance.scrubInterval {
+        if let interval = base.configuration.maintenance.scrubInterval {
             base.metrics.add {
                 [MetricRegistry.Sample("scrub.interval.seconds", [], interval / .seconds(1))]
             }
@@ -50,19 +83,6 @@ enum StorageAssembly {
                 MetricRegistry.Sample("disk.damage.found", [], damage.count, isCounter: true),
                 MetricRegistry.Sample("disk.damage.pending", [], damage.isPending ? 1 : 0),
             ] + (node.scrubStatus.map { samples($0, now: clocks.wall) } ?? [])
-        }
-        let catchUp = CatchUp(node)
-        try await base.serve(
-            NodeChecks(
-                isOpen: { node.isOpen }, disk: DiskProbe(directory, clocks: base.clocks),
-                problem: { node.problem }, unreadiness: { await node.unreadiness() },
-                redundancy: { catchUp.obstacle() },
-                departing: Departing(
-                    depart: { node.depart($0) }, keepsIt: { node.keepsIt }))
-        ) {
-            async let _: Void = LaunchWatch.run(base) { await node.launchObstacle() }
-            async let _: Void = catchUp.run()
-            try await node.run()
         }
     }
 

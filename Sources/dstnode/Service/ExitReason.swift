@@ -41,8 +41,10 @@ struct ExitReason: Sendable, Equatable, CustomStringConvertible {
         case let error as PortListenerError:
             (kind, description) = (error.mayPass ? .passing : .setUp, "\(error)")
         case let error as AllInOneDirectory.Refusal: (kind, description) = (.setUp, "\(error)")
-        case is DataPathCheck.Refusal, is ConsolePort.Failure:
+        case is DataPathCheck.Refusal, is ConsolePort.Failure, is DiskProblem:
             (kind, description) = (.setUp, "\(error)")
+        case let error as NoDiskLeft:
+            (kind, description) = (error.needsOperator ? .setUp : .passing, "\(error)")
         case let error as MissingVolume: (kind, description) = (.setUp, "\(error)")
         case let error as TooLittleRoom: (kind, description) = (.setUp, "\(error)")
         case let error as CertificateFileError: (kind, description) = (.setUp, "\(error)")
