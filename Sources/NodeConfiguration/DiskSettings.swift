@@ -66,9 +66,12 @@ extension NodeConfiguration {
     /// Without `DATA_PATH`, the catalogue of an `all` node stays where it is, whatever the order of
     /// the list. A new one goes to the first disk.
     mutating func locateCatalogue(_ reader: inout SettingReader) {
-        guard let first = disks.paths.first, reader.values[.dataPath]?.origin == .standard else {
-            return
-        }
+        guard let first = disks.paths.first else { return }
+        // The image sets DATA_PATH itself. That counts only if a volume is mounted there.
+        let isOfImage =
+            reader.machine.isImage && dataPath == Setting.dataPath.defaultText
+            && !reader.machine.isOnVolume(dataPath)
+        guard isOfImage || reader.values[.dataPath]?.origin == .standard else { return }
         let places = disks.paths + (disks.paths.contains(dataPath) ? [] : [dataPath])
         let calls = places.map { path in
             BlockingCall { AllInOneLayout(path: path).hasIdentity(.coordinator) }

@@ -32,6 +32,14 @@ struct MinIOSettingTests {
         #expect(throws: ConfigurationProblems.self) { try body() }?.description ?? ""
     }
 
+    @Test(arguments: ["server /d{1...2}", "server /d1 /d2/"])
+    func `several drives are DATA_PATHS`(command: String) throws {
+        let node = try load(command).configuration
+        #expect(node.disks.paths == ["/d1", "/d2"] && node.dataPath == "/d1")
+        let own = try load(command, volumes: ["/var/lib/dstorage"]).configuration
+        #expect(own.dataPath == "/var/lib/dstorage")
+    }
+
     @Test(arguments: [
         ("server /data --address :9100 --console-address :9101", ""),
         ("server --console-address=\":9101\" --address=0.0.0.0:9100 /data/", ""),
