@@ -54,6 +54,21 @@ class Departure(DiscoveryCase):
             self.assertEqual(s3.get_object(Bucket="kept", Key=key)["Body"].read(), body)
         self.failed = False
 
+    def test_all_disks_are_drained(self):
+        node = self.watched("s4")
+        node.environment.update(DATA_PATHS=f"{node.data}/d{{1...2}}", REQUIRE_MOUNTS="false")
+        self.cluster.start()
+
+        def disks():
+            return [node for node in self.cluster.status()["nodes"] if node.get("machine") == "s4"]
+
+        wait_until("both disks hold partitions", lambda: all(disk["partitions"] for disk in disks()))
+        self.announce()
+        wait_until("the drain is done", self.completed, 400)
+        self.assertEqual([(disk["membership"], disk["partitions"]) for disk in disks()], [("draining", 0)] * 2)
+        self.assertEqual(len(self.completed()), 1)
+        self.failed = False
+
     def test_a_gateway_turns_load_balancers_away_first(self):
         """a gateway whose machine goes is not ready but healthy, and serves what still comes"""
         node = self.watched("g1")
