@@ -9,6 +9,7 @@ from cluster import Cluster, http_get, wait_until
 from content import MIB, content
 from exposition import Scrape
 from mounts import Mounts
+from test_release_fixture import FixtureCase
 
 FOUR = ("d1", "d2", "d3", "d4")
 
@@ -306,3 +307,20 @@ class StorageMachines(DisksCase):
         self.refused("is a clone", clone)
         self.assertNotIn("clone refused", self.cluster.node("c1").log.read_text())
         self.read()
+
+
+class Upgrade(FixtureCase):
+    release = "0.2.0"
+
+    def test_further_disks_wait_for_feature_version_4(self):
+        node = self.cluster.node("s1")
+        blank = self.cluster.directory / "blank"
+        blank.mkdir()
+        node.environment.update(DATA_PATHS=f"{blank},{node.data}", REQUIRE_MOUNTS="false")
+        self.cluster.start(seconds=120)
+        wait_until("the reason", lambda: "needs feature version 4" in self.cluster.dstnode("status").stdout)
+        self.assertEqual([disk.get("machine") for disk in self.admin("disk", "list")["nodes"]], [None] * 3)
+        self.check_objects(self.cluster.s3())
+        wait_until("finalization", lambda: not self.admin("upgrade", "finalize")["isPending"], pause=0.5)
+        wait_until("both disks", lambda: len(self.admin("disk", "list", "s1")["nodes"]) == 2)
+        self.check_objects(self.cluster.s3())

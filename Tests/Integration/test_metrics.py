@@ -105,7 +105,8 @@ class Metrics(ClusterCase):
 
         def agree():
             exported = set().union(*(Scrape(node).signatures() for node in self.cluster.nodes))
-            self.assertEqual(exported, documented())
+            # Only a process with DATA_PATHS has this one: see test_disks.
+            self.assertEqual(exported | {signature("dst_disk_up", ["disk"], "gauge")}, documented())
             return True
 
         wait_until("all metrics", agree, 120, 0.5)
