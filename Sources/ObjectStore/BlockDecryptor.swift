@@ -17,12 +17,15 @@ final class BlockDecryptor: Sendable {
 
     private let span: BlockSpan
     private let blocks: Range<Int>
+    private let keepsCiphertext: Bool
     private let state: Mutex<State>
 
     /// - Parameters:
     ///   - blocks: Of the span's chunk.
     ///   - key: `nil` to collect whole blocks without decrypting or verifying them.
-    init(_ blocks: Range<Int>, of span: BlockSpan, key: [UInt8]?) {
+    ///   - keepsCiphertext: Blocks are decrypted only to verify them.
+    init(_ blocks: Range<Int>, of span: BlockSpan, key: [UInt8]?, keepsCiphertext: Bool = false) {
+        self.keepsCiphertext = keepsCiphertext || key == nil
         self.span = span
         self.blocks = blocks
         var state = State(cipher: nil, nextBlock: blocks.lowerBound)
@@ -88,9 +91,9 @@ final class BlockDecryptor: Sendable {
                 sealed, nonce: nonce,
                 into: UnsafeMutableRawBufferPointer(rebasing: space[..<plainBytes]))
             if isGenuine == false, Mutation.isOn(.serveUnchecked) { isGenuine = true }
-            return isGenuine == true ? plainBytes : 0
+            return isGenuine == true && !keepsCiphertext ? plainBytes : 0
         }
-        if isGenuine == nil { output.writeBytes(sealed) }
+        if keepsCiphertext, isGenuine != false { output.writeBytes(sealed) }
         state.output = output
         if isGenuine == false { state.isCorrupt = true } else { state.nextBlock += 1 }
     }

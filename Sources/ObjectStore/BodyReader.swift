@@ -8,6 +8,8 @@ import Placement
 final class BodyReader {
     private let reading: ChunkReading
     private(set) var cursor: ReadCursor
+    /// Of the next byte to return; the cursor is up to two steps ahead.
+    private var position: Int
     private let blocksMax: Int
     private var dataKey: (wrapped: ProtoWrappedKey, bytes: [UInt8])?
     private var ahead: (step: ReadStep, transfer: Transfer?)?
@@ -41,6 +43,7 @@ final class BodyReader {
         self.stray = stray
         self.reading = reading
         self.cursor = cursor
+        position = cursor.position
         self.blocksMax = blocksMax
     }
 
@@ -53,6 +56,7 @@ final class BodyReader {
         guard let (step, transfer) = try await takeStep() else { return nil }
         switch step {
         case .inline(let inline, let plainBytes, let taken):
+            position += taken.count
             return try open(inline, plainBytes: plainBytes, taken: taken)
         case .blocks(let span):
             // Two fetches are in flight, so the link stays busy during a round trip.
@@ -62,11 +66,30 @@ final class BodyReader {
                 transfer?.cancel()
                 throw error
             }
-            var output = try await read(span, transfer)
+            var output: ByteBuffer
+            do throws(ObjectStoreError) {
+                output = try await read(span, transfer)
+            } catch {
+                guard await relocate(after: span.chunk) else { throw error }
+                return try await next(fetchesAhead: fetchesAhead)
+            }
+            position += span.takenBytes
             if reading.keepsCiphertext { return output }
             output.moveReaderIndex(forwardBy: span.skippedBytes)
             return output.readSlice(length: span.takenBytes) ?? ByteBuffer()
         }
+    }
+
+    /// - Returns: Whether the read can continue. That takes a new conversion each time.
+    private func relocate(after chunk: ChunkID) async -> Bool {
+        let mayBeConverted =
+            chunk.profile != nil || !reading.cluster.snapshot.codedPartitions.isEmpty
+        guard mayBeConverted, !Task.isCancelled,
+            let moved = await reading.relocate?(chunk, position..<cursor.end)
+        else { return false }
+        ahead.take()?.transfer?.cancel()
+        cursor = moved
+        return true
     }
 
     private func takeStep() async throws(ObjectStoreError) -> (ReadStep, Transfer?)? {
@@ -112,7 +135,7 @@ final class BodyReader {
     private func startFragments(
         _ span: BlockSpan
     ) throws(ObjectStoreError) -> FragmentReader.Transfer {
-        let key = try reading.keepsCiphertext ? nil : unwrap(span.key)
+        let key = try verificationKey(span)
         let reader =
             if let fragments, fragments.search.chunk == span.chunk {
                 fragments
@@ -243,8 +266,13 @@ final class BodyReader {
     }
 
     private func makeDecryptor(_ span: BlockSpan) throws(ObjectStoreError) -> BlockDecryptor {
-        let key = try reading.keepsCiphertext ? nil : unwrap(span.key)
-        return BlockDecryptor(span.blocks, of: span, key: key)
+        BlockDecryptor(
+            span.blocks, of: span, key: try verificationKey(span),
+            keepsCiphertext: reading.keepsCiphertext)
+    }
+
+    private func verificationKey(_ span: BlockSpan) throws(ObjectStoreError) -> [UInt8]? {
+        try reading.keepsCiphertext && span.key.hasCustomerKey ? nil : unwrap(span.key)
     }
 
     private func unwrap(_ key: ProtoWrappedKey) throws(ObjectStoreError) -> [UInt8] {

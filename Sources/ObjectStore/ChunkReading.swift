@@ -17,8 +17,11 @@ struct ChunkReading: Sendable {
             [ProtoPart]
     /// Told of a chunk without a good copy. Returns why that could not be recorded.
     var recordDamage: (@Sendable (ProtoDamage, ChunkID) async -> String?)?
+    /// Returns a cursor over the rest of a read, if conversion has replaced the chunk that failed.
+    var relocate: (@Sendable (_ failed: ChunkID, _ rest: Range<Int>) async -> ReadCursor?)?
     var encryption = BodyEncryption.standard
-    /// Blocks of chunks are returned whole and encrypted, verified only by their node's checksums.
+    /// Blocks of chunks are returned whole and encrypted. Under a customer's key, only their node's
+    /// checksums verify them.
     var keepsCiphertext = false
 
     /// Starts a fetch whose bytes come with its reply.

@@ -226,7 +226,7 @@ extension ObjectService {
                     "Range specified is not valid for source object of size: \(info.size)")
             }
             let bytes = range.map { $0.lowerBound..<$0.upperBound + 1 } ?? 0..<info.size
-            return (info, try await open(found, bucket, bytes, isCopied: true))
+            return (info, try await open(found, bucket, bytes, isCopied: true, key: address.key))
         }
     }
 }

@@ -153,10 +153,10 @@ extension ObjectService {
     ///
     /// - Parameters:
     ///   - isCopied: Whether memory for writing the copy is reserved too.
-    ///   - key: Of the object, to record it as damaged if a chunk has no good copy.
+    ///   - key: Of the object, to look it up again or record damage if a chunk has no good copy.
     func open(
         _ found: FoundVersion, _ bucket: BucketInfo, _ range: Range<Int>,
-        isCopied: Bool = false, key: ObjectKey? = nil
+        isCopied: Bool = false, key: ObjectKey
     ) async throws(ObjectStoreError) -> ObjectBody {
         guard !range.isEmpty else { return ObjectBody(length: 0, first: nil, rest: nil) }
         let isScarce = budget.isScarce
@@ -175,7 +175,11 @@ extension ObjectService {
         let cursor = try ReadCursor(found.body, size: found.info.size, range: range)
         var reading = reading(bucket.id)
         reading.encryption = found.encryption
-        if let key {
+        reading.relocate = { [self, id = bucket.id] failed, rest in
+            // If the lookup fails, the reader reports why the chunk could not be read.
+            try? await relocate(found, key: key, in: id, rest: rest, failed: failed)
+        }
+        if !isCopied {
             reading.recordDamage = { [self, id = bucket.id, version = found.info.version] in
                 await record($0, of: $1, in: key, version: version ?? .null, id)
             }

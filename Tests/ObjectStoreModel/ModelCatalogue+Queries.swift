@@ -64,6 +64,8 @@ extension ModelCatalogue.State {
                 answer.uploads.nextAfterUpload = last.id
             }
         case .checkQuota: break
+        // Salvage walks to find converted bodies, and the model converts none.
+        case .walk: break
         default: answer.failure = .invalidCommand
         }
         return answer

@@ -140,8 +140,10 @@ package struct Salvage: Sendable {
         let bucket =
             owner.bucketName.isEmpty
             ? settings.bucketNames[owner.bucket] ?? unknown : owner.bucketName
+        let lost = try await ConvertedBodies(objects: objects, observer: observer)
+            .reconcile(write, parts: knownParts(of: owner))
         let plan = try SalvagePlan(
-            write, bucket: bucket, known: try await knownParts(of: owner), hold: settings.hold,
+            lost.write, bucket: bucket, known: lost.parts, hold: settings.hold,
             now: objects.clocks.wall)
         guard let plan, try await !wasCommitted(write) else { return observer.note(.leftOut) }
         var result = plan.result

@@ -1,0 +1,112 @@
+import Core
+import Messages
+
+/// Rewrites stored chunks in another layout. It keeps no state, and any number may run at once:
+/// the catalogue accepts one replacement for a chunk, and the others are discarded.
+package struct Conversion: Sendable {
+    package enum Outcome: Hashable, Sendable {
+        case converted
+        /// The version was deleted or replaced, or the chunk is converted already.
+        case outdated
+        /// The chunk cannot be read, for this reason.
+        case skipped(String)
+    }
+
+    private let objects: ObjectService
+    private let owners: any SalvageDoor
+
+    /// - Parameter owners: Reads the owner records of the old chunks.
+    package init(objects: ObjectService, owners: any SalvageDoor) {
+        self.objects = objects
+        self.owners = owners
+    }
+
+    /// As this gateway knows it; `nil`: copies.
+    package func policy(of bucket: BucketID) -> ErasureProfile? {
+        objects.cluster.snapshot.erasureProfile(of: bucket)
+    }
+
+    /// The chunks to convert next, from the task's cursor on.
+    package func page(
+        of task: ProtoConversionTask
+    ) async throws(ObjectStoreError) -> ProtoConversionPage {
+        try await objects.ask(.walkConversion(task), bucket: BucketID(rawValue: task.bucket))
+            .conversionPage
+    }
+
+    /// One pass over a bucket, outside the task queue and without a throttle.
+    package func convertAll(
+        in bucket: BucketID, to policy: ErasureProfile?
+    ) async throws -> ConversionTotals {
+        var task = ProtoConversionTask()
+        (task.bucket, task.profile) = (bucket.rawValue, UInt32(policy?.code ?? 0))
+        var totals = ConversionTotals()
+        while true {
+            let page = try await page(of: task)
+            for entry in page.entries {
+                switch try await convert(entry, to: policy) {
+                case .converted: totals.converted += 1
+                case .outdated: totals.outdated += 1
+                case .skipped: totals.skipped += 1
+                }
+            }
+            guard page.hasNext else { return totals }
+            task.cursor = page.next
+        }
+    }
+
+    /// - Parameter entry: Of a ``page(of:)``.
+    /// - Throws: ``ObjectStoreError`` if a later attempt may succeed.
+    package func convert(
+        _ entry: ProtoWalkEntry, to policy: ErasureProfile?
+    ) async throws -> Outcome {
+        guard let ref = entry.body.chunked.chunks.first, let old = ChunkID(bytes: ref.id) else {
+            return .skipped("a chunk reference is invalid")
+        }
+        guard ref.needsConversion(to: policy) else { return .outdated }
+        let rewrite = ChunkRewrite(
+            objects: objects, owners: owners, old: old, plainBytes: Int(ref.bytes),
+            position: Int(entry.firstChunk), key: entry.body.chunked.key)
+        let new: ChunkRewrite.Written
+        do {
+            new = try await rewrite.write(as: ref.layout(under: policy))
+        } catch let error as ChunkRewrite.Unreadable {
+            try Task.checkCancellation()
+            let isReferenced = try await chunks(at: entry.address).contains(ref)
+            return isReferenced ? .skipped(error.reason) : .outdated
+        }
+        var swap = ProtoSwapChunk()
+        (swap.address, swap.position) = (entry.address, entry.firstChunk)
+        (swap.oldChunk, swap.newChunk) = (ref.id, new.chunk.data)
+        swap.lacking = new.lacking.map(\.data)
+        do throws(ObjectStoreError) {
+            _ = try await objects.commit(
+                .swapChunk(swap), bucket: BucketID(rawValue: entry.address.bucket))
+            return .converted
+        } catch {
+            // The new chunk may be referenced. If it is not, the sweep deletes it.
+            if case .uncertain = error { throw error }
+            objects.writer.writing.discard([(new.chunk, new.nodes)])
+            guard case .preconditionFailed = error else { throw error }
+            return .outdated
+        }
+    }
+
+    /// Those that the body has now.
+    private func chunks(at address: ProtoBodyAddress) async throws -> [ProtoChunkRef] {
+        guard let body = try await objects.currentBody(at: address) else { return [] }
+        guard case .multipart(let multipart) = body.kind else { return body.chunked.chunks }
+        var query = ProtoListParts()
+        (query.bucket, query.upload) = (address.bucket, multipart.upload)
+        (query.afterNumber, query.limit, query.withBodies) = (max(1, address.part) - 1, 1, true)
+        return try await objects.ask(.listParts(query), bucket: BucketID(rawValue: address.bucket))
+            .parts.parts.flatMap(\.body.chunked.chunks)
+    }
+}
+
+/// Chunks, by their ``Conversion/Outcome``.
+package struct ConversionTotals: Hashable, Sendable {
+    package var converted = 0
+    package var outdated = 0
+    package var skipped = 0
+}

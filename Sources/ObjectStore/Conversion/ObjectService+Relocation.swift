@@ -1,0 +1,45 @@
+import Core
+import Messages
+
+/// A conversion replaces the chunks of a version that is being read, and the old ones are deleted
+/// after GARBAGE_GRACE.
+extension ObjectService {
+    /// - Returns: `nil` if the version or its bucket was deleted.
+    func currentBody(at address: ProtoBodyAddress) async throws(ObjectStoreError) -> ProtoBody? {
+        var lookup = ProtoGetObject()
+        (lookup.bucket, lookup.key, lookup.version) = (address.bucket, address.key, address.version)
+        lookup.withBody = true
+        let answer = try await query(.getObject(lookup), bucket: BucketID(rawValue: address.bucket))
+        do {
+            return try FoundVersion(answer, to: lookup).body
+        } catch {
+            guard error.isAbsence || error == .noSuchBucket else { throw error }
+            return nil
+        }
+    }
+
+    /// - Parameter failed: The chunk that had the first byte of `rest`.
+    /// - Returns: A cursor over `rest`, if the same body now has another chunk there.
+    func relocate(
+        _ found: FoundVersion, key: ObjectKey, in bucket: BucketID, rest: Range<Int>,
+        failed: ChunkID
+    ) async throws(ObjectStoreError) -> ReadCursor? {
+        var cursor: ReadCursor
+        if let upload = UploadID(bytes: found.body.multipart.upload) {
+            cursor = try ReadCursor(found.body, size: found.info.size, range: rest)
+            try cursor.add(try await reading(bucket).parts(upload, rest.lowerBound))
+        } else {
+            var address = ProtoBodyAddress()
+            (address.bucket, address.key) = (bucket.rawValue, key.data)
+            address.version = found.info.head.version
+            // Each write has its own data key, so an overwritten null version does not match.
+            guard let body = try await currentBody(at: address),
+                body.chunked.key == found.body.chunked.key
+            else { return nil }
+            cursor = try ReadCursor(body, size: found.info.size, range: rest)
+        }
+        var probe = cursor
+        guard case .step(.blocks(let span)) = try probe.next(blocksMax: 1) else { return nil }
+        return span.chunk == failed ? nil : cursor
+    }
+}

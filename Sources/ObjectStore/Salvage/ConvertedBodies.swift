@@ -1,0 +1,75 @@
+import Core
+import Messages
+
+/// After a restore, the chunks that were converted since the backup are unreferenced, although the
+/// catalogue has their objects. Such a body is lost only if its older chunks have been deleted.
+struct ConvertedBodies {
+    private static let rowsPerPage: UInt32 = 100
+
+    let objects: ObjectService
+    let observer: any SalvageObserver
+
+    /// Leaves out the bodies that are still readable, and completes the others with their
+    /// unconverted chunks.
+    ///
+    /// - Parameter parts: Those that the catalogue has of the write's upload.
+    func reconcile(
+        _ write: LostWrite, parts: [ProtoPart]
+    ) async throws -> (write: LostWrite, parts: [ProtoPart]) {
+        var result = write
+        var superseded: Set<Int> = []
+        let byKey = Dictionary(parts.map { ($0.body.chunked.key, $0.body.chunked.chunks) }) { $1 }
+        for (id, body) in write.bodies.sorted(by: { $0.key < $1.key }) {
+            let known =
+                try await write.owner.upload == nil
+                ? chunks(of: write.owner) : byKey[body.wrappedKey] ?? []
+            if known.isEmpty { continue }
+            let replaced = Set(body.chunks.map(\.index)).intersection(known.indices)
+            if try await areReadable(replaced.sorted(), of: known, key: body.wrappedKey) {
+                result.bodies[id] = nil
+                continue
+            }
+            superseded.insert(body.part)
+            result.bodies[id]?.bytes = known.reduce(0) { $0 + Int($1.bytes) }
+            for (index, ref) in known.enumerated() where !replaced.contains(index) {
+                guard let chunk = ChunkID(bytes: ref.id) else { continue }
+                result.bodies[id]?.chunks.append(
+                    LostBody.Chunk(id: chunk, index: index, bytes: Int(ref.bytes)))
+            }
+        }
+        return (result, parts.filter { !superseded.contains(Int($0.number)) })
+    }
+
+    /// Of the version with the owner's data key; none if the catalogue does not have it.
+    private func chunks(of owner: OwnerRecord) async throws -> [ProtoChunkRef] {
+        var walk = ProtoWalkObjects()
+        (walk.limit, walk.withBodies, walk.skipsInline) = (Self.rowsPerPage, true, true)
+        walk.from.isPastUploads = true
+        let start = (owner.bucket.rawValue, owner.key.data)
+        walk.from.address = .with { ($0.bucket, $0.key) = start }
+        var chunks: [ProtoChunkRef] = []
+        while (walk.from.address.bucket, walk.from.address.key) == start {
+            try observer.checkRunning()
+            let page = try await objects.ask(.walk(walk), bucket: owner.bucket).page
+            for entry in page.entries where entry.body.chunked.key == owner.wrappedKey {
+                chunks += entry.body.chunked.chunks
+            }
+            walk.from = page.next
+        }
+        return chunks
+    }
+
+    /// By their first blocks. In doubt they are not: a needless copy does no harm.
+    private func areReadable(
+        _ positions: [Int], of chunks: [ProtoChunkRef], key: ProtoWrappedKey
+    ) async throws -> Bool {
+        for position in positions {
+            try observer.checkRunning()
+            let reservation = try await objects.budget.reserve(objects.memoryForCopy)
+            defer { withExtendedLifetime(reservation) {} }
+            let reader = try objects.ciphertextReader(of: chunks[position], at: position, key: key)
+            if (try? await reader.next(fetchesAhead: false)) == nil { return false }
+        }
+        return true
+    }
+}

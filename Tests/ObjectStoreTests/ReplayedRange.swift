@@ -1,0 +1,119 @@
+import Catalogue
+import Core
+import Foundation
+import Messages
+import Synchronization
+import Testing
+
+@testable import ObjectStore
+@testable import ObjectStoreModel
+
+/// A real data range that can go back to an earlier state, and salvage's view of it.
+final class ReplayedRange: CatalogueDoor, SalvageDoor {
+    let losesResponses = Atomic(false)
+    private let world: World
+    private let state = Mutex<(store: RangeStore?, log: [CatalogueEntry])>((nil, []))
+    private let directory = FileManager.default.temporaryDirectory.path + "/range-\(UUID())"
+
+    init(_ world: World) throws {
+        self.world = world
+        try FileManager.default.createDirectory(
+            atPath: directory, withIntermediateDirectories: true)
+        try restore(to: 0)
+        _ = try apply(
+            .with {
+                ($0.id, $0.timeMs) = (Data(count: 16), world.clocks.wall.milliseconds)
+                $0.raiseRules.version = UInt32(FeatureVersion.interoperability)
+            })
+    }
+
+    deinit {
+        state.withLock { $0.store?.close() }
+        try? FileManager.default.removeItem(atPath: directory)
+    }
+
+    var position: Int { state.withLock { $0.log.count } }
+
+    func restore(to position: Int) throws {
+        try state.withLock { state in
+            state.store?.close()
+            let store = try RangeStore.open(
+                path: directory + "/\(UUID())", range: RangeID(rawValue: 1))
+            state = (store, Array(state.log.prefix(position)))
+            if position > 0 { _ = try store.apply(state.log, note: nil) }
+        }
+    }
+
+    /// Deletes the chunks of the garbage queue from all nodes.
+    func collectGarbage() throws {
+        let rows = try ask(.with { $0.listGarbage.knownRow = .max }).garbage.rows
+        world.chunks.discard(
+            rows.flatMap(\.chunks).compactMap { ChunkID(bytes: $0) }, on: world.nodes)
+    }
+
+    func ask(_ query: ProtoRangeQuery) throws -> ProtoRangeAnswer {
+        let store = try #require(state.withLock { $0.store })
+        return try ProtoRangeAnswer(serializedBytes: store.answer(query.serializedBytes()))
+    }
+
+    private func apply(_ command: ProtoRangeCommand) throws -> ProtoRangeResult {
+        try state.withLock { state in
+            let entry = CatalogueEntry(
+                index: UInt64(state.log.count + 1), payload: try command.serializedBytes())
+            state.log.append(entry)
+            return try ProtoRangeResult(
+                serializedBytes: state.store?.apply([entry], note: nil)[0] ?? [])
+        }
+    }
+
+    // MARK: CatalogueDoor
+
+    func propose(
+        _ command: ProtoRangeCommand, bucket: BucketID, deadline: MonotonicTime
+    ) async throws(CatalogueDoorError) -> ProtoRangeResult {
+        let result: ProtoRangeResult
+        do { result = try apply(command) } catch { throw .unavailable("\(error)") }
+        if losesResponses.load(ordering: .relaxed) { throw .uncertain("no response") }
+        return result
+    }
+
+    func query(
+        _ query: ProtoRangeQuery, bucket: BucketID, deadline: MonotonicTime
+    ) async throws(CatalogueDoorError) -> ProtoRangeAnswer {
+        do { return try ask(query) } catch { throw .unavailable("\(error)") }
+    }
+
+    func propose(
+        system command: ProtoSystemCommand, deadline: MonotonicTime
+    ) async throws(CatalogueDoorError) -> ProtoSystemResult {
+        try await world.catalogue.propose(system: command, deadline: deadline)
+    }
+
+    func query(
+        system query: ProtoSystemQuery, deadline: MonotonicTime
+    ) async throws(CatalogueDoorError) -> ProtoSystemAnswer {
+        try await world.catalogue.query(system: query, deadline: deadline)
+    }
+
+    // MARK: SalvageDoor
+
+    func chunks(on node: NodeID, after: ChunkID?) -> (chunks: [ChunkID], isTruncated: Bool) {
+        let all = world.chunks.state.withLock { $0.nodes[node]?.chunks.keys.sorted() ?? [] }
+        return (all.filter { chunk in after.map { chunk > $0 } ?? true }, false)
+    }
+
+    func owners(of chunks: [ChunkID], on node: NodeID) -> [ChunkID: [UInt8]] {
+        world.chunks.state.withLock { $0.nodes[node]?.owners ?? [:] }.filter {
+            chunks.contains($0.key)
+        }
+    }
+
+    func unreferenced(_ chunks: [ChunkID]) throws -> [ChunkID] {
+        let query = ProtoFindUnnamed.with {
+            ($0.chunks, $0.ignoresFence) = (chunks.map(\.data), true)
+        }
+        return try ask(.with { $0.findUnnamed = query }).unnamed.chunks.compactMap {
+            ChunkID(bytes: $0)
+        }
+    }
+}
