@@ -227,7 +227,7 @@ let package = Package(
         module(
             "Jobs",
             [
-                "Core", "Messages", "AdminAPI", "S3", "Wire", "Backup", "ClusterView",
+                "Core", "Messages", "AdminAPI", "Placement", "S3", "Wire", "Backup", "ClusterView",
                 "ObjectStore", "ClusterClient", nioCore, logging,
             ]),
         module(

@@ -5,6 +5,7 @@ package struct BackgroundJobs: Sendable {
     package let backups: BackupService
     package let backupStarter: BackupStarter
     package let salvage: SalvageService
+    package let conversion: ConversionService
     private let scheduler: BackupScheduler?
 
     /// - Parameter version: The version of this binary.
@@ -15,6 +16,7 @@ package struct BackgroundJobs: Sendable {
         backups = BackupService(context, version: version, configuredTarget: backupSchedule?.target)
         backupStarter = BackupStarter(backups: backups)
         salvage = SalvageService(context)
+        conversion = ConversionService(context, keyCheck: keyCheck)
         scheduler = backupSchedule.map { [backups] in
             BackupScheduler(schedule: $0, backups: backups, keyCheck: keyCheck)
         }
@@ -25,6 +27,7 @@ package struct BackgroundJobs: Sendable {
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { try await scheduler?.run() }
             group.addTask { await backupStarter.run() }
+            group.addTask { try await conversion.run() }
             while try await group.next() != nil {}
         }
     }
