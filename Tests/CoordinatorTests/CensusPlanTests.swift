@@ -7,7 +7,7 @@ import Testing
 struct CensusPlanTests {
     private let nodes: [NodeID] = {
         var random = SeededRandom(seed: 1)
-        return (0..<4).map { _ in NodeID.random(using: &random) }
+        return (0..<7).map { _ in NodeID.random(using: &random) }
     }()
 
     /// The first three nodes are the replica nodes.
@@ -15,10 +15,48 @@ struct CensusPlanTests {
         _ responses: [ProtoChunkPresence?], unresponsive: ProtoMembership = .member
     ) -> ChunkVerdict {
         let byNode = Dictionary(uniqueKeysWithValues: zip(nodes, responses))
+        var found = ChunkResponses(of: ChunkID(high: 0, low: 1))
+        for case (let node, let presence?) in byNode {
+            found.add(.with { $0.presence = [presence] }, at: 0, from: node)
+        }
         return ChunkVerdict(
-            of: ChunkID(high: 0, low: 1), replicas: Array(nodes.prefix(3)),
-            responses: byNode.compactMapValues { $0 },
+            found, replicas: Array(nodes.prefix(3)),
             storage: byNode.mapValues { $0 == nil ? unresponsive : .member })
+    }
+
+    /// Of a 3+2 chunk. A character for each node, the five replica nodes first: the slot that it
+    /// has, `-` for none, or `?` for no response.
+    private func coded(_ slots: String, unresponsive: ProtoMembership = .member) -> ChunkVerdict {
+        var found = ChunkResponses(of: ChunkID(high: 2 << 48, low: 1))
+        var storage: [NodeID: ProtoMembership] = [:]
+        for (node, slot) in zip(nodes, slots) {
+            storage[node] = slot == "?" ? unresponsive : .member
+            guard slot != "?" else { continue }
+            let reply = ProtoProbeChunksReply.with {
+                $0.presence = [slot == "-" ? .absent : .present]
+                $0.slots = [UInt32(slot.wholeNumberValue ?? 0)]
+            }
+            found.add(reply, at: 0, from: node)
+        }
+        return ChunkVerdict(found, replicas: Array(nodes.prefix(5)), storage: storage)
+    }
+
+    @Test func `only distinct fragments count`() {
+        #expect(coded("01234").present == 5 && coded("10234").missing.isEmpty)
+        #expect(coded("11234").repairable == [nodes[0]] && coded("11234").present == 4)
+        #expect(coded("2?-32").repairable == [nodes[2], nodes[4]])
+        #expect(coded("01239").missing == [nodes[4]])
+        #expect(coded("0101011").damage == .noCopy)
+        let stray = coded("01---4")
+        #expect(stray.hasCopy && !stray.isReadableFromReplicas && stray.repairable.count == 3)
+    }
+
+    @Test func `a coded chunk is lost only if the unresponsive nodes cannot complete it`() {
+        #expect(coded("012--").damage == .none && coded("01---").damage == .noCopy)
+        #expect(coded("01???").damage == .none && !coded("01???").clears(.noCopy))
+        #expect(coded("01---?").damage == .none)
+        #expect(coded("01???", unresponsive: .lost).damage == .unavailable)
+        #expect(coded("0---?").damage == .noCopy)
     }
 
     @Test func `a chunk is lost only if no node can have it`() {

@@ -71,6 +71,8 @@ private final class Holder: Sendable {
     let listener: PortListener
     let server: WireServer
     let askCount = Mutex(0)
+    /// The fragment that it has of any coded chunk, and what it has after each further pull.
+    let slots = Mutex<[UInt32?]>([nil])
     /// No source returns a chunk whose id begins with this.
     static let unreadable: UInt64 = 1
 
@@ -87,7 +89,17 @@ private final class Holder: Sendable {
         settings.wire = server
         listener = try await PortListener.bind(settings)
         var routes = WireRoutes()
+        routes.on(.chunkProbe) { call in
+            let slot = self.slots.withLock { $0[0] }
+            call.respond { _ in
+                ProtoProbeChunksReply.with {
+                    $0.status = .done
+                    ($0.presence, $0.slots) = ([slot == nil ? .absent : .present], [slot ?? 0])
+                }
+            }
+        }
         routes.on(.chunkPull) { call in
+            self.slots.withLock { if $0.count > 1 { $0.removeFirst() } }
             self.askCount.withLock { $0 += 1 }
             call.respond { call in
                 let request: ProtoPullChunksRequest = try call.decode()
@@ -131,8 +143,8 @@ private final class Holder: Sendable {
             backlog: RepairBacklog(), pool: pool, clocks: clocks, logger: logger)
     }
 
-    /// All of them hold the first partition.
-    private func map(_ holders: [Holder]) -> ClusterState {
+    /// All of them hold the partition.
+    private func map(_ holders: [Holder], partition: UInt32 = 0, lost: Int? = nil) -> ClusterState {
         var map = ClusterState()
         let isTaken = map.apply(
             .with { changes in
@@ -147,9 +159,46 @@ private final class Holder: Sendable {
                     }
                 }
                 changes.partitions = [.with { $0.nodes = holders.map(\.node.data) }]
+                changes.partitions[0].partition = partition
+                if let lost { changes.nodes[lost].membership = .lost }
             })
         precondition(isTaken)
         return map
+    }
+
+    /// One round for one row about a 2+2 chunk, whose replica nodes are numbered from 2.
+    private func repairFragments(
+        _ slots: [[UInt32?]], row node: UInt64, down: Int? = nil, isLost: Bool = false
+    ) async throws -> (pulls: [Int], isDone: Bool) {
+        var holders: [Holder] = []
+        for (index, own) in slots.enumerated() {
+            holders.append(try await Holder(UInt64(index) + 2))
+            holders[index].slots.withLock { $0 = own }
+        }
+        let chunk = ChunkID(high: 6 << 48, low: 1)
+        let queue = RepairQueue([
+            .with { ($0.row, $0.chunk, $0.node) = (1, chunk.data, NodeID(high: 0, low: node).data) }
+        ])
+        queue.tellsMap.store(true, ordering: .relaxed)
+        var worker = try worker(queue, map(holders, partition: 6 << 12, lost: isLost ? down : nil))
+        worker.down = { [holders] in down.map { [holders[$0].node] } ?? [] }
+        var place = RepairPlace()
+        let count = try await worker.round(RangeID(rawValue: 1), &place)
+        for holder in holders { await holder.stop() }
+        return (holders.map { holder in holder.askCount.withLock { $0 } }, count == 1)
+    }
+
+    @Test func `a fragment's row stays until all slots differ`() async throws {
+        let chain = try await repairFragments([[nil, 0], [2, 1], [0, 2], [3]], row: 2)
+        #expect(chain.pulls == [1, 1, 1, 0] && chain.isDone)
+        #expect(try await !repairFragments([[1], [1], [2], [3]], row: 2).isDone)
+    }
+
+    @Test func `a node that is down does not delay the repair of other fragments`() async throws {
+        let slots: [[UInt32?]] = [[0], [1], [2], [nil, 3]]
+        let moved = try await repairFragments(slots, row: 9, down: 0)
+        #expect(moved.pulls == [0, 0, 0, 1] && !moved.isDone)
+        #expect(try await repairFragments(slots, row: 5, down: 0, isLost: true).isDone)
     }
 
     /// One of them may have copied the partition from that node.

@@ -19,7 +19,7 @@ struct CensusRun {
         let chunk: ChunkID
         /// Its position in the page.
         let entry: Int
-        /// Whether a replica node had it when last asked.
+        /// Whether it was readable from its replica nodes when last asked.
         var hasCopy = false
     }
 
@@ -115,11 +115,8 @@ struct CensusRun {
         }
         var responses = await prober.probe(chunks) { replicas[$0].filter { reachable[$0] != nil } }
         try Task.checkCancellation()
-        for (position, more) in others.enumerated() { responses[position].merge(more) { $1 } }
-        return chunks.indices.map {
-            ChunkVerdict(
-                of: chunks[$0], replicas: replicas[$0], responses: responses[$0], storage: storage)
-        }
+        for (position, more) in others.enumerated() { responses[position].merge(more) }
+        return zip(responses, replicas).map { ChunkVerdict($0, replicas: $1, storage: storage) }
     }
 
     /// - Returns: The items that must be checked again.

@@ -108,7 +108,7 @@ final class CensusService: Sendable {
         return CensusSchedule.Conditions(
             up: Set(storage.keys.filter { state.liveness[$0]?.state == .up }),
             memberships: storage.mapValues(\.membership),
-            isMoving: state.partitions.contains { !$0.next.isEmpty },
+            isMoving: state.allPlaces.contains { !$0.next.isEmpty },
             hasRepairs: status.repairsLeft > 0, damaged: status.damaged)
     }
 

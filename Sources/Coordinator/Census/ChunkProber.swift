@@ -17,39 +17,39 @@ struct ChunkProber {
     /// - Returns: For each chunk, the responses of those nodes that responded.
     mutating func probe(
         _ chunks: [ChunkID], on nodes: (Int) -> [NodeID]
-    ) async -> [[NodeID: ProtoChunkPresence]] {
+    ) async -> [ChunkResponses] {
         var positions: [NodeID: [Int]] = [:]
         for position in chunks.indices {
             for node in nodes(position) { positions[node, default: []].append(position) }
         }
         let now = context.clocks.monotonic.milliseconds
         unresponsive = unresponsive.filter { now - $1.milliseconds < CensusLimits.unresponsive }
-        let ids = chunks.map(\.data)
         let asked = positions.filter { unresponsive[$0.key] == nil }.sorted { $0.key < $1.key }
-        let replies = await withTaskGroup(of: (NodeID, [ProtoChunkPresence]?).self) { group in
+        let replies = await withTaskGroup(of: (NodeID, ProtoProbeChunksReply?).self) { group in
             for (node, positions) in asked {
                 group.addTask { [context] in
-                    let request = ProtoProbeChunksRequest.with {
-                        $0.chunks = positions.map { ids[$0] }
-                    }
-                    return (node, await Self.ask(node, request, context))
+                    (node, await Self.ask(node, about: positions.map { chunks[$0] }, context))
                 }
             }
             return await group.reduce(into: []) { $0.append($1) }
         }
-        var responses = [[NodeID: ProtoChunkPresence]](repeating: [:], count: chunks.count)
-        for (node, presence) in replies {
-            if presence == nil { unresponsive[node] = context.clocks.monotonic }
-            for (position, value) in zip(positions[node] ?? [], presence ?? []) {
-                responses[position][node] = value
+        var responses = chunks.map(ChunkResponses.init)
+        for (node, reply) in replies {
+            guard let reply else {
+                unresponsive[node] = context.clocks.monotonic
+                continue
+            }
+            for (index, position) in (positions[node] ?? []).enumerated() {
+                responses[position].add(reply, at: index, from: node)
             }
         }
         return responses
     }
 
     private static func ask(
-        _ node: NodeID, _ request: ProtoProbeChunksRequest, _ context: CoordinatorContext
-    ) async -> [ProtoChunkPresence]? {
+        _ node: NodeID, about chunks: [ChunkID], _ context: CoordinatorContext
+    ) async -> ProtoProbeChunksReply? {
+        let request = ProtoProbeChunksRequest.with { $0.chunks = chunks.map(\.data) }
         var isUp: Bool { context.follower.state.liveness[node]?.state ?? .up == .up }
         let end = context.clocks.monotonic.milliseconds + CensusLimits.probeRetries
         var reason = ""
@@ -58,9 +58,7 @@ struct ChunkProber {
             do {
                 let reply: ProtoProbeChunksReply = try await context.pool.call(
                     .chunkProbe, to: node, request, deadline: context.pool.now + timeout)
-                if reply.status == .done, reply.presence.count == request.chunks.count {
-                    return reply.presence
-                }
+                if reply.covers(chunks) { return reply }
                 reason = reply.status.summary(reply.detail)
             } catch {
                 reason = "\(error)"

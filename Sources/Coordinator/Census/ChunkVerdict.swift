@@ -2,7 +2,8 @@ import Core
 import Messages
 import Placement
 
-/// What the storage nodes' responses mean for one chunk. Pure.
+/// What the storage nodes' responses mean for one chunk. Pure. Of an erasure-coded chunk, each
+/// distinct fragment counts as a copy.
 struct ChunkVerdict: Equatable {
     /// Copies on replica nodes.
     var present = 0
@@ -13,25 +14,24 @@ struct ChunkVerdict: Equatable {
     /// Replica nodes that did not respond.
     var unknown: [NodeID] = []
     var isReadableFromReplicas = false
-    /// On any node.
+    /// Readable from what any nodes have.
     var hasCopy = false
     var damage = ProtoDamage.none
 
     /// - Parameters:
-    ///   - responses: Without the nodes that did not respond. Unless a replica node has a copy,
-    ///     all storage nodes must have been asked for ``damage`` to be right.
+    ///   - responses: Unless the chunk is readable from its replica nodes, all storage nodes must
+    ///     have been asked for ``damage`` to be right.
     ///   - storage: All storage nodes.
-    init(
-        of chunk: ChunkID, replicas: [NodeID], responses: [NodeID: ProtoChunkPresence],
-        storage: [NodeID: ProtoMembership]
-    ) {
+    init(_ responses: ChunkResponses, replicas: [NodeID], storage: [NodeID: ProtoMembership]) {
+        func isReadable(with count: Int) -> Bool {
+            Redundancy(of: responses.chunk, available: count).isReadable
+        }
+        repairable = responses.lacking(among: replicas)
         var hasTombstone = false
         for node in replicas {
-            switch responses[node] {
-            case .present: present += 1
-            case .absent:
-                missing.append(node)
-                repairable.append(node)
+            switch responses.presence[node] {
+            case .present where !repairable.contains(node): present += 1
+            case .present, .absent: missing.append(node)
             case .tombstone:
                 missing.append(node)
                 hasTombstone = true
@@ -43,18 +43,21 @@ struct ChunkVerdict: Equatable {
                 }
             }
         }
-        isReadableFromReplicas = Redundancy(of: chunk, available: present).isReadable
-        hasCopy = Redundancy(of: chunk, available: responses.count { $1 == .present }).isReadable
+        let available = responses.availableCount
+        isReadableFromReplicas = isReadable(with: present)
+        hasCopy = isReadable(with: available)
         if hasCopy {
             if hasTombstone { damage = .tombstone }
         } else {
             // A member is expected back. A node that is marked lost or drained may never return,
             // so waiting for it would leave the object unreported for ever.
-            let unresponsive = storage.filter { $0.value != .left && responses[$0.key] == nil }
-            let isExpected = unresponsive.contains { node, membership in
+            let unresponsive = storage.filter { $1 != .left && responses.presence[$0] == nil }
+            let expected = unresponsive.count { node, membership in
                 membership == .member || membership == .draining && replicas.contains(node)
             }
-            if !isExpected { damage = unresponsive.isEmpty ? .noCopy : .unavailable }
+            if !isReadable(with: available + expected) {
+                damage = isReadable(with: available + unresponsive.count) ? .unavailable : .noCopy
+            }
         }
         if damage != .none { repairable = [] }
     }

@@ -77,20 +77,21 @@ struct RepairPass {
         tried.subtract(rows)
     }
 
-    /// Splits jobs into those that can share a request: same node, same replica nodes, same class.
-    /// In the order of their first jobs.
+    /// Splits jobs into those that can share a request: same node, same replica nodes, same class
+    /// and profile. In the order of their first jobs.
     static func batches(of jobs: [RepairJob], map: ClusterState) -> [[RepairJob]] {
         struct Key: Hashable {
             let node: NodeID
             let holders: [NodeID]
             let isLastCopy: Bool
+            let profile: ErasureProfile?
         }
         var batches: [[RepairJob]] = []
         var open: [Key: Int] = [:]
         for job in jobs {
             let key = Key(
                 node: job.node, holders: map.place(of: job.chunk).nodes.sorted(),
-                isLastCopy: job.isLastCopy)
+                isLastCopy: job.isLastCopy, profile: job.chunk.profile)
             if let index = open[key], batches[index].count < CoordinatorLimits.repairsPerPull {
                 batches[index].append(job)
             } else {

@@ -48,7 +48,7 @@ struct RepairWorker: Sendable {
     }
 
     /// What came of some batches.
-    private struct Outcome: Sendable {
+    struct Outcome: Sendable {
         /// Those whose copies are where the map wants them.
         var good: [RepairJob] = []
         /// Rows whose nodes have good copies.
@@ -57,7 +57,7 @@ struct RepairWorker: Sendable {
         var noSourceCount = 0
     }
 
-    private struct Unable: Error {
+    struct Unable: Error {
         let node: NodeID
         let reason: String
     }
@@ -222,6 +222,10 @@ struct RepairWorker: Sendable {
                 outcome.noSourceCount = new.count - copied.count
                 good = jobs.filter { present.contains($0.row) } + copied
             }
+            if jobs[0].chunk.profile != nil {
+                try await completeFragments(of: good, by: map, without: unable, &outcome)
+                return outcome
+            }
             // The row's node need not be the only one that lacks the chunk: the writer's map may
             // have been old, or a later holder have copied the partition from that very node
             // (decision 15).
@@ -241,13 +245,13 @@ struct RepairWorker: Sendable {
                     "chunk": "\(jobs[0].chunk)", "node": "\(error.node)",
                     "error": "\(error.reason)",
                 ])
-            outcome.unable = [error.node]
+            outcome.unable.insert(error.node)
         }
         return outcome
     }
 
     /// - Returns: The jobs of whose chunks the node now has a good copy or a tombstone.
-    private func pull(
+    func pull(
         _ jobs: [RepairJob], to node: NodeID, of holders: [NodeID]
     ) async throws(Unable) -> [RepairJob] {
         guard let first = jobs.first else { return [] }

@@ -1,0 +1,74 @@
+import ClusterView
+import Core
+import Logging
+import Messages
+import NIOCore
+import Placement
+import Wire
+
+/// A successful pull does not show that an erasure-coded chunk is complete: the node may have kept
+/// a fragment of another slot. So a row leaves the queue only once the slots are seen to differ.
+extension RepairWorker {
+    /// Probes the replica nodes, and has those that lack a distinct fragment get theirs. A node
+    /// that is down keeps the rows in the queue, but does not delay the repair of the others.
+    ///
+    /// - Parameter jobs: Of one batch. Their node has a good fragment, or has left the partition.
+    func completeFragments(
+        of jobs: [RepairJob], by map: ClusterState, without unable: Set<NodeID>,
+        _ outcome: inout Outcome
+    ) async throws(Unable) {
+        guard let first = jobs.first else { return }
+        let holders = map.place(of: first.chunk).nodes
+        // Without a spare node, a lost one keeps its slot indefinitely. Its replacement rebuilds
+        // the whole slot, so the rows of other replica nodes do not wait for it.
+        let required = holders.filter { node in
+            let membership = map.nodes[node]?.membership
+            return membership == .member || membership == .draining || !holders.contains(first.node)
+        }
+        let down = down()
+        outcome.unable.formUnion(required.filter { down.contains($0) || unable.contains($0) })
+        var rest = jobs
+        // Each round frees at least one node that kept another's fragment.
+        for _ in 0...holders.count where !rest.isEmpty {
+            let asked = required.filter { !outcome.unable.contains($0) }
+            let responses = await probe(rest.map(\.chunk), on: asked, &outcome.unable)
+            let lacking = zip(rest, responses).map { job, responses in
+                (job: job, nodes: responses.lacking(among: map.place(of: job.chunk).nodes))
+            }
+            if outcome.unable.isEmpty {
+                outcome.good += lacking.filter(\.nodes.isEmpty).map(\.job)
+            }
+            var repaired: Set<UInt64> = []
+            for node in asked {
+                let own = lacking.filter { $0.nodes.contains(node) }.map(\.job)
+                repaired.formUnion(try await pull(own, to: node, of: holders).map(\.row))
+            }
+            outcome.noSourceCount += lacking.count { !$0.nodes.isEmpty } - repaired.count
+            rest.removeAll { !repaired.contains($0.row) }
+        }
+    }
+
+    /// - Parameter unable: Gains the nodes that do not respond.
+    private func probe(
+        _ chunks: [ChunkID], on nodes: [NodeID], _ unable: inout Set<NodeID>
+    ) async -> [ChunkResponses] {
+        let request = ProtoProbeChunksRequest.with { $0.chunks = chunks.map(\.data) }
+        var responses = chunks.map(ChunkResponses.init)
+        for node in nodes {
+            do {
+                let reply: ProtoProbeChunksReply = try await pool.call(
+                    .chunkProbe, to: node, request, deadline: pool.now + CensusLimits.probeDeadline)
+                guard reply.covers(chunks) else {
+                    throw Unable(node: node, reason: reply.status.summary(reply.detail))
+                }
+                for index in chunks.indices { responses[index].add(reply, at: index, from: node) }
+            } catch {
+                logger.debug(
+                    "cannot check the fragments of a queued repair; retrying",
+                    metadata: ["node": "\(node)", "error": "\(error)"])
+                unable.insert(node)
+            }
+        }
+        return responses
+    }
+}
