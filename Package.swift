@@ -161,7 +161,7 @@ let package = Package(
         // Of the program alone: it changes with each commit, and what needs it is built anew.
         .target(name: "CBuild", cSettings: commit),
         .target(
-            name: "CConsole", exclude: ["Assets", "biome.json", "tsconfig.json"],
+            name: "CConsole", exclude: ["Assets", "biome.json", "tsconfig.json", "types.d.ts"],
             linkerSettings: [.linkedLibrary("z")]),
         .target(name: "CSQLite", linkerSettings: [.linkedLibrary("sqlite3")]),
         .systemLibrary(

@@ -262,42 +262,45 @@ static const unsigned char file85[] = {
 #embed "Assets/pages/overview/rates.js"
 };
 static const unsigned char file86[] = {
-#embed "Assets/pages/overview/refresh.js"
+#embed "Assets/pages/overview/redundancy.js"
 };
 static const unsigned char file87[] = {
-#embed "Assets/pages/overview/traffic.js"
+#embed "Assets/pages/overview/refresh.js"
 };
 static const unsigned char file88[] = {
-#embed "Assets/pages/sign-in/authenticate.js"
+#embed "Assets/pages/overview/traffic.js"
 };
 static const unsigned char file89[] = {
-#embed "Assets/pages/sign-in/index.js"
+#embed "Assets/pages/sign-in/authenticate.js"
 };
 static const unsigned char file90[] = {
-#embed "Assets/styles/access.css"
+#embed "Assets/pages/sign-in/index.js"
 };
 static const unsigned char file91[] = {
-#embed "Assets/styles/base.css"
+#embed "Assets/styles/access.css"
 };
 static const unsigned char file92[] = {
-#embed "Assets/styles/buckets.css"
+#embed "Assets/styles/base.css"
 };
 static const unsigned char file93[] = {
-#embed "Assets/styles/components.css"
+#embed "Assets/styles/buckets.css"
 };
 static const unsigned char file94[] = {
-#embed "Assets/styles/controls.css"
+#embed "Assets/styles/components.css"
 };
 static const unsigned char file95[] = {
-#embed "Assets/styles/objects.css"
+#embed "Assets/styles/controls.css"
 };
 static const unsigned char file96[] = {
-#embed "Assets/styles/operations.css"
+#embed "Assets/styles/objects.css"
 };
 static const unsigned char file97[] = {
-#embed "Assets/styles/overview.css"
+#embed "Assets/styles/operations.css"
 };
 static const unsigned char file98[] = {
+#embed "Assets/styles/overview.css"
+};
+static const unsigned char file99[] = {
 #embed "Assets/styles/shell.css"
 };
 
@@ -388,19 +391,20 @@ static const dst_console_asset assets[] = {
     {"pages/overview/maintenance.js", file83, sizeof file83},
     {"pages/overview/nodes.js", file84, sizeof file84},
     {"pages/overview/rates.js", file85, sizeof file85},
-    {"pages/overview/refresh.js", file86, sizeof file86},
-    {"pages/overview/traffic.js", file87, sizeof file87},
-    {"pages/sign-in/authenticate.js", file88, sizeof file88},
-    {"pages/sign-in/index.js", file89, sizeof file89},
-    {"styles/access.css", file90, sizeof file90},
-    {"styles/base.css", file91, sizeof file91},
-    {"styles/buckets.css", file92, sizeof file92},
-    {"styles/components.css", file93, sizeof file93},
-    {"styles/controls.css", file94, sizeof file94},
-    {"styles/objects.css", file95, sizeof file95},
-    {"styles/operations.css", file96, sizeof file96},
-    {"styles/overview.css", file97, sizeof file97},
-    {"styles/shell.css", file98, sizeof file98},
+    {"pages/overview/redundancy.js", file86, sizeof file86},
+    {"pages/overview/refresh.js", file87, sizeof file87},
+    {"pages/overview/traffic.js", file88, sizeof file88},
+    {"pages/sign-in/authenticate.js", file89, sizeof file89},
+    {"pages/sign-in/index.js", file90, sizeof file90},
+    {"styles/access.css", file91, sizeof file91},
+    {"styles/base.css", file92, sizeof file92},
+    {"styles/buckets.css", file93, sizeof file93},
+    {"styles/components.css", file94, sizeof file94},
+    {"styles/controls.css", file95, sizeof file95},
+    {"styles/objects.css", file96, sizeof file96},
+    {"styles/operations.css", file97, sizeof file97},
+    {"styles/overview.css", file98, sizeof file98},
+    {"styles/shell.css", file99, sizeof file99},
 };
 
 const dst_console_asset *dst_console_assets(size_t *count) {

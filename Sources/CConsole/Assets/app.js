@@ -20,7 +20,6 @@ import { closeDialogs } from './lib/ui/dialogs.js';
 import { signInScreen } from './pages/sign-in/index.js';
 
 /** @typedef {import('./lib/session.js').Session} Session */
-/** @typedef {import('./lib/router.js').Route} Route */
 /** @typedef {{render: (main: HTMLElement, route: Route) => unknown}} Page */
 
 const AREAS = [

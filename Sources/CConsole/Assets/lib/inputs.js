@@ -44,7 +44,7 @@ export function numberOf(input) {
  * Shows elements only while a control has certain values. Hidden controls are not validated.
  * @param {HTMLSelectElement} control
  * @param {string[]} values
- * @param {...import('./dom.js').Child} children
+ * @param {...Child} children
  * @returns {HTMLElement}
  */
 export function shownFor(control, values, ...children) {

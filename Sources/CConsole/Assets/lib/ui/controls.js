@@ -5,9 +5,6 @@ import { describeError, isAbort } from '../errors.js';
 import { icon } from '../icons.js';
 import { notice, TONE_ICONS } from './layout.js';
 
-/** @typedef {import('../dom.js').Child} Child */
-/** @typedef {import('./layout.js').Tone} Tone */
-
 const TOASTS_MAX = 4;
 const TOAST_MILLISECONDS = 6000;
 

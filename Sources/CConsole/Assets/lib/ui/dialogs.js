@@ -5,8 +5,6 @@ import { button, reportError } from './controls.js';
 import { field, form, InputError } from './forms.js';
 import { asUserText } from './layout.js';
 
-/** @typedef {import('../dom.js').Child} Child */
-
 /**
  * Opens a dialog. Leaving the page closes it.
  * @param {{title: Child, wide?: boolean, onclose?: () => void}} options

@@ -5,7 +5,6 @@ import { ApiError, describeError, isAbort } from '../errors.js';
 import { button, whileBusy } from './controls.js';
 import { notice } from './layout.js';
 
-/** @typedef {import('../dom.js').Child} Child */
 /** @typedef {HTMLInputElement | HTMLSelectElement | HTMLTextAreaElement} Control */
 
 const CONTROLS = 'input, select, textarea';

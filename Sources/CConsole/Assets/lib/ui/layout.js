@@ -3,7 +3,6 @@
 import { h, userText, visible } from '../dom.js';
 import { icon } from '../icons.js';
 
-/** @typedef {import('../dom.js').Child} Child */
 /** @typedef {'ok' | 'warn' | 'danger' | 'info' | 'neutral'} Tone */
 
 /** @type {Record<Tone, string>} */

@@ -5,8 +5,6 @@ import { ApiError, isAbort } from '../errors.js';
 import { icon } from '../icons.js';
 import { button, reportError } from './controls.js';
 
-/** @typedef {import('../dom.js').Child} Child */
-
 /** @type {Record<string, [string, string]>} The icon and title, by error code. */
 const HEADLINES = {
   AccessDenied: ['lock', 'Access denied'],

@@ -89,7 +89,7 @@ export async function createKey(visit, preset = visit.query.get('user') ?? BUILT
   const label = labelField();
   const expiry = expiryField({ initial: 'never', amount: 90, yearsMax: 100, mayLast: true });
   const permissions = permissionFields();
-  /** @type {import('../../lib/dom.js').Child} */
+  /** @type {Child} */
   let result;
   const onsubmit = async () => {
     const user = users.find(({ name }) => name === userInput.value.trim());

@@ -20,14 +20,14 @@ import { users } from './users.js';
  * @property {string} subtitle
  * @property {string} createLabel
  * @property {(visit: Visit) => Promise<unknown>} create
- * @property {(visit: Visit) => Promise<import('../../lib/dom.js').Child>} list
+ * @property {(visit: Visit) => Promise<Child>} list
  */
 
 const SECTIONS = new Map(Object.entries({ users, keys, tokens }));
 
 /**
  * @param {HTMLElement} main
- * @param {import('../../lib/router.js').Route} route
+ * @param {Route} route
  */
 export function render(main, { parts, query, signal }) {
   const section = SECTIONS.get(parts[1] ?? 'users');

@@ -156,7 +156,7 @@ async function list(visit) {
     if (!key.hasPolicy) return h('span', { class: 'muted' }, 'Full');
     return button('Restricted', { icon: 'eye', name: `Restricted: policy of ${key.id}`, onclick });
   };
-  /** @type {(key: Key) => import('../../lib/dom.js').Child} Phones have no room for the columns. */
+  /** @type {(key: Key) => Child} Phones have no room for the columns. */
   const keyCell = (key) => [
     labelled(key.id, key.label),
     h(

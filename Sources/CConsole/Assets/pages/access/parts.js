@@ -5,8 +5,6 @@ import { ago, dateTime } from '../../lib/format.js';
 import { numberInput, select, shownFor, textInput } from '../../lib/inputs.js';
 import { button, confirmAction, dialog, field, InputError, notice, toast } from '../../lib/ui.js';
 
-/** @typedef {import('../../lib/dom.js').Child} Child */
-
 const UNITS = { minutes: 60, hours: 3600, days: 86400, years: 31557600 };
 
 /** @type {(milliseconds: number | undefined) => HTMLElement} */

@@ -103,7 +103,7 @@ function editor(rule) {
 
 /** @param {Element} rule */
 function describe(rule) {
-  /** @type {(label: string, name: string) => import('../../lib/dom.js').Child} */
+  /** @type {(label: string, name: string) => Child} */
   const line = (label, name) => {
     const values = valuesOf(rule, name);
     return (

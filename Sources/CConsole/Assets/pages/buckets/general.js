@@ -23,7 +23,7 @@ async function deleteBucket(bucket) {
 
 /**
  * @param {import('./settings-api.js').Scope} scope
- * @returns {import('../../lib/dom.js').Child}
+ * @returns {Child}
  */
 export function generalSettings(scope) {
   const onclick = () => deleteBucket(scope.bucket);

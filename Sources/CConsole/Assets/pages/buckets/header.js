@@ -10,7 +10,7 @@ import { hasSettings } from './sections.js';
  * @param {string} name
  * @param {'objects' | 'settings'} current
  * @param {AbortSignal} signal
- * @param {import('../../lib/dom.js').Child} [actions]
+ * @param {Child} [actions]
  * @returns {HTMLElement}
  */
 export function bucketHeader(name, current, signal, actions) {

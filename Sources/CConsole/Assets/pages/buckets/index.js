@@ -17,7 +17,7 @@ const SECTIONS = { general: 'General', policy: 'Policy', lifecycle: 'Lifecycle',
 
 /**
  * @param {HTMLElement} main
- * @param {import('../../lib/router.js').Route} route
+ * @param {Route} route
  */
 export async function render(main, { parts, query, signal }) {
   const bucket = parts[1];

@@ -33,7 +33,7 @@ function readFilter(rule) {
 
 /**
  * @param {Element} rule
- * @returns {import('../../lib/dom.js').Child}
+ * @returns {Child}
  */
 export function describeFilter(rule) {
   const { prefix, tags, above, below } = readFilter(rule);

@@ -7,8 +7,6 @@ import { field, InputError, notice } from '../../lib/ui.js';
 import { children, childText, parseXml, xml } from '../../lib/xml.js';
 import { describeFilter, filterEditor } from './lifecycle-filter.js';
 
-/** @typedef {import('../../lib/dom.js').Child} Child */
-
 const EXPIRATIONS = {
   none: 'Keep',
   Days: 'Expire after a number of days',

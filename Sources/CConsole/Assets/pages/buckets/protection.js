@@ -10,7 +10,6 @@ import { settingCard } from './setting-card.js';
 import { changedElsewhere, hasCode, readSetting } from './settings-api.js';
 
 /** @typedef {import('./settings-api.js').Scope} Scope */
-/** @typedef {import('../../lib/dom.js').Child} Child */
 
 /** @type {Record<string, string>} */
 const VERSIONING = {

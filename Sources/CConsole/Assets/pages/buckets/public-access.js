@@ -50,7 +50,7 @@ const isPublicGrant = (grant) =>
 /**
  * @param {Scope} scope
  * @param {() => Promise<unknown>} onchange
- * @returns {Promise<import('../../lib/dom.js').Child>} The ACL's public grants, if it has any.
+ * @returns {Promise<Child>} The ACL's public grants, if it has any.
  */
 async function publicGrants({ bucket, signal, may }, onchange) {
   const request = { bucket, query: { acl: '' } };
@@ -133,7 +133,7 @@ async function blockForm(scope, onchange) {
 /**
  * @param {Scope} scope
  * @param {() => void} redrawMark
- * @returns {import('../../lib/dom.js').Child}
+ * @returns {Child}
  */
 export function accessSettings(scope, redrawMark) {
   const { signal, may } = scope;

@@ -22,7 +22,6 @@ import { isSame, markup, withContent } from './markup.js';
 import { settingCard } from './setting-card.js';
 import { changedElsewhere, readSetting } from './settings-api.js';
 
-/** @typedef {import('../../lib/dom.js').Child} Child */
 /** @typedef {import('./settings-api.js').Scope} Scope */
 /**
  * @typedef {object} RuleEditor

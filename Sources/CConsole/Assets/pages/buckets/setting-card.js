@@ -4,8 +4,6 @@ import { h } from '../../lib/dom.js';
 import { card, load, notice } from '../../lib/ui.js';
 import { hasCode } from './settings-api.js';
 
-/** @typedef {import('../../lib/dom.js').Child} Child */
-
 /**
  * @param {AbortSignal} signal
  * @param {boolean} isReadable Otherwise there is no card.

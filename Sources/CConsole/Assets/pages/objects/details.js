@@ -11,7 +11,6 @@ import { encodeWords, METADATA_PREFIX, userMetadata } from './head.js';
 import { pairEditor, pairList } from './pairs.js';
 
 /** @typedef {import('./paths.js').Address} Address */
-/** @typedef {import('../../lib/dom.js').Child} Child */
 
 const EDITED_HEADERS = { 'content-type': 'Content type', 'cache-control': 'Cache control' };
 const METADATA_MAX = 100;

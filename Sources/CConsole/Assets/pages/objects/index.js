@@ -6,7 +6,7 @@ import { showUploads } from './upload/panel.js';
 
 /**
  * @param {HTMLElement} main
- * @param {import('../../lib/router.js').Route} route
+ * @param {Route} route
  */
 export async function render(main, { parts, query, signal }) {
   const bucket = parts[1];

@@ -6,7 +6,6 @@ import { bytes } from '../../lib/format.js';
 import { card, emptyState, load } from '../../lib/ui.js';
 
 /** @typedef {import('./paths.js').Address} Address */
-/** @typedef {import('../../lib/dom.js').Child} Child */
 
 const IMAGE_BYTES_MAX = 20 * 1024 ** 2;
 const TEXT_BYTES_MAX = 128 * 1024;

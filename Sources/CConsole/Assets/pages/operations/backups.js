@@ -38,7 +38,7 @@ export function backupsCard(signal) {
   return card({ title: 'Backups', subtitle, actions: start }, element);
 }
 
-/** @type {(list: {backups: Backup[], configuredTarget?: string}) => import('../../lib/dom.js').Child} */
+/** @type {(list: {backups: Backup[], configuredTarget?: string}) => Child} */
 function view({ backups, configuredTarget }) {
   const target = configuredTarget
     ? h('p', { class: 'muted' }, 'New backups go to ', h('code', null, userText(configuredTarget)))
@@ -82,7 +82,7 @@ function view({ backups, configuredTarget }) {
   ];
 }
 
-/** @type {(backup: Backup) => import('../../lib/dom.js').Child} */
+/** @type {(backup: Backup) => Child} */
 function state({ state, failure }) {
   return [badge(state, TONES[state]), failure && h('div', { class: 'muted' }, userText(failure))];
 }

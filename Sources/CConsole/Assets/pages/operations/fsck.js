@@ -51,7 +51,7 @@ export function fsckCard(signal) {
   );
 }
 
-/** @type {(report: Fsck) => import('../../lib/dom.js').Child} */
+/** @type {(report: Fsck) => Child} */
 function view({ request, ranges: byName, comparisons }) {
   const ranges = Object.values(byName);
   const waiting = ranges.filter(({ last }) => (last?.request ?? 0) < request);
@@ -77,7 +77,7 @@ function view({ request, ranges: byName, comparisons }) {
 /**
  * @param {FsckRange[]} ranges
  * @param {FsckRange[]} waiting Those of them that have not finished.
- * @returns {import('../../lib/dom.js').Child}
+ * @returns {Child}
  */
 function running(ranges, waiting) {
   const max = sum(ranges.map((range) => range.objects));

@@ -10,7 +10,7 @@ import { upgradeCard } from './upgrade.js';
 
 /**
  * @param {HTMLElement} main
- * @param {import('../../lib/router.js').Route} route
+ * @param {Route} route
  */
 export function render(main, { signal }) {
   replace(

@@ -14,7 +14,7 @@ const nameOf = (control) => control.getAttribute('aria-label') ?? control.textCo
  * one that has keeps the keyboard focus.
  * @param {AbortSignal} signal
  * @param {string} path
- * @param {(response: any) => import('../../lib/dom.js').Child} view
+ * @param {(response: any) => Child} view
  * @returns {{element: HTMLElement, refresh: () => Promise<void>}}
  */
 export function live(signal, path, view) {

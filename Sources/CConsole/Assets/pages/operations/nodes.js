@@ -6,19 +6,9 @@ import { count } from '../../lib/format.js';
 import { badge, button, card, confirmAction, notice, table, toast } from '../../lib/ui.js';
 import { live } from './live.js';
 
-/**
- * @typedef {object} ClusterNode
- * @property {string} id
- * @property {string} label
- * @property {string} role
- * @property {string} zone
- * @property {string} state
- * @property {string} membership
- * @property {number} partitions
- */
 /** @typedef {() => Promise<void>} Refresh */
 
-/** @type {Record<string, import('../../lib/ui/layout.js').Tone>} */
+/** @type {Record<string, Tone>} */
 const TONES = { up: 'ok', suspect: 'warn', down: 'danger' };
 
 /**
@@ -28,7 +18,7 @@ const TONES = { up: 'ok', suspect: 'warn', down: 'danger' };
 export function nodesCard(signal) {
   const { element, refresh } = live(signal, '/status', view);
 
-  /** @type {(status: {nodes: ClusterNode[], isStale?: boolean}) => import('../../lib/dom.js').Child} */
+  /** @type {(status: {nodes: ClusterNode[], isStale?: boolean}) => Child} */
   function view({ nodes, isStale }) {
     if (isStale) {
       const text = 'Nodes cannot be changed without a quorum. The overview says how to restore it.';

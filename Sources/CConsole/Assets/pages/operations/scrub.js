@@ -57,7 +57,7 @@ function view({ nodes }) {
   });
 }
 
-/** @type {(scrub: Scrub) => import('../../lib/dom.js').Child} */
+/** @type {(scrub: Scrub) => Child} */
 function state({ label, state, percent = 0, last }) {
   if (state === 'down') return badge('no response', 'danger');
   if (state === 'unsupported') return badge('needs an upgrade', 'warn');
@@ -66,7 +66,7 @@ function state({ label, state, percent = 0, last }) {
   return h('div', { class: 'operations-progress' }, bar, `${percent} %`);
 }
 
-/** @type {(scrub: Scrub) => import('../../lib/dom.js').Child} */
+/** @type {(scrub: Scrub) => Child} */
 function corrupt({ corruptChunks }) {
   if (corruptChunks === undefined) return '—';
   return corruptChunks > 0 ? badge(count(corruptChunks), 'danger') : '0';

@@ -6,22 +6,8 @@ import { icon } from '../../lib/icons.js';
 import { stat } from '../../lib/ui.js';
 
 /**
- * @typedef {object} Status The response of `GET /status`, as far as it is shown.
- * @property {string} name
- * @property {number} replicationFactor
- * @property {{isHealthy: boolean, problems: {text: string, remedy?: string}[]}} health
- * @property {import('./nodes.js').ClusterNode[]} nodes
- * @property {{name: string, leader?: string}[]} ranges
- * @property {{objects: number, bytes: number}} [usage]
- * @property {{usedBytes: number, freeBytes: number, usableBytes: number}} [space]
- * @property {{coordinators?: number, storageNodes?: number}} [failuresTolerated]
- * @property {{ageSeconds?: number, lastGood?: {bytes: number}, problems: string[]}} [backup]
- * @property {boolean} [isStale]
- */
-
-/**
  * @param {string} text A message in which commands are between backticks.
- * @returns {import('../../lib/dom.js').Child}
+ * @returns {Child}
  */
 export function withCommands(text) {
   return visible(text)
@@ -35,7 +21,7 @@ export function withCommands(text) {
  */
 function verdict({ health, isStale, failuresTolerated: spare }) {
   if (health.isHealthy) {
-    const text = 'Every range has a leader, and every partition has all its copies.';
+    const text = 'Every range has a leader, and every partition is complete.';
     return { tone: 'ok', symbol: 'ok', title: 'The cluster is healthy', text };
   }
   if (isStale || (spare?.coordinators ?? 0) < 0) {
@@ -120,7 +106,7 @@ export function figures({ usage, space, failuresTolerated, backup }) {
       value: space ? bytes(space.usableBytes) : '—',
       hint: space ? `${bytes(space.freeBytes)} free on disks` : 'Not known now',
     }),
-    tolerance('Storage nodes', failuresTolerated?.storageNodes, 'losing the last copy'),
+    tolerance('Storage nodes', failuresTolerated?.storageNodes, 'losing data'),
     tolerance('Coordinators', failuresTolerated?.coordinators, 'losing the quorum'),
     lastBackup(backup),
   ];

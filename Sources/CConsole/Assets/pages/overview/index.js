@@ -7,6 +7,7 @@ import { errorState, loadingState, pageHeader, poll } from '../../lib/ui.js';
 import { figures, healthPanel } from './health.js';
 import { maintenanceCard } from './maintenance.js';
 import { nodesCard } from './nodes.js';
+import { redundancyCard } from './redundancy.js';
 import { redraw, TIMEOUT_MILLISECONDS } from './refresh.js';
 import { trafficCard } from './traffic.js';
 
@@ -14,7 +15,7 @@ const STATUS_MILLISECONDS = 2000;
 
 /**
  * @param {AbortSignal} signal
- * @returns {Promise<import('./health.js').Status>}
+ * @returns {Promise<Status>}
  */
 async function fetchStatus(signal) {
   const status = await admin('GET', '/status', { signal, timeout: TIMEOUT_MILLISECONDS });
@@ -25,14 +26,16 @@ async function fetchStatus(signal) {
 
 /**
  * @param {HTMLElement} main
- * @param {import('../../lib/router.js').Route} route
+ * @param {Route} route
  */
 export function render(main, { signal }) {
   const subtitle = h('span', null, 'Cluster status');
   const health = h('div', { 'aria-live': 'polite' }, loadingState());
   const stats = h('div', { class: 'stats' });
   const nodes = h('div');
-  const columns = h('div', { class: 'overview-columns' }, nodes, maintenanceCard(signal));
+  const redundancy = h('div');
+  const side = h('div', { class: 'stack' }, maintenanceCard(signal), redundancy);
+  const columns = h('div', { class: 'overview-columns' }, nodes, side);
   const details = h('div', { class: 'stack', hidden: true }, stats, trafficCard(signal), columns);
   replace(main, pageHeader({ title: 'Overview', subtitle }), health, details);
 
@@ -41,11 +44,13 @@ export function render(main, { signal }) {
       const status = await fetchStatus(signal);
       const present = status.nodes.filter((node) => node.membership !== 'left');
       const copies = plural(status.replicationFactor, 'copy', 'copies');
-      const summary = ` · ${plural(present.length, 'node')} · ${copies} of each object`;
+      const layout = status.erasure ? 'or erasure coding' : 'of each object';
+      const summary = ` · ${plural(present.length, 'node')} · ${copies} ${layout}`;
       redraw(subtitle, userText(status.name), summary);
       redraw(health, healthPanel(status));
       redraw(stats, figures(status));
       redraw(nodes, nodesCard(present, status));
+      redraw(redundancy, redundancyCard(status));
       details.hidden = false;
     } catch (error) {
       if (signal.aborted) return;

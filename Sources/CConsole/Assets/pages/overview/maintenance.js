@@ -11,7 +11,7 @@ import { redraw, TIMEOUT_MILLISECONDS } from './refresh.js';
 /**
  * @typedef {object} Summary
  * @property {string} state
- * @property {import('../../lib/ui/layout.js').Tone} tone
+ * @property {Tone} tone
  * @property {(string | false)[]} lines
  * @property {number} [percent]
  */
@@ -40,7 +40,7 @@ function repairSummary({ isFinished, left, lastCopies, bytesPerSecond, ...report
       left.chunks > 0 && `${bytes(left.bytes)} left, in ${plural(left.chunks, 'copy', 'copies')}.`,
       isCopying && `Copying ${bytes(bytesPerSecond)}/s${estimate}.`,
       lastCopies.chunks > 0 &&
-        `${plural(lastCopies.chunks, 'chunk has', 'chunks have')} only one copy.`,
+        `${plural(lastCopies.chunks, 'chunk')} cannot survive another failure.`,
       ...report.blockers,
       report.unknown.length > 0 && `Not counted: ${report.unknown.join('; ')}`,
     ],
@@ -103,6 +103,13 @@ function fsckSummary(report) {
   return { state: 'idle', tone: 'neutral', lines: [line, findings] };
 }
 
+/** @type {(title: string, summary: Summary) => Child} */
+export const taskView = (title, { state, tone, lines, percent }) => [
+  h('div', { class: 'task-title' }, h('h3', null, title), badge(state, tone)),
+  percent !== undefined && progress({ label: `${title} progress`, value: percent }),
+  lines.map((line) => line && h('p', { class: 'muted' }, withCommands(line))),
+];
+
 /**
  * One kind of work, which polls its own route so that a slow one does not hold up the others.
  * @param {string} title
@@ -114,13 +121,7 @@ function fsckSummary(report) {
 function task(title, path, summarize, signal) {
   const element = h('div', { class: 'task', role: 'group', 'aria-label': title });
   /** @param {Summary} summary */
-  const show = ({ state, tone, lines, percent }) =>
-    redraw(
-      element,
-      h('div', { class: 'task-title' }, h('h3', null, title), badge(state, tone)),
-      percent !== undefined && progress({ label: `${title} progress`, value: percent }),
-      lines.map((line) => line && h('p', { class: 'muted' }, withCommands(line))),
-    );
+  const show = (summary) => redraw(element, taskView(title, summary));
   show({ state: 'loading', tone: 'neutral', lines: [] });
   poll(signal, POLL_MILLISECONDS, async () => {
     try {

@@ -1,25 +1,8 @@
-// The nodes, grouped by zone.
+// The nodes, grouped by zone and machine.
 
 import { h, userText, visible } from '../../lib/dom.js';
 import { bytes, plural } from '../../lib/format.js';
 import { badge, card, progress } from '../../lib/ui.js';
-
-/** @typedef {import('../../lib/ui/layout.js').Tone} Tone */
-/**
- * @typedef {object} ClusterNode
- * @property {string} id
- * @property {string} label
- * @property {string} role
- * @property {string} address
- * @property {string} zone
- * @property {string} version
- * @property {string} state
- * @property {string} membership
- * @property {number} capacityBytes
- * @property {number} freeBytes
- * @property {string[]} problems
- * @property {boolean} [isLowOnSpace]
- */
 
 const ROLES = ['coordinator', 'storage', 'gateway'];
 /** @type {Record<string, Tone>} */
@@ -60,6 +43,7 @@ function nodeRow(node, isLeader) {
       { class: 'node-name', title: visible(`${node.address}, version ${node.version}`) },
       h('strong', null, userText(node.label)),
       h('span', { class: 'muted' }, node.role, isLeader && ', leader'),
+      node.disk && h('span', { class: 'muted' }, userText(node.disk)),
     ),
     h(
       'div',
@@ -77,7 +61,7 @@ function nodeRow(node, isLeader) {
 
 /**
  * @param {ClusterNode[]} nodes
- * @param {import('./health.js').Status} status
+ * @param {Status} status
  * @returns {HTMLElement}
  */
 export function nodesCard(nodes, { ranges, isStale }) {
@@ -91,11 +75,11 @@ export function nodesCard(nodes, { ranges, isStale }) {
       'div',
       { class: 'zone', role: 'group', 'aria-label': visible(zone) || 'No zone' },
       h('h3', null, zone ? userText(zone) : 'No zone'),
-      h(
-        'ul',
-        null,
-        members.map((node) => nodeRow(node, node.id === leader)),
-      ),
+      [...new Set(members.map((node) => node.machine ?? ''))].sort(byName).map((machine) => {
+        const own = members.filter((node) => (node.machine ?? '') === machine);
+        const rows = own.map((node) => nodeRow(node, node.id === leader));
+        return [machine && h('h4', null, 'Machine ', userText(machine)), h('ul', null, rows)];
+      }),
     );
   });
   const up = nodes.filter((node) => node.state === 'up').length;

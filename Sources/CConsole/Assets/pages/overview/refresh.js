@@ -9,7 +9,7 @@ export const TIMEOUT_MILLISECONDS = 20_000;
  * Replaces an element's children only if they differ, so that a text selection survives a poll and
  * screen readers announce only changes.
  * @param {Element} parent
- * @param {...import('../../lib/dom.js').Child} children
+ * @param {...Child} children
  */
 export function redraw(parent, ...children) {
   const next = [...h('div', null, children).childNodes];
