@@ -116,7 +116,8 @@ package struct ClusterReport: Codable, Sendable, Equatable {
     package struct Space: Codable, Sendable, Equatable {
         package var usedBytes: UInt64
         package var freeBytes: UInt64
-        /// An estimate of how many more bytes of objects fit, with all their copies.
+        /// An estimate of how many more bytes of objects fit, with all their copies or, under the
+        /// cluster's erasure profile, fragments.
         package var usableBytes: UInt64
 
         package init(usedBytes: UInt64, freeBytes: UInt64, usableBytes: UInt64) {
@@ -126,13 +127,41 @@ package struct ClusterReport: Codable, Sendable, Equatable {
         }
     }
 
+    /// How many more of one kind may fail, whichever they are. -1: too many have failed already.
+    package struct FailureDomains: Codable, Sendable, Equatable {
+        package var disks: Int
+        package var machines: Int
+        package var zones: Int
+
+        package init(disks: Int, machines: Int, zones: Int) {
+            self.disks = disks
+            self.machines = machines
+            self.zones = zones
+        }
+    }
+
     /// How many more nodes may fail, whichever they are. -1: too many have failed already.
     /// `nil`: not known.
     package struct FailuresTolerated: Codable, Sendable, Equatable {
         /// Before a range loses its quorum.
         package var coordinators: Int?
-        /// Before some object has no copy on a live node.
+        /// Before some object cannot be read from the live nodes.
         package var storageNodes: Int?
+        /// The same two by failure domain, and the lower of both.
+        package var catalogue: FailureDomains?
+        package var chunks: FailureDomains?
+        package var overall: FailureDomains?
+
+        package init(catalogue: FailureDomains?, chunks: FailureDomains?) {
+            self.init(coordinators: catalogue?.disks, storageNodes: chunks?.disks)
+            self.catalogue = catalogue
+            self.chunks = chunks
+            guard let catalogue, let chunks else { return }
+            overall = FailureDomains(
+                disks: min(catalogue.disks, chunks.disks),
+                machines: min(catalogue.machines, chunks.machines),
+                zones: min(catalogue.zones, chunks.zones))
+        }
 
         package init(coordinators: Int?, storageNodes: Int?) {
             self.coordinators = coordinators
@@ -148,6 +177,8 @@ package struct ClusterReport: Codable, Sendable, Equatable {
     package var replicationFactor: UInt32
     /// `nil` unless the factor is being raised.
     package var replicationChange: ReplicationChange?
+    /// `nil` if erasure coding is not in use, or the report is stale.
+    package var erasure: Erasure?
     package var nodes: [Node]
     package var ranges: [Range]
     package var partitions: Partitions

@@ -29,6 +29,11 @@ struct PoolShares {
 
     private var total: Int { partitions * copies }
 
+    /// Whether all replicas fit within these caps by node, and within the spread limits.
+    func fits(_ caps: [Int]) -> Bool {
+        fitting(caps.map { min($0, partitions) }, zone: zoneMax, machine: machineMax) >= total
+    }
+
     /// By node, in proportion to `weights` as far as the spread limits allow.
     func fair(by weights: [Int]) -> [Int] {
         let caps = weights.map { _ in partitions }

@@ -12,13 +12,18 @@ import Testing
 
 /// The pure parts of `dstnode status` and `dstnode settings`.
 @Suite struct StatusFiguresTests {
+    private struct Map: PartitionMap {
+        let partitions: [PartitionPlace]
+        let codedPartitions: [ErasureProfile: [PartitionPlace]] = [:]
+    }
+
     private func ids(_ numbers: UInt64...) -> [NodeID] { numbers.map { NodeID(high: 0, low: $0) } }
 
     @Test func `the weakest range decides how many coordinators may fail`() {
         let five = ProtoGroupStatus.with { $0.voters = ids(1, 2, 3, 4, 5).map(\.data) }
         let four = ProtoGroupStatus.with { $0.voters = ids(1, 2, 3, 4).map(\.data) }
         func tolerated(_ groups: [ProtoGroupStatus], _ live: [NodeID]) -> Int? {
-            FailureTolerance.coordinators(of: groups, live: Set(live))
+            FailureTolerance(of: groups, live: Set(live)).nodes
         }
         #expect(tolerated([five], ids(1, 2, 3, 4, 5)) == 2)
         #expect(tolerated([five, four], ids(1, 2, 3, 4, 5)) == 1)
@@ -37,7 +42,9 @@ import Testing
             let shortfalls = lacking.map { nodes in
                 ProtoPartitionNodes.with { $0.nodes = nodes.map(\.data) }
             }
-            return FailureTolerance.storageNodes(of: map, live: Set(live), shortfalls: shortfalls)
+            return FailureTolerance(
+                of: Map(partitions: map), live: Set(live), shortfalls: shortfalls
+            ).nodes
         }
         #expect(tolerated(ids(1, 2, 3, 4, 5)) == 2)
         #expect(tolerated(ids(2, 3, 5)) == 1)
@@ -47,7 +54,7 @@ import Testing
         // A copy that is missing on a node that is down is one loss, not two.
         #expect(tolerated(ids(2, 3, 4), lacking: ids(1)) == 1)
         #expect(tolerated(ids(2, 3, 4), lacking: ids(2)) == 0)
-        #expect(FailureTolerance.storageNodes(of: [.init()], live: []) == nil)
+        #expect(FailureTolerance(of: ClusterState(), live: []).nodes == nil)
     }
 
     @Test func `findings of the census lower the tolerance`() {

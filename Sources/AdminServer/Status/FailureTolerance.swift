@@ -4,51 +4,123 @@ import Core
 import Messages
 import Placement
 
-/// How many more nodes may fail, whichever they are. Pure. A result of -1 means that too many have
-/// failed already.
-enum FailureTolerance {
-    /// Before some range loses its quorum.
-    ///
-    /// - Returns: `nil` if no voters are known.
-    static func coordinators(of groups: [ProtoGroupStatus], live: Set<NodeID>) -> Int? {
-        groups.filter { !$0.voters.isEmpty }.map { group in
-            let liveCount = group.voters.compactMap { NodeID(bytes: $0) }.count(
-                where: live.contains)
-            return max(-1, liveCount - (group.voters.count / 2 + 1))
-        }.min()
+/// How many more disks, machines or zones may fail, whichever they are. Pure. A result of -1 means
+/// that too many have failed already.
+struct FailureTolerance {
+    /// The live nodes that hold one range, partition or chunk.
+    private struct Holders: Hashable {
+        let nodes: [NodeID]
+        /// How many of them it can lose.
+        let spare: Int
     }
 
-    /// Before some chunk has no copy on a live node. The destination of a move does not count
-    /// until the move is committed.
+    private var sets: Set<Holders> = []
+
+    /// Before some range loses its quorum.
+    init(of groups: [ProtoGroupStatus], live: Set<NodeID>) {
+        for group in groups where !group.voters.isEmpty {
+            let nodes = group.voters.compactMap { NodeID(bytes: $0) }.filter(live.contains)
+            let spare = max(-1, nodes.count - (group.voters.count / 2 + 1))
+            sets.insert(Holders(nodes: nodes, spare: spare))
+        }
+    }
+
+    /// Before some chunk cannot be read. The destination of a move does not count until the move
+    /// is committed.
     ///
-    /// - Parameter shortfalls: Each names the nodes that lack one same chunk of a partition.
-    /// - Returns: `nil` before the partitions are assigned.
-    static func storageNodes(
-        of partitions: [PartitionPlace], live: Set<NodeID>,
-        shortfalls: [ProtoPartitionNodes] = []
-    ) -> Int? {
-        guard let byMap = weakest(of: partitions, live: live) else { return nil }
-        let byChunk = shortfalls.filter { $0.partition < partitions.count }.map { shortfall in
-            partitions[Int(shortfall.partition)].redundancy {
+    /// - Parameters:
+    ///   - shortfalls: Each names the nodes that lack one same chunk of a partition.
+    ///   - limit: The most that a partition can lose, given damage whose nodes are not known.
+    init(
+        of map: some PartitionMap, live: Set<NodeID>, shortfalls: [ProtoPartitionNodes] = [],
+        limit: (Redundancy) -> Int = { _ in .max }
+    ) {
+        for place in Set(map.allPlaces) where !place.nodes.isEmpty {
+            let redundancy = place.redundancy(counting: live.contains)
+            let spare = min(redundancy.lossesTolerated, limit(redundancy))
+            sets.insert(Holders(nodes: place.nodes.filter(live.contains).sorted(), spare: spare))
+        }
+        for shortfall in shortfalls {
+            guard let id = PartitionID(rawValue: UInt16(clamping: shortfall.partition)),
+                !map[id].nodes.isEmpty
+            else { continue }
+            let nodes = map[id].nodes.filter {
                 live.contains($0) && !shortfall.nodes.contains($0.data)
             }
+            let spare = Redundancy(available: nodes.count, profile: id.profile).lossesTolerated
+            sets.insert(Holders(nodes: nodes.sorted(), spare: spare))
         }
-        return ([byMap] + byChunk).map(\.lossesTolerated).min()
     }
 
-    /// Of the assigned partition that can take the fewest losses.
-    static func weakest(of partitions: [PartitionPlace], live: Set<NodeID>) -> Redundancy? {
-        partitions.filter { !$0.nodes.isEmpty }.map { $0.redundancy(counting: live.contains) }
-            .min { $0.lossesTolerated < $1.lossesTolerated }
+    /// Of the chunks, by the map, the queued repairs and the census.
+    init(_ survey: ClusterSurvey, census: CensusReport?) {
+        let state = survey.state
+        let live = Set(
+            state.nodes(of: .storage).filter {
+                $0.membership != .left && state.liveness[$0.id]?.state == .up
+            }.map(\.id))
+        let groups = survey.replies.flatMap(\.groups)
+        let unlisted = Self.unlistedMissingCopies(in: survey.replies)
+        // The rest of a long queue may concern another pool than its listed beginning.
+        let hasBacklog = groups.contains { group in
+            let listed = group.shortfalls.flatMap(\.nodes).compactMap { NodeID(bytes: $0) }
+            return listed.count < group.missingCopies && listed.contains(where: live.contains)
+        }
+        let queued = hasBacklog && !state.codedPartitions.isEmpty ? 1 : 0
+        self.init(of: state, live: live, shortfalls: groups.flatMap(\.shortfalls)) { byMap in
+            let byQueue = max(0, byMap.lossesTolerated - queued)
+            guard let census else { return byQueue }
+            // A missing copy that no shortfall lists may be on any of the live nodes.
+            let complete = byMap.profile?.width ?? state.replicationFactor
+            let byCensus = Self.limit(
+                by: census, copies: unlisted > 0 ? byMap.available : complete,
+                profile: byMap.profile, missingPerChunk: unlisted)
+            return min(byQueue, byCensus)
+        }
+    }
+
+    /// `nil` if no voters are known, or no partition is assigned.
+    var nodes: Int? { sets.map(\.spare).min() }
+
+    /// Each node has one disk, and is a machine of its own unless it names one.
+    func domains(in state: ClusterState) -> ClusterReport.FailureDomains? {
+        nodes.map { disks in
+            ClusterReport.FailureDomains(
+                disks: disks,
+                machines: count {
+                    state.nodes[$0].flatMap { $0.machine.isEmpty ? nil : $0.machine }
+                },
+                zones: count { state.nodes[$0]?.zone ?? "" })
+        }
+    }
+
+    /// In the worst case, the domains with the most holders fail first.
+    ///
+    /// - Parameter domain: `nil` for a node that fails alone.
+    private func count(by domain: (NodeID) -> String?) -> Int {
+        sets.map { holders in
+            guard holders.spare > 0 else { return holders.spare }
+            let sizes = Dictionary(grouping: holders.nodes, by: domain).flatMap { name, nodes in
+                name == nil ? nodes.map { _ in 1 } : [nodes.count]
+            }
+            var lost = 0
+            return sizes.sorted(by: >).count { size in
+                lost += size
+                return lost <= holders.spare
+            }
+        }.min() ?? 0
     }
 
     /// The most storage nodes that may fail, given what a census has found and is not repaired.
-    static func limit(by census: CensusReport, copies: Int, missingPerChunk: Int = 1) -> Int {
+    static func limit(
+        by census: CensusReport, copies: Int, profile: ErasureProfile? = nil,
+        missingPerChunk: Int = 1
+    ) -> Int {
         if census.unreadableObjects > 0 { return -1 }
         if census.damagedObjects > 0 { return 0 }
         let missing = census.missingCopies > 0 ? max(1, missingPerChunk) : 0
-        // A chunk without any copy would have made its object unreadable.
-        return max(0, Redundancy(available: copies - missing).lossesTolerated)
+        // A chunk that lacks more would have made its object unreadable.
+        return max(0, Redundancy(available: copies - missing, profile: profile).lossesTolerated)
     }
 
     /// An upper bound on the copies of one chunk that were found missing, over the ranges whose
@@ -68,7 +140,7 @@ enum FailureTolerance {
             // Findings that the last census does not account for may be on any node.
             let isAccountedFor = !newest.census.hasRunning && found <= nodes.reduce(0, +)
             return min(
-                Int(clamping: found), isAccountedFor ? nodes.count : Limits.replicationFactorMax)
+                Int(clamping: found), isAccountedFor ? nodes.count : ErasureProfile.widthMax)
         }.max() ?? 0
     }
 }

@@ -129,10 +129,12 @@ struct RepairSurvey {
         }
         if moves.noDestination > 0 {
             let members = state.nodes(of: .storage).count(where: \.isMember)
+            let widest = state.codedPartitions.keys.filter { $0.width > members }.max()
+            let needed = max(state.targetReplicationFactor, widest?.width ?? 0)
+            let purpose = widest.map { " for erasure profile \($0)" } ?? ""
             let reason =
-                members < state.targetReplicationFactor
-                ? "\(state.targetReplicationFactor) storage nodes are needed, and the cluster has "
-                    + "\(members)"
+                members < needed
+                ? "\(needed) storage nodes are needed\(purpose), and the cluster has \(members)"
                 : "no other node has free space"
             blockers.append(
                 "\(moves.noDestination) copies of partitions have no destination: \(reason); add "

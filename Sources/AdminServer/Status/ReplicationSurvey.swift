@@ -53,7 +53,9 @@ struct ReplicationSurvey {
 
     /// Missing redundancy that the operator chose, so it leaves the cluster healthy.
     func notes(_ report: ClusterReport) -> [String] {
-        [copiesNote, machinesNote, autoNote, votersNote(report)].compactMap { $0 }
+        [copiesNote, machinesNote, autoNote, votersNote(report), catalogueDiskNote].compactMap {
+            $0
+        }
     }
 
     /// The usable space of each machine if copies will be on distinct ones, else of each disk.
@@ -90,7 +92,8 @@ struct ReplicationSurvey {
 
     private var copiesNote: String? {
         guard state.targetReplicationFactor == 1 else { return nil }
-        let fact = "no redundancy: each chunk has one copy, so losing "
+        let chunk = state.codedPartitions.isEmpty ? "chunk" : "chunk that is not erasure-coded"
+        let fact = "no redundancy: each \(chunk) has one copy, so losing "
         guard members.count > 1 else {
             return fact + "the disk loses data. To add nodes, see docs/operate/grow.md"
         }
@@ -105,6 +108,18 @@ struct ReplicationSurvey {
             + (missing > 0
                 ? "Three coordinators or `all` nodes are needed: add \(missing)"
                 : "The other coordinators vote once two of them are up and have caught up")
+    }
+
+    /// The chunks of a machine with several disks may survive a loss that its catalogue does not.
+    private var catalogueDiskNote: String? {
+        let coordinators = state.nodes(of: .coordinator).filter(\.isMember)
+        guard coordinators.count == 1, let only = coordinators.first, !only.machine.isEmpty else {
+            return nil
+        }
+        let disk = only.disk.isEmpty ? "the disk of DATA_PATH" : "disk \(only.disk)"
+        return "the only copy of the catalogue is on \(disk) of \(only.machine): if that "
+            + "disk fails, no object can be read until a backup is restored. Keep backups on "
+            + "another disk or machine: see docs/operate/backup.md"
     }
 
     private func change(_ report: ClusterReport) -> ReplicationChange? {

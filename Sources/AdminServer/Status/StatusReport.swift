@@ -58,9 +58,9 @@ package enum StatusReport {
             nodes: nodes,
             ranges: groups.map(range),
             partitions: ClusterReport.Partitions(
-                total: UInt64(PartitionID.count),
+                total: UInt64(state.allPlaces.count),
                 moving: leader?.partitionsMoving
-                    ?? UInt64(state.partitions.count { !$0.next.isEmpty }),
+                    ?? UInt64(state.allPlaces.count { !$0.next.isEmpty }),
                 underReplicated: leader?.underReplicatedPartitions ?? 0,
                 missingCopies: groups.reduce(0) { $0 + $1.missingCopies }),
             problems: general)
@@ -68,11 +68,11 @@ package enum StatusReport {
         report.notes = notes(survey)
         CensusSummary.describe(survey, in: &report)
         if !survey.isStale { ReplicationSurvey(state).describe(in: &report) }
+        if !survey.isStale { CodingSurvey(state).describe(in: &report) }
         report.usage = usage(survey)
         report.space = survey.isStale ? nil : RoomReport.space(of: state)
-        report.failuresTolerated = ClusterReport.FailuresTolerated(
-            coordinators: FailureTolerance.coordinators(of: groups, live: quorum.responding),
-            storageNodes: storageFailuresTolerated(survey, report.census))
+        report.failuresTolerated = tolerance(
+            survey, catalogue: FailureTolerance(of: groups, live: quorum.responding), report.census)
         report.upgrade = UpgradeReport(survey)
         report.isStale = survey.isStale ? true : nil
         return report
@@ -101,25 +101,22 @@ package enum StatusReport {
         return survey.state.ranges.isEmpty ? nil : usage
     }
 
-    private static func storageFailuresTolerated(
-        _ survey: ClusterSurvey, _ census: CensusReport?
-    ) -> Int? {
-        guard !survey.isStale else { return nil }
-        let state = survey.state
-        let live = state.nodes(of: .storage).filter {
-            $0.membership != .left && state.liveness[$0.id]?.state == .up
+    private static func tolerance(
+        _ survey: ClusterSurvey, catalogue: FailureTolerance, _ census: CensusReport?
+    ) -> ClusterReport.FailuresTolerated {
+        let chunks = survey.isStale ? nil : FailureTolerance(survey, census: census)
+        var tolerated = ClusterReport.FailuresTolerated(
+            catalogue: catalogue.domains(in: survey.state),
+            chunks: chunks?.domains(in: survey.state))
+        // An `all` node that loses its catalogue's disk stops, with all its other disks.
+        if let overall = tolerated.overall,
+            survey.state.nodes(of: .coordinator).contains(where: {
+                $0.isMember && !$0.machine.isEmpty
+            })
+        {
+            tolerated.overall?.disks = min(overall.disks, overall.machines)
         }
-        let tolerated = FailureTolerance.storageNodes(
-            of: state.partitions, live: Set(live.map(\.id)),
-            shortfalls: survey.replies.flatMap(\.groups).flatMap(\.shortfalls))
-        guard let tolerated, let census else { return tolerated }
-        let unlisted = FailureTolerance.unlistedMissingCopies(in: survey.replies)
-        // A missing copy that no shortfall lists may be on any of the live nodes.
-        let byMap = FailureTolerance.weakest(of: state.partitions, live: Set(live.map(\.id)))
-        let copies = unlisted > 0 ? byMap?.available ?? 0 : state.replicationFactor
-        return min(
-            tolerated, FailureTolerance.limit(by: census, copies: copies, missingPerChunk: unlisted)
-        )
+        return tolerated
     }
 
     private static func node(

@@ -31,7 +31,7 @@ struct RepairCount: Equatable, Sendable {
 package struct MoveCounts: Sendable {
     /// Copies of partitions that are still to be made.
     package var pending: UInt64 = 0
-    /// Partitions with only one replica node that is up.
+    /// Partitions that one more failure would make unreadable.
     package var lastCopies: UInt64 = 0
     /// Moves that this node committed although a chunk could not be copied.
     package var incomplete: UInt64 = 0

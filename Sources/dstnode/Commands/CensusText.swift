@@ -19,9 +19,9 @@ enum CensusText {
 
     static func line(of object: DamagedObject) -> String {
         let reasons = [
-            "noCopy": "data lost: no copy is left",
+            "noCopy": "data lost: no copy is left, or too few fragments",
             "unavailable": "unavailable: only nodes that are out of service may have a copy",
-            "corrupt": "data lost: no copy is intact",
+            "corrupt": "data lost: no copy is intact, or too few fragments",
             "undecryptable": "data lost: cannot be decrypted",
             "tombstone": "readable, but a deleted copy cannot be replaced",
             "badCopy": "readable, but a copy that cannot be decrypted cannot be replaced",

@@ -97,12 +97,14 @@ enum StatusText {
                 "free space: \(size(space.freeBytes)) raw, about \(size(space.usableBytes)) for "
                     + "objects")
         }
+        if let erasure = report.erasure { lines.append(line(of: erasure).printable) }
         if let tolerated = report.failuresTolerated {
             let coordinators = failures(tolerated.coordinators, exceeded: "no quorum")
             let storage = failures(tolerated.storageNodes, exceeded: "data is unavailable")
             lines.append(
                 "further failures tolerated: coordinators \(coordinators), storage nodes \(storage)"
             )
+            lines += domains(tolerated)
         }
         let skews = report.nodes.compactMap { node in
             node.clockSkewMilliseconds.map { (size: $0.magnitude, label: node.label) }
@@ -113,6 +115,28 @@ enum StatusText {
                     + (largest.size > 0 ? " (\(largest.label.printable))" : ""))
         }
         return lines + CensusText.lines(of: report.census)
+    }
+
+    private static func line(of erasure: ClusterReport.Erasure) -> String {
+        let overrides = erasure.bucketOverrides.sorted { $0.key < $1.key }.map { profile, count in
+            "; \(profile) in \(count) \(count == 1 ? "bucket" : "buckets")"
+        }
+        let former = erasure.pools.filter {
+            $0 != erasure.profile && erasure.bucketOverrides[$0] == nil
+        }
+        return "erasure coding: \(erasure.profile)\(overrides.joined())"
+            + (former.isEmpty ? "" : "; retiring \(former.joined(separator: ", "))")
+    }
+
+    private static func domains(_ tolerated: ClusterReport.FailuresTolerated) -> [String] {
+        func text(_ count: ClusterReport.FailureDomains) -> String {
+            "disks \(max(0, count.disks)), machines \(max(0, count.machines)), "
+                + "zones \(max(0, count.zones))"
+        }
+        guard let overall = tolerated.overall.map(text), let chunks = tolerated.chunks.map(text)
+        else { return [] }
+        let limit = overall == chunks ? "" : " (limited by the catalogue; chunks alone: \(chunks))"
+        return ["may fail: \(overall)\(limit)"]
     }
 
     private static func failures(_ count: Int?, exceeded: String) -> String {

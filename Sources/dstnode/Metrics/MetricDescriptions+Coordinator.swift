@@ -176,7 +176,7 @@ extension MetricDescriptions {
         metrics: [
             .gauge(
                 "dst_copies_missing",
-                help: "Copies queued for repair in the ranges that this node leads."),
+                help: "Copies and fragments queued for repair in the ranges that this node leads."),
             .gauge(
                 "dst_repair_pending_partitions",
                 help: """
@@ -184,7 +184,10 @@ extension MetricDescriptions {
                     """),
             .gauge(
                 "dst_repair_last_copy_partitions",
-                help: "Partitions with only one replica node up; 0 except on the system leader."),
+                help: """
+                    Partitions with only one replica node up, or only K of K+M; 0 except on the \
+                    system leader.
+                    """),
             .counter(
                 "dst_repair_incomplete_moves_total",
                 help: "Moves committed without some chunk."),

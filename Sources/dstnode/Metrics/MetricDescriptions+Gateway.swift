@@ -68,6 +68,16 @@ extension MetricDescriptions {
             .gauge(
                 "dst_audit_buffer_limit_bytes",
                 help: "Size of the audit buffer: `AUDIT_BUFFER`."),
+            .counter("dst_erasure_coded_chunks_total", help: "Chunks written as fragments."),
+            .counter(
+                "dst_erasure_fallback_chunks_total",
+                help: "Chunks written as copies because their erasure profile lacked nodes."),
+            .counter(
+                "dst_erasure_reconstructed_blocks_total",
+                help: "Blocks that reads computed from other fragments."),
+            .counter(
+                "dst_erasure_hedged_reads_total",
+                help: "Fragment reads that were abandoned because their node was slow."),
             .gauge(
                 "dst_tls_certificate_expiry_timestamp_seconds",
                 help: """
@@ -85,7 +95,7 @@ extension MetricDescriptions {
         title: "Cluster status and backups",
         scope: """
             Every gateway reports the whole cluster: aggregate with `max`, and \
-            `dst_failures_tolerated` with `min`. The status is that of `dstnode status`, polled \
+            the failures tolerated with `min`. The status is that of `dstnode status`, polled \
             every 5 seconds, or every N seconds with N > 5 gateways up. A value that is unknown, \
             as without a quorum, is absent.
             """,
@@ -97,13 +107,25 @@ extension MetricDescriptions {
                 "dst_failures_tolerated", by: "role",
                 help: """
                     How many more nodes may fail before a range loses its quorum (`coordinator`) \
-                    or an object its last copy (`storage`); -1 if too many have failed.
+                    or an object is unreadable (`storage`); -1 if too many have failed.
                     """),
+            .gauge(
+                "dst_domain_failures_tolerated", by: "domain",
+                help: """
+                    Further failures of a `disk`, `machine` or `zone` that the catalogue and all \
+                    chunks survive; -1 if too many have failed.
+                    """),
+            .gauge(
+                "dst_erasure_info", by: "profile",
+                help: "Always 1. The label is the cluster's erasure profile, or `off`."),
+            .gauge(
+                "dst_erasure_fallback_profiles",
+                help: "Erasure profiles in use whose new chunks are stored as copies for now."),
             .gauge("dst_cluster_objects", help: "Objects in all buckets."),
             .gauge("dst_cluster_object_bytes", help: "Size of all objects, counted for one copy."),
             .gauge(
                 "dst_cluster_usable_bytes",
-                help: "Estimate of how many more bytes of objects fit, with all their copies."),
+                help: "Estimate of how many more bytes of objects fit, as copies or fragments."),
             .gauge(
                 "dst_cluster_clock_skew_seconds",
                 help: "Largest difference between a node's clock and the system leader's."),

@@ -11,6 +11,8 @@ enum GatewayMetrics {
         NodeMetrics.register(base)
         base.metrics.add { [weak gateway] in gateway.map(samples) ?? [] }
         base.metrics.add { [weak monitor] in monitor?.report.map(samples) ?? [] }
+        base.metrics.add { [weak gateway] in gateway.map(ErasureMetrics.samples) ?? [] }
+        base.metrics.add { [weak monitor] in monitor?.report.map(ErasureMetrics.samples) ?? [] }
         async let _: Void = monitor.run()
         try await gateway.run()
     }

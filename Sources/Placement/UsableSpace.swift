@@ -1,0 +1,33 @@
+import Core
+
+/// How many bytes of objects fit on disks of any sizes, spread as the layout spreads them.
+package struct UsableSpace {
+    private let domains: FailureDomains
+    private let free: [Int]
+
+    /// - Parameter nodes: With their free space as capacity.
+    package init(_ nodes: [LayoutNode]) {
+        domains = FailureDomains(nodes)
+        let bytesMax = Int.max / ErasureProfile.widthMax / max(1, nodes.count)
+        free = nodes.map { min(Int(clamping: $0.capacityBytes), bytesMax) }
+    }
+
+    package func bytes(copies: Int) -> UInt64 { bytesPerSlot(width: copies, parity: nil) }
+
+    package func bytes(of profile: ErasureProfile) -> UInt64 {
+        bytesPerSlot(width: profile.width, parity: profile.parityCount) * UInt64(profile.dataCount)
+    }
+
+    /// Bisects for the largest pool of one-byte partitions that fits.
+    private func bytesPerSlot(width: Int, parity: Int?) -> UInt64 {
+        guard width > 0, free.count >= width else { return 0 }
+        var (low, high) = (0, free.reduce(0, +) / width)
+        while low < high {
+            let middle = high - (high - low) / 2
+            let pool = PoolShares(
+                domains, partitions: middle, copies: width, parity: parity, held: [])
+            if pool.fits(free) { low = middle } else { high = middle - 1 }
+        }
+        return UInt64(low)
+    }
+}
