@@ -32,7 +32,7 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: a, severity: critical}
             exp_annotations:
-              summary: 40 partition(s) have only one replica node that is up.
+              summary: 40 partition(s) cannot lose another replica node.
               runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragelastcopy
 
   - name: a rebuild takes long, then ends
@@ -62,7 +62,7 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: a, severity: warning}
             exp_annotations:
-              summary: 5 chunk copies await repair.
+              summary: 5 chunk copies or fragments await repair.
               runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragecopiesmissing
 
   - name: a copy that was replaced, and one that was not
@@ -338,3 +338,63 @@ tests:
             exp_annotations:
               summary: The catalogue has no backup from the last two days.
               runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragenorecentbackup
+
+  - name: one disk of two fails
+    interval: 1m
+    input_series:
+      - {series: 'dst_disk_up{cluster="a",node="s1",disk="/d1"}', values: '1 0x5'}
+      - {series: 'dst_disk_up{cluster="a",node="s1",disk="/d2"}', values: '1x6'}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: DstorageDiskFailed, exp_alerts: []}
+      - eval_time: 3m
+        alertname: DstorageDiskFailed
+        exp_alerts:
+          - exp_labels: {cluster: a, node: s1, disk: /d1, severity: warning}
+            exp_annotations:
+              summary: Disk /d1 of s1 is out of service.
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragediskfailed
+
+  - name: too few disks and a gateway that cannot reach one count, and a restart does not
+    interval: 1m
+    input_series:
+      - {series: 'dst_erasure_fallback_profiles{cluster="a"}', values: '1x70'}
+      - {series: 'dst_erasure_fallback_chunks_total{cluster="b"}', values: '0+5x70'}
+      - {series: 'dst_erasure_fallback_chunks_total{cluster="c"}', values: '0 50x70'}
+    alert_rule_test:
+      - {eval_time: 59m, alertname: DstorageErasureFallback, exp_alerts: []}
+      - eval_time: 65m
+        alertname: DstorageErasureFallback
+        exp_alerts:
+          - exp_labels: {cluster: a, severity: warning}
+            exp_annotations:
+              summary: New chunks are stored as copies instead of fragments.
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstorageerasurefallback
+          - exp_labels: {cluster: b, severity: warning}
+            exp_annotations:
+              summary: New chunks are stored as copies instead of fragments.
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstorageerasurefallback
+
+  - name: a conversion stalls while others convert, examine or are paused
+    interval: 1m
+    input_series:
+      - {series: 'dst_conversion_remaining_bytes{cluster="a"}', values: '900+1x130'}
+      - {series: 'dst_conversion_converted_bytes{cluster="a"}', values: '5x130'}
+      - {series: 'dst_conversion_paused{cluster="a"}', values: '0x130'}
+      - {series: 'dst_conversion_remaining_bytes{cluster="b"}', values: '900x130'}
+      - {series: 'dst_conversion_converted_bytes{cluster="b"}', values: '0+1x130'}
+      - {series: 'dst_conversion_paused{cluster="b"}', values: '0x130'}
+      - {series: 'dst_conversion_remaining_bytes{cluster="c"}', values: '900-1x130'}
+      - {series: 'dst_conversion_converted_bytes{cluster="c"}', values: '5x130'}
+      - {series: 'dst_conversion_paused{cluster="c"}', values: '0x130'}
+      - {series: 'dst_conversion_remaining_bytes{cluster="d"}', values: '900x130'}
+      - {series: 'dst_conversion_converted_bytes{cluster="d"}', values: '5x130'}
+      - {series: 'dst_conversion_paused{cluster="d"}', values: '1x130'}
+    alert_rule_test:
+      - {eval_time: 119m, alertname: DstorageConversionStalled, exp_alerts: []}
+      - eval_time: 125m
+        alertname: DstorageConversionStalled
+        exp_alerts:
+          - exp_labels: {cluster: a, severity: warning}
+            exp_annotations:
+              summary: The conversion of stored data makes no progress.
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstorageconversionstalled

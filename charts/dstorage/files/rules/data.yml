@@ -16,7 +16,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} partition(s) have only one replica node that is up."
+          summary: "{{ $value }} partition(s) cannot lose another replica node."
           runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragelastcopy
 
       - alert: DstorageUnderReplicated
@@ -32,7 +32,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} chunk copies await repair."
+          summary: "{{ $value }} chunk copies or fragments await repair."
           runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragecopiesmissing
 
       - alert: DstorageCorruptChunks
@@ -147,3 +147,35 @@ groups:
         annotations:
           summary: "The catalogue has no backup from the last two days."
           runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragenorecentbackup
+
+      - alert: DstorageDiskFailed
+        expr: dst_disk_up == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Disk {{ $labels.disk }} of {{ $labels.node }} is out of service."
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragediskfailed
+
+      # The counter also shows a gateway that cannot reach a node which is up.
+      - alert: DstorageErasureFallback
+        expr: |
+          max by (cluster) (dst_erasure_fallback_profiles) > 0
+          or sum by (cluster) (rate(dst_erasure_fallback_chunks_total[10m])) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "New chunks are stored as copies instead of fragments."
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstorageerasurefallback
+
+      # `resets` counts decreases: examining objects that need no conversion is progress too.
+      - alert: DstorageConversionStalled
+        expr: |
+          max by (cluster) (dst_conversion_remaining_bytes) > 0
+          and max by (cluster) (dst_conversion_paused) == 0
+          and max by (cluster) (changes(dst_conversion_converted_bytes[30m])) == 0
+          and max by (cluster) (resets(dst_conversion_remaining_bytes[30m])) == 0
+        for: 2h
+        labels: {severity: warning}
+        annotations:
+          summary: "The conversion of stored data makes no progress."
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstorageconversionstalled
