@@ -266,7 +266,7 @@ let package = Package(
             dependencies: [
                 "CCore", "CTasks", "Core", "Messages", "Raft", "RaftLog", "Catalogue", "ChunkStore",
                 "ClusterView", "Wire", "Coordinator", "StorageNode", "ObjectStore", "ClusterClient",
-                collections, grdb, logging, lifecycle, nioCore, protobuf,
+                "Placement", collections, grdb, logging, lifecycle, nioCore, protobuf,
             ],
             swiftSettings: settings + (isTested || isFuzzed ? [] : [uncheckedAccess])),
         module(

@@ -19,6 +19,9 @@ extension AnswerChecker {
             if holder.lacks(chunk) {
                 watch.failed("\(node.name) acknowledges chunk \(chunk), and lacks it")
             }
+            if let slot = holder.slot(of: chunk), slot != request.fragment.slot {
+                watch.failed("\(node.name) acknowledges another slot of chunk \(chunk) than it has")
+            }
             if wasStranger, isStranger(holder.id, to: chunk.partition) {
                 watch.failed("\(node.name) acknowledges chunk \(chunk) of others' partition")
             }
@@ -70,6 +73,7 @@ extension AnswerChecker {
     }
 
     /// The sources drop their copies on the strength of this answer: the taker has all of them.
+    /// With fragments, that is true only of the source that it replaces.
     func move(
         _ request: ProtoPullPartitionRequest, to node: SimulatedNode
     ) -> ((ProtoPullPartitionReply) -> Void)? {
@@ -77,6 +81,7 @@ extension AnswerChecker {
             let partition = PartitionID(rawValue: UInt16(clamping: request.partition))
         else { return nil }
         let offers = nodes.compactMap(Holder.init).filter { request.sources.contains($0.id.data) }
+            .filter { partition.profile == nil || taker.replaces($0.id, in: partition) }
             .map { (source: $0, chunks: $0.chunks(of: partition)) }
         return { [self] reply in
             guard reply.status == .done, reply.unreachable.isEmpty else { return }
@@ -148,6 +153,15 @@ private struct Holder {
             default: .unknown
             }
         }
+    }
+
+    /// `nil` without a readable fragment.
+    func slot(of chunk: ChunkID) -> Int? {
+        isRunning && chunk.profile != nil ? (try? store.open(chunk))?.fragment?.slot : nil
+    }
+
+    func replaces(_ node: NodeID, in partition: PartitionID) -> Bool {
+        zip(formerMap[partition].nodes, formerMap[partition].next).contains { $0 == (node, id) }
     }
 
     /// Not where it may have been dropped since, as a stray.

@@ -18,6 +18,8 @@ struct RangeContent {
     private(set) var commands: [Data] = []
     /// Chunks of objects and of parts of uploads.
     private(set) var referenced: Set<ChunkID> = []
+    /// With their plaintext bytes; without those of parts.
+    private(set) var objectChunks: [ChunkID: Int] = [:]
     private(set) var garbage: Set<ChunkID> = []
     /// Entries of the queue of chunks to remove, and of copies to repair.
     private(set) var garbageCount = 0
@@ -121,7 +123,12 @@ struct RangeContent {
             SELECT coalesce(objects.body, bodies.body) FROM \(objects)
             LEFT JOIN bodies ON bodies.row = objects.body_row WHERE objects.kind = 2
             """
-        for body in try Data.fetchAll(db, sql: bodies) { referenced.formUnion(try chunks(body)) }
+        for body in try Data.fetchAll(db, sql: bodies) {
+            for chunk in try ProtoBody(serializedBytes: body).chunked.chunks {
+                if let id = ChunkID(bytes: chunk.id) { objectChunks[id] = Int(chunk.bytes) }
+            }
+        }
+        referenced.formUnion(objectChunks.keys)
         try readParts(db, removed: removed)
         for row in try Row.fetchAll(db, sql: "SELECT upload, body FROM parts WHERE kind = 2") {
             let found = try chunks(row[1])

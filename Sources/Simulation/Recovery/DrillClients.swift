@@ -15,10 +15,10 @@ final class DrillClients: @unchecked Sendable {
         var acknowledgedAt: UInt64
     }
 
-    /// Several, so that most ranges have one.
-    private static let buckets = (0..<6).map { "drill-\($0)" }
     private static let attemptsMax = 20
 
+    /// Several, so that most ranges have one.
+    private let buckets: [String]
     private let time: SimulatedTime
     private let clocks: SimulatedClocks
     private let settings: Scenario.ClientSettings
@@ -38,10 +38,11 @@ final class DrillClients: @unchecked Sendable {
 
     /// - Parameter gateways: Those that accept requests now.
     init(
-        _ time: SimulatedTime, _ settings: Scenario.ClientSettings,
+        _ time: SimulatedTime, _ settings: Scenario.ClientSettings, name: String = "drill",
         gateways: @escaping () -> [ObjectService]
     ) {
         (self.time, self.settings, self.gateways) = (time, settings, gateways)
+        buckets = (0..<6).map { "\(name)-\($0)" }
         clocks = SimulatedClocks(time)
     }
 
@@ -49,7 +50,7 @@ final class DrillClients: @unchecked Sendable {
     var summary: String { "writes: \(writes.count), deletes: \(deleteCount)" }
 
     func makeBuckets() async -> Bool {
-        for name in Self.buckets {
+        for name in buckets {
             let isMade = await retry { gateway in
                 do throws(any Error) {
                     _ = try await gateway.createBucket(name, owner: "simulation")
@@ -71,6 +72,13 @@ final class DrillClients: @unchecked Sendable {
                 while !self.isStopped { await self.step() }
                 self.runningCount -= 1
             }
+        }
+    }
+
+    /// One attempt, which may fail.
+    func writeOne() async {
+        if let gateway = gateways().randomElement(using: &time.random) {
+            await write(through: gateway)
         }
     }
 
@@ -121,7 +129,7 @@ final class DrillClients: @unchecked Sendable {
         let number = nextNumber
         let size = settings.sizes.randomElement(using: &time.random) ?? 0
         guard let key = try? ObjectKey("object-\(number)".utf8) else { return }
-        let address = ObjectAddress(bucket: Self.buckets[number % Self.buckets.count], key: key)
+        let address = ObjectAddress(bucket: buckets[number % buckets.count], key: key)
         let body = BufferSource(ByteBuffer(bytes: Self.body(number, size)))
         guard (try? await gateway.put(PutRequest(address, length: size), body: body)) != nil else {
             return

@@ -25,6 +25,7 @@ final class RecoveryDrill {
     private(set) var diary: [String] = []
     /// Referenced when the coordinators were lost.
     private var chunks: Set<ChunkID> = []
+    private lazy var erasure = ErasureWorkload(world) { [unowned self] in note($0) }
 
     var time: SimulatedTime { world.time }
 
@@ -46,6 +47,7 @@ final class RecoveryDrill {
         guard world.answer({ [clients] in await clients.makeBuckets() }) == true else {
             throw Broken(text: "liveness: no bucket could be made")
         }
+        try erasure?.prepare()
         time.perform { clients.start() }
         try pass(3_000...15_000)
         switch procedure {
@@ -55,13 +57,17 @@ final class RecoveryDrill {
         case .recover: try recoverSurvivor()
         }
         let healed = try expect("the cluster serves again", world.areAllReady)
+        try erasure?.readArchive()
         if procedure == .restore || procedure == .recover { try returnOldCoordinators() }
         try checkHold()
         let settled = try release()
+        try erasure?.drainAfterRestore()
+        let fragments = try erasure?.judge() ?? ""
         return WorldReport(
             seed: world.seed, scenario: world.scenario.name, readyMilliseconds: ready,
             healedMilliseconds: healed, settledMilliseconds: settled,
-            operationCount: clients.writeCount, operations: clients.summary, disasterCount: 1,
+            operationCount: clients.writeCount, operations: clients.summary + fragments,
+            disasterCount: 1,
             simulatedSeconds: time.now / 1_000_000_000, stepCount: time.stepCount,
             fingerprint: time.random.fingerprint)
     }
@@ -103,6 +109,7 @@ final class RecoveryDrill {
         clients.deletesBefore = startedAt
         try pass(5_000...20_000)
         clients.deletesBefore = nil
+        try erasure?.outdateBackup()
         try pass(10_000...10_000)
         try lose(old, keepingWritesBefore: startedAt)
         clients.undoDeletes()
@@ -157,7 +164,10 @@ final class RecoveryDrill {
         try pass(Self.holdMilliseconds...Self.holdMilliseconds)
         let stores = world.wanted.compactMap { $0.process?.storage?.openStore }
         let gone = time.perform {
-            chunks.sorted().first { chunk in stores.allSatisfy { (try? $0.open(chunk)) == nil } }
+            chunks.sorted().first { chunk in
+                let slots = stores.compactMap { try? $0.open(chunk) }.map(\.fragment?.slot)
+                return Set(slots).count < chunk.profile?.dataCount ?? 1
+            }
         }
         if let gone { throw Broken(text: "chunk \(gone) was deleted before any release") }
         guard OperatorDoor(nodes: world.wanted).newestState?.hold.isSet == true else {

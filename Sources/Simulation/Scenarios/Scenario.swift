@@ -37,6 +37,8 @@ package struct Scenario: Sendable {
     package var settings = ClusterWorld.Settings()
     /// Played instead of random faults.
     var recovery: RecoveryProcedure?
+    /// `nil` without erasure coding.
+    var erasure: ErasureScript?
     /// The only node that `wrongClock` faults hit: two wrong clocks may end a retention early.
     var wrongClock = "gateway-1"
     var ambushes = Ambush.Settings()
@@ -70,6 +72,7 @@ package struct Scenario: Sendable {
         package var duels = false
         /// Whether their bucket is versioned, and a ``VersionWorkload`` runs beside them.
         package var usesVersions = false
+        package var versionSizes = [40, 40, 3_000, 20_000]
         /// Whether one more has a bucket alone.
         package var hasSole = true
         /// Whether it asks at once what has become of new metadata, and of an upload that was not

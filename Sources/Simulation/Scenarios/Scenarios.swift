@@ -4,6 +4,7 @@ extension Scenario {
     /// All of them; a world whose scenario is not said has the one of its seed, in turn.
     package static let all =
         ofClusters + ofCoordinators + ofMoves + ofAmbushes + ofSwarms + ofRecovery + ofVersions
+        + ofErasure
 
     /// What clients ask for, and what may happen to any node, its disk and its clock.
     private static let ofClusters: [Scenario] = [
@@ -291,7 +292,7 @@ extension Scenario {
 
 extension StorageNode.Care {
     /// As often as in years of a node.
-    fileprivate static var often: Self {
+    static var often: Self {
         var care = Self()
         care.scrubInterval = .seconds(30)
         care.firstComparison = .seconds(10)

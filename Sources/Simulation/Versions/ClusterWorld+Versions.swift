@@ -6,7 +6,7 @@ extension ClusterWorld {
     /// - Returns: `nil` if the scenario has no such workload.
     func startVersions(for milliseconds: UInt64) throws -> VersionWorkload? {
         guard scenario.clients.usesVersions else { return nil }
-        let workload = VersionWorkload(time, nodes, watch)
+        let workload = VersionWorkload(time, nodes, watch, sizes: scenario.clients.versionSizes)
         try run("preparing the versioned buckets", of: workload) { await workload.prepare() }
         time.perform { workload.start(for: Int(milliseconds)) }
         return workload

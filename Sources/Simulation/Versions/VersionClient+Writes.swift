@@ -5,11 +5,9 @@ import ObjectStore
 
 /// Requests that add and delete versions.
 extension VersionClient {
-    private static let sizes = [40, 40, 3_000, 20_000]
-
     /// A PUT, a multipart upload, or a copy of one of the key's own versions.
     func write(_ key: Int, _ gateway: ObjectService) async {
-        let size = Self.sizes[draw(0...Self.sizes.count - 1)]
+        let size = workload.sizes[draw(0...workload.sizes.count - 1)]
         var content = SoleContent.Piece(seed: workload.time.random.next(), size: size)
         let tags = draw(0...1) == 0 ? [VersionWorkload.tag] : []
         var protection = ObjectProtection()

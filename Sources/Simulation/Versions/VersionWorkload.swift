@@ -32,6 +32,7 @@ final class VersionWorkload: @unchecked Sendable {
     let time: SimulatedTime
     let clocks: SimulatedClocks
     let watch: ClusterWatch
+    let sizes: [Int]
     private let door: OperatorDoor
     private(set) var clients: [VersionClient] = []
     private var buckets: [BucketID] = []
@@ -44,8 +45,8 @@ final class VersionWorkload: @unchecked Sendable {
     /// By kind of event, for the report.
     var counts: [String: Int] = [:]
 
-    init(_ time: SimulatedTime, _ nodes: [SimulatedNode], _ watch: ClusterWatch) {
-        (self.time, self.watch) = (time, watch)
+    init(_ time: SimulatedTime, _ nodes: [SimulatedNode], _ watch: ClusterWatch, sizes: [Int]) {
+        (self.time, self.watch, self.sizes) = (time, watch, sizes)
         clocks = SimulatedClocks(time)
         door = OperatorDoor(nodes: nodes)
     }

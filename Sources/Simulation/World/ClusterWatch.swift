@@ -30,7 +30,9 @@ final class ClusterWatch: @unchecked Sendable {
     var named: Set<ChunkID> = []
     /// Nodes that said that a chunk is on stable storage, for each.
     private var acknowledged: [ChunkID: Set<NodeID>] = [:]
+    private var acknowledgedSlots: [ChunkID: Set<Int>] = [:]
     private let quorum: Int
+    var fragments = FragmentHistory()
     /// Copies that readers found missing or corrupt, since somebody began to count.
     var badCopies: Set<String> = []
     /// Copies of which their own nodes have told a reader so.
@@ -38,14 +40,22 @@ final class ClusterWatch: @unchecked Sendable {
 
     init(_ settings: ClusterWorld.Settings) { quorum = settings.replicationFactor / 2 + 1 }
 
-    func acknowledged(_ chunk: ChunkID, by node: NodeID) {
+    func acknowledged(_ chunk: ChunkID, slot: Int?, by node: NodeID) {
         acknowledged[chunk, default: []].insert(node)
+        guard let slot else { return }
+        acknowledgedSlots[chunk, default: []].insert(slot)
+        fragments.count(.written)
     }
 
     /// A gateway is about to have an object, or a part of one, name the chunk.
     func isNamed(_ chunk: ChunkID) {
         let count = acknowledged[chunk]?.count ?? 0
-        if count < quorum {
+        if let profile = chunk.profile {
+            let slots = min(count, acknowledgedSlots[chunk]?.count ?? 0)
+            if slots <= profile.dataCount || slots < profile.width - 1 {
+                note("chunk \(chunk) is committed with \(slots) acknowledged slots of \(profile)")
+            }
+        } else if count < quorum {
             note("chunk \(chunk) is named, and \(count) nodes have acknowledged it")
         }
     }

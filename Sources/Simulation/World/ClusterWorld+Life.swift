@@ -75,6 +75,8 @@ extension ClusterWorld {
             graceMilliseconds: scenario.settings.garbageGraceMilliseconds,
             gateways: clients.gateways)
         let keys = WorldKeys(time, nodes)
+        let erasure = ErasureWorkload(self) { trouble.note($0) }
+        try erasure?.prepare()
         let versions = try startVersions(for: milliseconds)
         time.perform {
             clients.start(scenario.clients.count)
@@ -93,6 +95,7 @@ extension ClusterWorld {
         keys.stop()
         try end(clients, sole)
         try finish(versions)
+        try erasure?.finish()
         let settled = try settle(keys)
         if !watch.rotten.isEmpty {
             try expectReplacements()
@@ -105,12 +108,13 @@ extension ClusterWorld {
         try startAgain()
         try judge(clients, sole)
         try judge(versions)
+        let fragments = try erasure?.judge() ?? ""
         return WorldReport(
             seed: seed, scenario: scenario.name, readyMilliseconds: ready,
             healedMilliseconds: healed, settledMilliseconds: settled,
             operationCount: clients.history.operations.count + sole.stepCount,
             operations: "\(clients.history), alone: \(sole.stepCount)"
-                + (versions.map { "; \($0.summary)" } ?? ""),
+                + (versions.map { "; \($0.summary)" } ?? "") + fragments,
             disasterCount: trouble.strikeCount, simulatedSeconds: time.now / 1_000_000_000,
             stepCount: time.stepCount, fingerprint: time.random.fingerprint)
     }

@@ -24,6 +24,8 @@ package final class ClusterWorld: @unchecked Sendable {
         package var replicationFactor = 3
         /// What an operator raises the factor to during the fault phase.
         package var raisedReplicationFactor: Int?
+        /// ERASURE_CODING at formation.
+        package var erasureProfile: ErasureProfile?
         package var repairDelayMilliseconds: Int64 = 20_000
         package var garbageGraceMilliseconds: Int64 = 10_000
         package var sweepAgeMilliseconds: Int64 = 60_000
@@ -48,6 +50,9 @@ package final class ClusterWorld: @unchecked Sendable {
         package var upgrades = false
         package var logLevel = Logger.Level.critical
         package init() {}
+
+        /// For all copies or fragments of a chunk.
+        var storageCountMin: Int { max(replicationFactor, erasureProfile?.width ?? 0) }
 
         /// Longer than any world lives where nothing is swept.
         var effectiveSweepAge: Int64 { sweeps ? sweepAgeMilliseconds : 86_400_000 }
@@ -91,10 +96,11 @@ package final class ClusterWorld: @unchecked Sendable {
         SimulatedFiles.seed(seed)
         self.seed = seed
         let time = SimulatedTime(seed: seed)
+        if scenario.erasure != nil { time.tighten("codedBytesMin") }
         var scenario = scenario
         // Who waits for memory knows already where to read: that must not go meanwhile.
         let grace = scenario.settings.garbageGraceMilliseconds
-        if time.isTight("gatewayMemoryBytes"), !scenario.demandsReads,
+        if time.isTight("gatewayMemoryBytes"), !scenario.demandsReads, scenario.erasure == nil,
             grace > Int64(ObjectStoreLimits.memoryWait)
         {
             scenario.settings.gatewayMemoryBytes = scenario.clients.leanMemoryBytes

@@ -27,7 +27,8 @@ extension SimulatedProcess {
                 settings: FormationProposal.Settings(
                     clusterName: "simulated", replicationFactor: settings.replicationFactor,
                     rangeCount: settings.rangeCount,
-                    repairDelayMilliseconds: settings.repairDelayMilliseconds)),
+                    repairDelayMilliseconds: settings.repairDelayMilliseconds,
+                    erasureCoding: settings.erasureProfile?.description)),
             garbageGraceMilliseconds: settings.garbageGraceMilliseconds,
             sweepAgeMilliseconds: settings.effectiveSweepAge)
         configuration.staleUploadsExpiryMilliseconds = settings.staleUploadsExpiryMilliseconds

@@ -54,6 +54,8 @@ package final class SimulatedTime: @unchecked Sendable {
     }
 
     private let seed: UInt64
+    /// Hashes of the limits that are tight whatever the seed.
+    private var tightened: [UInt64] = []
     /// Few hold much each, so that lists of them have many pages.
     private let partitionCount: UInt16
 
@@ -167,9 +169,13 @@ package final class SimulatedTime: @unchecked Sendable {
     /// for all nodes and as long as it lives.
     func isTight(_ limit: StaticString) -> Bool {
         let hash = limit.withUTF8Buffer { self.hash($0) }
+        if tightened.contains(hash) { return true }
         let density: [UInt64] = [1, 2, 3, 6]
         return hash >> 40 & 7 < density[Int((seed &* 0x9e37_79b9_7f4a_7c15) >> 62)]
     }
+
+    /// Before any node starts.
+    func tighten(_ limit: String) { tightened.append(hash(limit.utf8)) }
 
     /// Whether disk threads of this name may lag in this world.
     fileprivate func isLagging(_ thread: String) -> Bool {

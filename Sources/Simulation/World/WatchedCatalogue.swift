@@ -15,8 +15,19 @@ struct WatchedCatalogue: CatalogueDoor {
     func propose(
         _ command: ProtoRangeCommand, bucket: BucketID, deadline: MonotonicTime
     ) async throws(CatalogueDoorError) -> ProtoRangeResult {
-        for chunk in Self.chunks(of: command) { watch.isNamed(chunk) }
-        return try await door.propose(command, bucket: bucket, deadline: deadline)
+        let chunks = Self.chunks(of: command)
+        for chunk in chunks { watch.isNamed(chunk) }
+        if watch.fragments.dropsCommits {
+            watch.fragments.orphans.formUnion(chunks.filter { $0.profile != nil })
+            throw .uncertain("the simulation has dropped the command")
+        }
+        let result = try await door.propose(command, bucket: bucket, deadline: deadline)
+        if case .swapChunk(let swap) = command.kind, result.failure == .none,
+            let old = ChunkID(bytes: swap.oldChunk), let new = chunks.first
+        {
+            watch.fragments.swapped(old, for: new)
+        }
+        return result
     }
 
     private static func chunks(of command: ProtoRangeCommand) -> [ChunkID] {
@@ -24,6 +35,7 @@ struct WatchedCatalogue: CatalogueDoor {
         switch command.kind {
         case .putObject(let put): body = put.body
         case .putPart(let put): body = put.part.body
+        case .swapChunk(let swap): return [ChunkID(bytes: swap.newChunk)].compactMap { $0 }
         default: return []
         }
         guard case .chunked(let chunked) = body.kind else { return [] }

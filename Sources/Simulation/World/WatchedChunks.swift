@@ -16,7 +16,9 @@ struct WatchedChunks: ChunkDoor {
         onReply: @escaping @Sendable (ChunkWriteReply) -> Void
     ) -> any ChunkWriteStream {
         door.write(request, to: node) { [watch] reply in
-            if reply == .acked { watch.acknowledged(request.chunk, by: node) }
+            if reply == .acked {
+                watch.acknowledged(request.chunk, slot: request.fragment?.slot, by: node)
+            }
             onReply(reply)
         }
     }
@@ -28,7 +30,7 @@ struct WatchedChunks: ChunkDoor {
         door.fetch(request, from: node) { [watch] reply in
             switch reply.failure {
             case .notFound, .corrupt: watch.admittedCopies.insert("\(request.chunk) on \(node)")
-            case .deleted, .unreachable, nil: break
+            case .deleted, .otherSlot, .unreachable, nil: break
             }
             onDone(reply)
         }

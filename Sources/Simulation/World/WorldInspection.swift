@@ -12,8 +12,8 @@ struct WorldInspection {
     /// Whether every chunk has all its copies, so that the loss of a disk loses nothing.
     private(set) var isProtected = false
 
-    /// Chunks of objects that no disk has. Wrong for good in the end; while coordinators come and
-    /// go, those that are up may not know yet that an object is gone.
+    /// Chunks of objects that no disk has, or with fewer than K slots. Wrong for good in the end;
+    /// while coordinators come and go, those that are up may not know yet that an object is gone.
     private(set) var nowhere: Set<String> = []
     /// Copies that are missing and that nobody knows of: not of a partition that moves, not queued
     /// for repair.
@@ -24,6 +24,8 @@ struct WorldInspection {
     private(set) var rotten: [(chunk: ChunkID, node: NodeID, others: [NodeID])] = []
     /// Chunks of objects and of parts of uploads.
     private(set) var referenced: Set<ChunkID> = []
+    /// With their plaintext bytes; without those of parts.
+    private(set) var objectChunks: [ChunkID: Int] = [:]
     /// The latest of the ranges' fences of the sweep, in seconds since 1970.
     private(set) var sweepFence: Int64 = 0
     private let settings: ClusterWorld.Settings
@@ -34,6 +36,7 @@ struct WorldInspection {
     private var incomplete: Set<ChunkID> = []
     /// Nodes that have a copy, for each chunk.
     private var holders: [ChunkID: Set<NodeID>] = [:]
+    private var fragments: [ChunkID: StoredFragments] = [:]
     /// For each node that runs: copies that damage of its disk has hit.
     private var struck: [NodeID: Set<ChunkID>] = [:]
     /// Nodes whose disks can't say just now whether they have a copy, for each chunk.
@@ -63,8 +66,10 @@ struct WorldInspection {
         map = state
         inspect(state, running: nodes)
         inspectCopies(nodes, state, isDeep: isDeep)
+        inspectFragments(state)
         isProtected = isFinished
         inspectShares(state)
+        inspectPools(state)
         if !garbage.isEmpty { unfinished.append("\(garbage.count) chunks wait for removal") }
     }
 
@@ -115,6 +120,7 @@ struct WorldInspection {
         }
         sweepFence = max(sweepFence, newest.sweepFence)
         referenced.formUnion(newest.referenced)
+        objectChunks.merge(newest.objectChunks) { $1 }
         garbage.formUnion(newest.garbage)
         incomplete.formUnion(newest.incomplete)
     }
@@ -131,10 +137,10 @@ struct WorldInspection {
         if let factor = settings.raisedReplicationFactor, state.replicationFactor != factor {
             unfinished.append("the replication factor is not \(factor) yet")
         }
-        let moving = state.partitions.count { !$0.next.isEmpty }
+        let moving = state.allPlaces.count { !$0.next.isEmpty }
         if moving > 0 { unfinished.append("\(moving) partitions move") }
-        let short = state.partitions.filter { place in
-            place.nodes.count < state.replicationFactor
+        let short = state.allPlaces.filter { place in
+            place.nodes.count < place.profile?.width ?? state.replicationFactor
                 || place.nodes.contains {
                     state.nodes[$0]?.isMember != true || !running.contains($0)
                 }
@@ -172,7 +178,7 @@ struct WorldInspection {
         let members = state.nodes(of: .storage).filter(\.isMember)
         let copies = state.partitions.count * min(state.replicationFactor, members.count)
         for node in members {
-            let count = state.partitionCount(of: node.id)
+            let count = state.partitions.count { ($0.nodes + $0.next).contains(node.id) }
             if count < copies / members.count / 2 {
                 unfinished.append("\(node.label) has \(count) of \(copies) copies of partitions")
             }
@@ -201,7 +207,14 @@ struct WorldInspection {
                 if found.isInDoubt, let identity { doubts[chunk, default: []].insert(identity) }
                 switch found {
                 case .whole(let copy):
-                    if let other = whole[chunk], other.copy != copy {
+                    if let profile = chunk.profile, let info = copy.fragment, let identity {
+                        fragments[chunk, default: StoredFragments(profile: profile)].byNode[
+                            identity] =
+                            .init(info: info, owner: copy.owner, bytes: copy.bytes)
+                    } else if chunk.profile != nil || copy.fragment != nil {
+                        violations.append(
+                            "\(name) has chunk \(chunk) in another layout than its id's")
+                    } else if let other = whole[chunk], other.copy != copy {
                         violations.append(
                             "\(other.name) and \(name) have different copies of chunk \(chunk)")
                     }
@@ -235,6 +248,52 @@ struct WorldInspection {
         }
     }
 
+    /// The nodes of a partition may hold its slots in any order, but no slot twice.
+    private mutating func inspectFragments(_ state: ClusterState) {
+        for (chunk, stored) in fragments.sorted(by: { $0.key < $1.key }) {
+            if let text = stored.contradiction { violations.append("chunk \(chunk): \(text)") }
+            let nodes = state[chunk.partition].nodes
+            if nodes.isEmpty {
+                nowhere.insert("chunk \(chunk) of an object has no pool")
+            } else if isComplete, doubts[chunk] == nil, !stored.isReadable {
+                nowhere.insert("chunk \(chunk) of an object has too few slots to be read")
+            }
+            let slots = nodes.compactMap { stored.byNode[$0]?.info.slot }
+            if Set(slots).count < slots.count {
+                unfinished.append("the nodes of chunk \(chunk) hold the slots \(slots)")
+            }
+        }
+    }
+
+    /// A pool is in use, gives every node a share, and survives the loss of a zone if it can.
+    private mutating func inspectPools(_ state: ClusterState) {
+        let members = state.nodes(of: .storage).filter(\.isMember)
+        let zones = Dictionary(grouping: members, by: \.zone).values.map { Set($0.map(\.id)) }
+        for profile in state.activeProfiles.union(state.codedPartitions.keys).sorted() {
+            guard let pool = state.codedPartitions[profile] else {
+                unfinished.append("\(profile) has no pool")
+                continue
+            }
+            if !state.activeProfiles.contains(profile),
+                !referenced.contains(where: { $0.profile == profile })
+            {
+                unfinished.append("the unused pool of \(profile) is not retired")
+            }
+            let share = pool.count * profile.width / max(1, members.count)
+            for node in members where pool.count(where: { $0.nodes.contains(node.id) }) < share / 2
+            {
+                unfinished.append("\(node.label) has too few slots of \(profile)")
+            }
+            let most = profile.parityCount
+            guard zones.map({ min($0.count, most) }).reduce(0, +) >= profile.width else { continue }
+            if pool.contains(where: { place in
+                zones.contains { $0.intersection(place.nodes).count > most }
+            }) {
+                unfinished.append("a zone has more than \(most) slots of a partition of \(profile)")
+            }
+        }
+    }
+
     private mutating func inspectUnwanted(
         in store: ChunkStore, _ name: String, _ wanted: Set<ChunkID>, isDeep: Bool
     ) {
@@ -256,7 +315,7 @@ struct WorldInspection {
     /// Chunks that nobody wants, by gateways whose clocks were ahead: they go when it is as late as
     /// those said, and that may be tomorrow.
     private func datedAhead(in store: ChunkStore, _ wanted: Set<ChunkID>) -> Int {
-        PartitionID.all.reduce(0) { count, partition in
+        store.partitions.reduce(0) { count, partition in
             let listed = (try? store.list(partition, limit: 1_000).chunks) ?? []
             return count
                 + listed.count {
@@ -277,9 +336,13 @@ struct WorldInspection {
             let excused = place.nodes.filter {
                 struck[$0]?.contains(chunk) ?? true || doubts[chunk]?.contains($0) == true
             }
-            let others = all.union(excused).subtracting(nodes).count
-            if others < copies ?? settings.replicationFactor {
-                return "chunk \(chunk) of an object has \(others) copies elsewhere: it is on "
+            let kept = all.subtracting(nodes)
+            let others =
+                (fragments[chunk]?.slots(on: kept).count ?? kept.count)
+                + excused.count { !all.contains($0) && !nodes.contains($0) }
+            if others < chunk.profile?.width ?? copies ?? settings.replicationFactor {
+                let unit = chunk.profile == nil ? "copies" : "slots"
+                return "chunk \(chunk) of an object has \(others) \(unit) elsewhere: it is on "
                     + "[\(map.labels(all))], its partition is held by [\(map.labels(place.nodes))]"
                     + (place.next.isEmpty ? "" : " and moves to [\(map.labels(place.next))]")
             }
@@ -290,7 +353,7 @@ struct WorldInspection {
     /// The first few, and what the catalogues say of them.
     private func describe(unwantedIn store: ChunkStore, _ wanted: Set<ChunkID>) -> String {
         var found: [String] = []
-        for partition in PartitionID.all where found.count < 4 {
+        for partition in store.partitions where found.count < 4 {
             let listed = try? store.list(partition, limit: 1_000).chunks
             for chunk in listed ?? [] where !wanted.contains(chunk) {
                 let isUsed = referenced.contains(chunk)
@@ -321,6 +384,7 @@ struct WorldInspection {
         var owner: [UInt8]
         /// Empty where they were not read.
         var bytes: [UInt8]
+        var fragment: FragmentInfo?
 
         static func == (left: Self, right: Self) -> Bool {
             left.owner == right.owner && left.bytes.isSame(as: right.bytes)
@@ -331,7 +395,7 @@ struct WorldInspection {
         do {
             let reader = try store.open(chunk)
             let bytes = isDeep ? try reader.read(0..<reader.blockCount) : []
-            return .whole(WholeCopy(owner: reader.owner, bytes: bytes))
+            return .whole(WholeCopy(owner: reader.owner, bytes: bytes, fragment: reader.fragment))
         } catch ChunkStoreError.corrupt {
             return .damaged
         } catch {

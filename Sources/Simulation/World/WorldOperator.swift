@@ -46,7 +46,7 @@ final class WorldOperator: @unchecked Sendable {
         let others = state.nodes(of: .storage).filter { $0.isMember && $0.id != identity }
         guard others.count >= copies else { return false }
         let before = returns[identity]
-        await set(identity, .draining)
+        guard await set(identity, .draining) else { return false }
         var isAsked = false
         var newest: UInt64 = 0
         let end = clocks.monotonic.milliseconds + milliseconds
@@ -65,7 +65,7 @@ final class WorldOperator: @unchecked Sendable {
                 await set(identity, .draining)
             }
             if let state, membership == .draining, state.partitionCount(of: identity) == 0 {
-                let isHolder = state.partitions.contains {
+                let isHolder = state.allPlaces.contains {
                     $0.nodes.contains(identity) || $0.next.contains(identity)
                 }
                 if isHolder { watch.failed("\(node.name) could be removed, but has partitions") }
@@ -175,6 +175,11 @@ final class WorldOperator: @unchecked Sendable {
         if let identity = node.process?.identity.node { returns[identity, default: 0] += 1 }
     }
 
+    func takeBack(_ node: SimulatedNode) async {
+        isBack(node)
+        if let identity = node.process?.identity.node { await set(identity, .member) }
+    }
+
     /// Takes back all that drain and are there; looks again for a while, for a gateway may know of
     /// it late.
     ///
@@ -191,14 +196,18 @@ final class WorldOperator: @unchecked Sendable {
         }
     }
 
-    private func set(_ node: NodeID, _ membership: ProtoMembership) async {
+    /// - Returns: `false` for a drain that is refused, because it leaves too few nodes for a pool.
+    @discardableResult
+    private func set(_ node: NodeID, _ membership: ProtoMembership) async -> Bool {
         for _ in 0..<Self.attemptsMax {
             let outcome = await door.propose {
                 $0.setMembership.node = node.data
                 $0.setMembership.membership = membership
             }
-            if outcome == ProtoCatalogueFailure.none { return }
+            if outcome == ProtoCatalogueFailure.none { break }
+            if outcome == .preconditionFailed, membership == .draining { return false }
             try? await clocks.sleep(for: .milliseconds(500))
         }
+        return true
     }
 }

@@ -284,7 +284,7 @@ final class WorldTrouble: @unchecked Sendable {
     }
 
     private func drain(_ node: SimulatedNode, atMost milliseconds: UInt64) {
-        let copies = scenario.settings.replicationFactor
+        let copies = scenario.settings.storageCountMin
         Task { await self.administrator.drain(node, copies: copies, atMost: milliseconds) }
     }
 
@@ -323,7 +323,7 @@ final class WorldTrouble: @unchecked Sendable {
         note(disaster)
         isRetiring = true
         Task {
-            let copies = self.scenario.settings.replicationFactor
+            let copies = self.scenario.settings.storageCountMin
             let isDrained = await self.administrator.drain(
                 node, copies: copies, atMost: lasts, isUndisturbed: true)
             guard !self.isOver else { return }

@@ -1,0 +1,172 @@
+import ChunkStore
+import ClusterView
+import Core
+import Placement
+
+/// What an ``ErasureWorkload`` does to its archive.
+enum ErasureScript: Sendable {
+    /// A node is lost and replaced, then returns with its old slots while another one drains.
+    case oldSlots
+    /// M nodes lose their disks at once.
+    case diskLoss
+    /// Fragments vanish without a trace.
+    case silentLoss
+    /// Commits are lost, and some of their chunks have fewer than K fragments.
+    case orphans
+    /// The policy changes during the faults, and two gateways convert at once.
+    case conversion
+    /// Slots move and objects are converted between a backup and its restore.
+    case restore
+
+    /// A run without one of these fails.
+    var requiredEvents: [FragmentHistory.Event] {
+        switch self {
+        case .oldSlots: [.written, .copied, .rebuilt, .exchanged, .dropped]
+        case .diskLoss, .silentLoss: [.written, .rebuilt]
+        case .orphans: [.written, .swept]
+        case .conversion: [.written, .encoded, .recoded, .decoded]
+        case .restore: [.written, .copied, .recoded, .misplaced]
+        }
+    }
+}
+
+extension ErasureWorkload {
+    private static let orphanCount = 6
+
+    func beginScript() throws {
+        switch script {
+        case .oldSlots:
+            // A node may drop its old slots before it gets new ones.
+            try expect("a node has exchanged its slot") {
+                try returnWithOldSlots()
+                return world.watch.fragments.counts[.exchanged] != nil
+            }
+        case .diskLoss: try loseDisks()
+        case .silentLoss:
+            for chunk in sampler.chunks.prefix(3) { try removeFragments(of: chunk, count: 1) }
+            try expectFullRedundancy()
+        case .orphans: try leaveOrphans()
+        case .conversion: time.perform { converter.start() }
+        case .restore: break
+        }
+    }
+
+    /// The running nodes that the map names for the chunk, in random order.
+    private func holders(of chunk: ChunkID?) throws -> [SimulatedNode] {
+        var nodes: [SimulatedNode] = []
+        try expect("the nodes of a chunk are running") {
+            let named = chunk.flatMap { state?.place(of: $0).nodes } ?? []
+            nodes = world.nodes.filter {
+                $0.process.map { named.contains($0.identity.node) } ?? false
+            }
+            return nodes.count == chunk?.profile?.width
+        }
+        return nodes.shuffled(using: &time.random)
+    }
+
+    private func returnWithOldSlots() throws {
+        let nodes = try holders(of: sampler.chunks.first)
+        let (returning, draining) = (nodes[0], nodes[1])
+        guard let identity = returning.process?.identity.node else { return }
+        try time.perform { try returning.crash(losesPower: true) }
+        try expect("\(returning.name) is down, and replaced") {
+            state?.partitionCount(of: identity) == 0
+        }
+        try time.perform { try returning.start() }
+        try expect("\(returning.name) is back", every: 50) {
+            OperatorDoor(nodes: world.nodes).avoidance == nil
+        }
+        try drainAndTakeBack(draining)
+    }
+
+    private func drainAndTakeBack(_ node: SimulatedNode) throws {
+        let needed = world.scenario.settings.storageCountMin
+        note("\(node.name) is drained")
+        try run("\(node.name) is drained") { [administrator] in
+            let isDrained = await administrator.drain(
+                node, copies: needed, atMost: Self.stepMilliseconds)
+            await administrator.takeBack(node)
+            return isDrained
+        }
+        try expect("\(node.name) is a member again", every: 50) {
+            OperatorDoor(nodes: world.nodes).avoidance == nil
+        }
+    }
+
+    private func loseDisks() throws {
+        let chunk = sampler.chunks.first
+        let lost = try holders(of: chunk).prefix(chunk?.profile?.parityCount ?? 0)
+        note("disks are lost: \(lost.map(\.name).joined(separator: ", "))")
+        time.perform { for node in lost { node.wipe() } }
+        try readArchive()
+        try time.perform { for node in lost { try node.start() } }
+        try expectFullRedundancy()
+    }
+
+    private func removeFragments(of chunk: ChunkID, count: Int) throws {
+        for node in try holders(of: chunk).prefix(count) {
+            let store = node.process?.storage?.openStore
+            try run("\(node.name) has lost a fragment") { [sampler] in
+                defer { sampler.sample() }
+                return (try? await store?.drop([chunk])) != nil
+            }
+        }
+    }
+
+    private func leaveOrphans() throws {
+        world.watch.fragments.dropsCommits = true
+        try expect("commits are lost", every: 10) {
+            try writeOne()
+            sampler.chunks = world.watch.fragments.orphans.union(sampler.chunks).sorted()
+            return world.watch.fragments.orphans.count >= Self.orphanCount
+        }
+        world.watch.fragments.dropsCommits = false
+        for chunk in world.watch.fragments.orphans.sorted().prefix(Self.orphanCount / 2) {
+            try removeFragments(of: chunk, count: (chunk.profile?.parityCount ?? 0) + 1)
+        }
+        // Moves must not wait for a chunk that cannot be reconstructed.
+        try drainAndTakeBack(holders(of: world.watch.fragments.orphans.min())[0])
+    }
+
+    // MARK: Restore
+
+    /// Makes the backup's map wrong: it lacks a pool, and names nodes for other slots than they hold.
+    func outdateBackup() throws {
+        guard let backup = state else { throw Broken(text: "no gateway knows the map") }
+        try expect("archived objects are converted") {
+            try run("a bucket is converted") { [converter] in
+                await converter.recodeArchiveBucket()
+                return true
+            }
+            return world.watch.fragments.counts[.recoded] != nil
+        }
+        try expect("slots have moved") {
+            let nodes = try holders(of: sampler.chunks.first)
+            let spare = world.nodes.filter { node in
+                node.role == .storage && !nodes.contains { $0 === node }
+            }
+            // Draining the spare node last can leave two nodes with each other's slots.
+            for node in nodes.prefix(2) + spare.prefix(.random(in: 0...1, using: &time.random)) {
+                try drainAndTakeBack(node)
+            }
+            time.perform { countMisplaced(by: backup) }
+            return world.watch.fragments.counts[.misplaced] != nil
+        }
+    }
+
+    private func countMisplaced(by map: ClusterState) {
+        for chunk in sampler.chunks {
+            let holdings = sampler.holdings(of: chunk)
+            for (slot, node) in map.place(of: chunk).nodes.enumerated()
+            where holdings[node]?.slot ?? slot != slot {
+                world.watch.fragments.count(.misplaced)
+            }
+        }
+    }
+
+    /// A drain must lose no slot, wherever the restore has left them.
+    func drainAfterRestore() throws {
+        try drainAndTakeBack(holders(of: sampler.chunks.first)[0])
+        try expectFullRedundancy()
+    }
+}

@@ -1,0 +1,149 @@
+import ClusterView
+import Core
+import Placement
+
+/// Writes an archive of large objects that no client changes, and puts it through a script. Random
+/// faults alone would not guarantee that a run moves, sweeps or converts any fragment.
+///
+/// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
+final class ErasureWorkload: @unchecked Sendable {
+    typealias Broken = ClusterWorld.Broken
+
+    /// For each step. With the tightest limits, a run transfers only a few KiB a second.
+    static let stepMilliseconds: UInt64 = 900_000
+    static let archiveName = "archive"
+    private static let archiveCount = 12
+
+    unowned let world: ClusterWorld
+    let script: ErasureScript
+    let archive: DrillClients
+    let sampler: FragmentSampler
+    let converter: WorldConverter
+    let administrator: WorldOperator
+    let note: (String) -> Void
+    private var isBusy = false
+
+    var time: SimulatedTime { world.time }
+    var state: ClusterState? { OperatorDoor(nodes: world.nodes).newestState }
+
+    /// - Parameter note: Adds a line to the report of a failure.
+    /// - Returns: `nil` if the scenario has no erasure coding.
+    init?(_ world: ClusterWorld, note: @escaping (String) -> Void) {
+        guard let script = world.scenario.erasure else { return nil }
+        (self.world, self.script, self.note) = (world, script, note)
+        var settings = world.scenario.clients
+        // A last stripe that is short, full, and of one block or less.
+        settings.sizes = [131_073, 196_608, 200_000, 270_000]
+        archive = DrillClients(world.time, settings, name: Self.archiveName) {
+            [nodes = world.nodes] in nodes.compactMap { $0.process?.objects }
+        }
+        sampler = FragmentSampler(world)
+        converter = WorldConverter(world.time, world.nodes)
+        administrator = WorldOperator(world.time, world.nodes, world.watch) { [unowned world] in
+            world.inspect()
+        }
+    }
+
+    /// Before the clients and the faults begin.
+    func prepare() throws {
+        let profile = world.scenario.settings.erasureProfile
+        try expect("the erasure policy is in effect") {
+            state?.erasureProfile == profile && world.inspect().isFinished
+        }
+        try run("the archive has its buckets") { [archive] in await archive.makeBuckets() }
+        // A write may fail, or fall back to copies.
+        try expect("the archive is written") {
+            let stored = world.inspect().referenced.count { $0.profile == profile }
+            for _ in 0..<max(0, Self.archiveCount - stored) { try writeOne() }
+            return stored >= Self.archiveCount
+        }
+        try expectFullRedundancy()
+        sampler.chunks = world.inspect().referenced.filter { $0.profile != nil }.sorted()
+        time.perform { sampler.start() }
+        try beginScript()
+    }
+
+    /// After the faults are healed and the clients have stopped.
+    func finish() throws {
+        guard script == .conversion else { return }
+        try expect("every policy has been applied") { converter.hasFinishedPolicies }
+        converter.stop()
+        try expect("conversion has ended") { converter.runningCount == 0 }
+        let policy = state?.erasureProfile
+        for (chunk, bytes) in world.inspect().objectChunks.sorted(by: { $0.key < $1.key }) {
+            let isLarge = policy.map { bytes > ($0.dataCount - 1) * Limits.blockBytes } ?? false
+            if chunk.profile != (isLarge ? policy : nil) {
+                throw Broken(text: "chunk \(chunk) of \(bytes) bytes was not converted")
+            }
+        }
+    }
+
+    /// Once the cluster has settled.
+    ///
+    /// - Returns: The counts, for the report.
+    func judge() throws -> String {
+        try readArchive()
+        time.perform { sampler.sample() }
+        let last = world.inspect(isDeep: true)
+        if let text = last.violations.first ?? last.nowhere.min() { throw Broken(text: text) }
+        let history = world.watch.fragments
+        if let event = script.requiredEvents.first(where: { history.counts[$0] == nil }) {
+            throw Broken(text: "coverage: no fragment was \(event); \(history.summary)")
+        }
+        return "; fragments \(history.summary)"
+    }
+
+    // MARK: Steps
+
+    func writeOne() throws {
+        try run("a write to the archive has ended") { [archive] in
+            await archive.writeOne()
+            return true
+        }
+    }
+
+    func readArchive() throws {
+        time.perform { archive.beginReadingAll() }
+        try expect("the archive is read") { !archive.isReadingAll }
+    }
+
+    func expectFullRedundancy() throws {
+        try expect("every chunk has its full redundancy", every: 2_000) {
+            world.inspect().isProtected
+        }
+    }
+
+    /// - Parameter body: Returns whether it has succeeded.
+    func run(_ what: String, _ body: @escaping @Sendable () async -> Bool) throws {
+        isBusy = true
+        time.perform {
+            _ = Task {
+                if await !body() { self.world.watch.failed("liveness: gave up before \(what)") }
+                self.isBusy = false
+            }
+        }
+        try wait(until: what, every: 50) { !isBusy }
+    }
+
+    func expect(_ what: String, every pause: UInt64 = 500, _ condition: () throws -> Bool) throws {
+        try wait(until: what, every: pause, condition)
+        note(what)
+    }
+
+    private func wait(until what: String, every pause: UInt64, _ condition: () throws -> Bool)
+        throws
+    {
+        let end = time.now + SimulatedTime.milliseconds(Self.stepMilliseconds)
+        while time.now < end, !time.isSpinning {
+            let isDone = try condition()
+            if let text = world.watch.violation ?? archive.problem { throw Broken(text: text) }
+            if isDone { return }
+            time.run(until: time.now + SimulatedTime.milliseconds(pause))
+        }
+        let last = world.inspect(isDeep: true)
+        let open = (last.violations + last.nowhere.sorted() + last.unfinished).prefix(8)
+        throw Broken(
+            text: "liveness: timed out until \(what): "
+                + (open + [converter.lastFailure].compactMap { $0 }).joined(separator: "; "))
+    }
+}

@@ -1,0 +1,58 @@
+import ChunkStore
+import Core
+
+/// Looks up some chunks on all disks twice a second, for the ``FragmentHistory``.
+///
+/// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
+final class FragmentSampler: @unchecked Sendable {
+    private static let intervalMilliseconds: UInt64 = 500
+
+    var chunks: [ChunkID] = []
+    private unowned let world: ClusterWorld
+
+    init(_ world: ClusterWorld) { self.world = world }
+
+    /// Goes on until the run ends.
+    func start() {
+        sample()
+        world.time.after(SimulatedTime.milliseconds(Self.intervalMilliseconds)) { self.start() }
+    }
+
+    func sample() {
+        let storageCount = world.scenario.settings.storageCount
+        for chunk in chunks {
+            let holdings = holdings(of: chunk)
+            guard let slot = world.watch.fragments.sample(chunk, holdings),
+                holdings.count == storageCount, !world.scenario.losesCopies
+            else { continue }
+            world.watch.failed("the only fragment of slot \(slot) of chunk \(chunk) was removed")
+        }
+    }
+
+    /// No entry for a node that is down, or whose disk cannot tell.
+    func holdings(of chunk: ChunkID) -> [NodeID: FragmentHistory.Holding] {
+        var holdings: [NodeID: FragmentHistory.Holding] = [:]
+        for node in world.nodes where node.isAtWork {
+            guard let process = node.process, let store = process.storage?.openStore else {
+                continue
+            }
+            holdings[process.identity.node] = SimulatedFiles.sparingReads {
+                Self.holding(of: chunk, in: store)
+            }
+        }
+        return holdings
+    }
+
+    private static func holding(of chunk: ChunkID, in store: ChunkStore) -> FragmentHistory.Holding?
+    {
+        do {
+            return try store.open(chunk).fragment.map { .slot($0.slot) }
+        } catch {
+            return switch error {
+            case .notFound, .corrupt: .absent
+            case .deleted: .tombstone
+            default: nil
+            }
+        }
+    }
+}
