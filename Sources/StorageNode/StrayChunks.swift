@@ -135,7 +135,7 @@ struct StrayChunks: Sendable {
     }
 
     /// - Parameter owners: By slot.
-    /// - Returns: The chunks whose fragment here was read back or deleted on its slot's owner.
+    /// - Returns: The chunks whose fragment here was read back, or deleted, on one of them.
     private func offerFragments(
         _ chunks: [ChunkID], to owners: [NodeID], _ silent: inout Set<NodeID>
     ) async -> [ChunkID] {
@@ -151,8 +151,22 @@ struct StrayChunks: Sendable {
                 .readBack(offered, on: owner, sources: [me] + owners)
             if held == nil { silent.insert(owner) }
             confirmed += offered.filter { held?[$0] == .slot(slot) || held?[$0] == .tombstone }
+            for chunk in offered where held?[chunk]?.slot ?? slot != slot {
+                let others = owners.filter { $0 != owner && !silent.contains($0) }
+                if await isKept(chunk, slot: slot, byOneOf: others) { confirmed.append(chunk) }
+            }
         }
         return confirmed
+    }
+
+    /// Whether a node holds the slot in place of its owner, and has read it back.
+    private func isKept(_ chunk: ChunkID, slot: Int, byOneOf nodes: [NodeID]) async -> Bool {
+        let peers = FragmentPeers(pool: pool)
+        for node in nodes where await peers.probe([chunk], on: node) == [.slot(slot)] {
+            return await peers.readBack([chunk], on: node, sources: [me] + nodes)?[chunk]
+                == .slot(slot)
+        }
+        return false
     }
 
     /// - Parameter map: By which the chunks were offered.

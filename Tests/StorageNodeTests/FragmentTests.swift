@@ -165,12 +165,27 @@ import Wire
             }
             for pull in pulls { _ = await pull.value }
             #expect(await cluster.repair(cycle, on: 0) == .present)
-            #expect(await !cluster.clearStrays(on: 5))
-            #expect(cluster.slots(cycle) == [1, 2, 0, 3, 4, 0])
+            #expect(await cluster.clearStrays(on: 5))
+            #expect(cluster.slots(cycle) == [1, 2, 0, 3, 4, nil])
             cluster.setMap(next: [5, 1, 2, 3, 4], lost: isLost ? [0] : [])
             let reply = try await cluster.move(from: [1, 2, 3, 4])
             #expect(reply.failed.isEmpty && reply.unreachable.isEmpty)
             #expect(cluster.slots(cycle) == [1, 1, 2, 3, 4, 0])
+        }
+    }
+
+    @Test func `of two nodes that keep the same slot, one gives it up`() async throws {
+        try await CodedCluster.run { cluster in
+            let twice = try await cluster.put([1, 0, 0, 3])
+            #expect(await cluster.repair(twice, on: 1) == .present)
+            #expect(await cluster.repair(twice, on: 2) == .settled)
+            #expect(cluster.slots(twice) == [1, 0, 2, 3, nil, nil])
+
+            let stray = try await cluster.put([0, 2, 1, 3, 4, 1])
+            cluster.setMap(next: [5, 1, 2, 3, 4])
+            let reply = try await cluster.move(from: [0])
+            #expect(reply.failed.isEmpty && reply.unreachable.isEmpty)
+            #expect(cluster.slots(stray) == [0, 2, 1, 3, 4, 0])
         }
     }
 

@@ -147,7 +147,7 @@ struct FragmentPull: Sendable {
         }
     }
 
-    /// Replaces a good fragment of another slot, once the owner of that slot has read it back.
+    /// Replaces a good fragment of another slot, once that slot's owner or keeper has read it back.
     private mutating func exchange(_ held: Int) async -> Outcome {
         guard puller.slots.handOvers.begin(chunk) else { return .unreachable(me) }
         defer { puller.slots.handOvers.end(chunk) }
@@ -158,6 +158,9 @@ struct FragmentPull: Sendable {
         if confirmed == .tombstone { return .settled }
         if confirmed == .slot(held) { return await fetch(replacing: true) }
         await probe(includingDown: false)
+        if let keeper = survey.keeper(of: held), await readBack(on: keeper) == .slot(held) {
+            return await fetch(replacing: true)
+        }
         return survey.outcome(keeping: held, isDeclined: confirmed != nil)
     }
 

@@ -104,6 +104,15 @@ struct FragmentSurvey: Sendable {
         let owner = owners[held]
         let isCycle = isKeptElsewhere(slot) && misplaced.contains(owner)
         guard isDeclined || isCycle || holdings[owner] == .lost else { return .unreachable(owner) }
-        return isKeptElsewhere(held) ? .failed : .present
+        let isDuplicate = holdings[owner] == .slot(held) || keeper(of: held) != nil
+        return isDuplicate ? .unreachable(owner) : .present
+    }
+
+    /// A node that holds a slot in place of its owner, and on which this node may rely for it. The
+    /// order is strict, so that two nodes with the same slot never both give it up: nodes that
+    /// stay come before destinations, then the lower slot.
+    func keeper(of held: Int) -> NodeID? {
+        (owners.filter(place.nodes.contains) + place.destinations).prefix { $0 != me }
+            .first { $0 != owners[held] && holdings[$0] == .slot(held) }
     }
 }
