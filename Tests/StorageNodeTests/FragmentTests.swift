@@ -157,7 +157,7 @@ import Wire
     }
 
     @Test(arguments: [false, true])
-    func `a cycle of slots stays, until a move resolves it`(isLost: Bool) async throws {
+    func `a cycle of slots stays, and loses none in a move`(isLost: Bool) async throws {
         try await CodedCluster.run { cluster in
             let cycle = try await cluster.put([1, 2, 0, 3, 4, 0])
             let pulls = cluster.nodes.prefix(3).map { node in
@@ -170,7 +170,7 @@ import Wire
             cluster.setMap(next: [5, 1, 2, 3, 4], lost: isLost ? [0] : [])
             let reply = try await cluster.move(from: [1, 2, 3, 4])
             #expect(reply.failed.isEmpty && reply.unreachable.isEmpty)
-            #expect(cluster.slots(cycle) == [1, 1, 2, 3, 4, 0])
+            #expect(cluster.slots(cycle) == (isLost ? [1, 1, 2, 3, 4, 0] : [1, 2, 0, 3, 4, 1]))
         }
     }
 

@@ -93,6 +93,11 @@ struct FragmentPull: Sendable {
         // The first survey may be old by the time that its sources have failed.
         for includingDown in [false, true] {
             await probe(includingDown: includingDown)
+            // This node's own slot would be a duplicate, and the move would take another away.
+            if let departing = survey.departing, survey.isKeptElsewhere(survey.slot) {
+                return await transfer(departing.slot, from: [departing], replacing: replacing)
+                    ?? .unreachable(departing.node)
+            }
             while let chosen = survey.sources(seed: chunk.low) {
                 if let outcome = await transfer(survey.slot, from: chosen, replacing: replacing) {
                     return outcome
