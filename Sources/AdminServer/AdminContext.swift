@@ -77,6 +77,7 @@ extension AdminApplication {
             report: {
                 var report = await StatusReport.ask(context.pool, follower)
                 await jobs.backups.describe(in: &report)
+                await jobs.conversion.describe(in: &report)
                 let remedies = WriteObstacles.spaceRemedies(
                     in: follower.state, backup: report.backup)
                 if !remedies.isEmpty { report.notes = (report.notes ?? []) + remedies }
@@ -91,6 +92,7 @@ extension AdminApplication {
                 AdminBuckets(context), AdminPolicy(context: context, keys: keys),
                 AdminFsck(context), AdminScrub(context), AdminRepair(context),
                 AdminSettings(context), AdminEncryption(context: context, controller: keyRing),
+                AdminErasure(context: context, conversion: jobs.conversion),
                 AdminUsers(context: context, keys: keys),
                 AdminTraffic(context: context, counters: traffic),
                 AdminProvision(provisioner: provisioner),

@@ -252,6 +252,8 @@ package final class Gateway: Service {
 
     /// For metrics; `nil` until the backup records have been read.
     package var backupStatus: BackupStatus? { jobs.backups.status }
+    /// For metrics; `nil` in a cluster without erasure coding.
+    package var conversionStatus: ConversionStatus? { jobs.conversion.status }
 
     /// Its machine is about to go: not ready from now on, so that load balancers turn away; what
     /// still comes is served.

@@ -20,7 +20,7 @@ struct Dstnode: AsyncParsableCommand {
             UpgradeCommand.self,
             BackupCommand.self, RestoreCommand.self, RecoverCommand.self, HoldCommand.self,
             SalvageCommand.self, FsckCommand.self, ScrubCommand.self, RepairCommand.self,
-            SettingsCommand.self, EncryptionCommand.self, DiscoverCommand.self,
+            ErasureCommand.self, SettingsCommand.self, EncryptionCommand.self, DiscoverCommand.self,
             SecretCommand.self, HealthCommand.self, BenchCommand.self, ProveCommand.self,
             SimulateCommand.self, DevCommand.self, VersionCommand.self,
         ])

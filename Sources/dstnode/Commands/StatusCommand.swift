@@ -157,6 +157,9 @@ enum StatusText {
                     + "to the storage nodes")
         }
         if let backup = report.backup?.summary, !backup.isEmpty { notes.append(backup.printable) }
+        if let conversion = report.conversion, !conversion.isComplete || conversion.isPaused {
+            notes.append(conversion.summary.printable)
+        }
         return notes + (report.notes ?? []).map(\.printable) + ZoneText.notes(on: report)
     }
 

@@ -144,5 +144,16 @@ extension MetricDescriptions {
                     Backup problems: a failed or overdue schedule, or the last backup's pin \
                     released for space.
                     """),
+            .gauge(
+                "dst_conversion_remaining_bytes",
+                help: "Object bytes left to examine. Absent without erasure coding."),
+            .gauge(
+                "dst_conversion_converted_bytes",
+                help: "Object bytes converted since the cluster formed."),
+            .gauge(
+                "dst_conversion_skipped_objects",
+                help: "Objects that conversion skipped because a chunk is unreadable."),
+            .gauge("dst_conversion_waiting", help: "1 while conversion has work and cannot do it."),
+            .gauge("dst_conversion_paused", help: "1 while an operator has paused conversion."),
         ])
 }

@@ -13,6 +13,7 @@ enum GatewayMetrics {
         base.metrics.add { [weak monitor] in monitor?.report.map(samples) ?? [] }
         base.metrics.add { [weak gateway] in gateway.map(ErasureMetrics.samples) ?? [] }
         base.metrics.add { [weak monitor] in monitor?.report.map(ErasureMetrics.samples) ?? [] }
+        base.metrics.add { [weak gateway] in gateway?.conversionStatus.map(samples) ?? [] }
         async let _: Void = monitor.run()
         try await gateway.run()
     }
@@ -27,6 +28,16 @@ enum GatewayMetrics {
             Sample("gateway.memory.waiting.requests", [], memory.waitingRequests),
             Sample("gateway.memory.refusals", [], memory.refusals, isCounter: true),
         ] + (gateway.backupStatus.map(samples) ?? [])
+    }
+
+    private static func samples(of conversion: ConversionStatus) -> [Sample] {
+        [
+            Sample("conversion.remaining.bytes", [], conversion.remainingBytes),
+            Sample("conversion.converted.bytes", [], conversion.convertedBytes),
+            Sample("conversion.skipped.objects", [], conversion.skippedObjects),
+            Sample("conversion.waiting", [], conversion.state == .waiting ? 1 : 0),
+            Sample("conversion.paused", [], conversion.isPaused ? 1 : 0),
+        ]
     }
 
     private static func samples(of backups: BackupStatus) -> [Sample] {

@@ -1,0 +1,142 @@
+import AdminAPI
+import ClusterClient
+import ClusterView
+import Core
+import HTTPServer
+import Jobs
+import Logging
+import Messages
+import Placement
+import S3
+
+/// Shows and changes the erasure policy, and controls conversion.
+struct AdminErasure: AdminRoute {
+    private static let bytesPerSecondMin = 64 << 10
+    private static let newNodeWait = Duration.seconds(1)
+    private static let poolWait = Duration.seconds(5)
+
+    let context: AdminContext
+    let conversion: ConversionService
+
+    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? {
+        var notes: [String] = []
+        switch (exchange.head.method, exchange.head.path) {
+        case ("GET", AdminPaths.erasure): break
+        case ("POST", AdminPaths.erasure):
+            notes = try await set(
+                AdminBody.decode(
+                    ErasurePolicyChange.self, from: body, fields: ["profile", "bucket"]),
+                isForced: exchange.head.query == "force")
+        case ("POST", AdminPaths.pauseConversion): try await control(.isPaused(true), "paused")
+        case ("POST", AdminPaths.resumeConversion): try await control(.isPaused(false), "resumed")
+        case ("POST", AdminPaths.conversionRate):
+            let rate = try Self.rate(
+                AdminBody.decode(ConversionRate.self, from: body, fields: ["rate"]).rate)
+            try await control(.bytesPerSecond(UInt64(rate)), "\(rate) bytes per second")
+        default: return nil
+        }
+        var report = try await show(isAfterChange: exchange.head.method == "POST")
+        report.notes = notes + report.notes
+        return try AdminApplication.json(report)
+    }
+
+    private func show(isAfterChange: Bool) async throws -> ErasurePolicyReport {
+        let status: ConversionStatus
+        do {
+            status = try await conversion.currentStatus()
+        } catch {
+            throw S3Error(
+                .serviceUnavailable,
+                (isAfterChange ? "The change is committed. " : "")
+                    + "The state of conversion cannot be read: \(error). See `dstnode status`.")
+        }
+        let state = context.follower.state
+        let buckets = state.bucketsByName.values.filter(\.hasErasureProfile).map {
+            ErasurePolicyReport.Bucket(
+                name: $0.name, profile: Self.name(state.erasureProfile(of: $0)))
+        }
+        var report = ErasurePolicyReport(
+            profile: Self.name(state.erasureProfile), buckets: buckets.sorted { $0.name < $1.name },
+            conversion: status)
+        report.notes = ErasurePolicyNotes(state: state).lines
+        return report
+    }
+
+    /// - Returns: Notes for the operator.
+    private func set(_ change: ErasurePolicyChange, isForced: Bool) async throws -> [String] {
+        let setting = try Self.setting(of: change)
+        try await context.require(FeatureVersion.interoperability, for: "Erasure coding")
+        var command = ProtoSetErasureCoding()
+        if let name = change.bucket {
+            let answer = try await context.system.answer(to: .getBucket(.with { $0.name = name }))
+            try Self.check(answer.failure, answer.detail)
+            command.bucket = answer.bucket.id
+        }
+        // Nodes that have just become ready may not be in this gateway's view yet.
+        if case .profile(let profile) = setting {
+            _ = await context.follower.wait(atMost: Self.newNodeWait) {
+                $0.topology.diskCount >= profile.width
+            }
+        }
+        let topology = try await context.surveyWithLeader().state.topology
+        let profile = setting.flatMap(topology.resolve)
+        if let refusal = profile.flatMap(topology.refusal), !(isForced && refusal.isOverridable) {
+            throw S3Error(
+                .invalidRequest,
+                "Nothing was changed: \(refusal)."
+                    + (refusal.isOverridable ? " --force accepts this risk." : ""))
+        }
+        if setting != nil { command.profile = UInt32(profile?.code ?? 0) }
+        let result = try await context.system.result(of: .setErasureCoding(command))
+        try Self.check(result.failure, result.detail)
+        var metadata: Logger.Metadata = [
+            "value": "\(setting == nil ? "inherit" : Self.name(profile))"
+        ]
+        if let name = change.bucket { metadata["bucket"] = "\(name)" }
+        context.logger.notice("erasure coding changed by an operator", metadata: metadata)
+        try await context.waitUntilInEffect(result.revision)
+        // What a profile survives follows from its partitions.
+        _ = await context.follower.wait(atMost: Self.poolWait) { !$0.pool(of: profile).isEmpty }
+        guard setting == .auto, let refusal = topology.autoRefusal else { return [] }
+        return ["auto chose copies: \(refusal)"]
+    }
+
+    private func control(_ change: ProtoControlConversion.OneOf_Change, _ value: String)
+        async throws
+    {
+        try await context.require(FeatureVersion.interoperability, for: "Erasure coding")
+        try await context.system.propose(.controlConversion(.with { $0.change = change }))
+        context.logger.notice("conversion changed by an operator", metadata: ["value": "\(value)"])
+    }
+
+    private static func check(_ failure: ProtoCatalogueFailure, _ detail: String) throws {
+        if failure == .noSuchBucket { throw S3Error(.noSuchBucket) }
+        try AdminCatalogue.check(failure, detail)
+    }
+
+    private static func name(_ profile: ErasureProfile?) -> String { profile?.description ?? "off" }
+
+    /// - Returns: `nil` for a bucket that is to follow the cluster.
+    private static func setting(of change: ErasurePolicyChange) throws(S3Error) -> ErasureSetting? {
+        if let setting = ErasureSetting(change.profile) { return setting }
+        if change.bucket != nil, change.profile.lowercased() == "inherit" { return nil }
+        throw S3Error(
+            .invalidRequest,
+            "The profile must be one of \(ErasureSetting.choices), or inherit for a bucket; "
+                + "'\(change.profile.prefix(100).printable)' is not.")
+    }
+
+    private static func rate(_ text: String) throws(S3Error) -> Int {
+        if text.lowercased() == "unlimited" { return .max }
+        let size = text.hasSuffix("/s") ? String(text.dropLast(2)) : text
+        guard let rate = ByteSize.parse(size), rate >= bytesPerSecondMin else {
+            throw S3Error(
+                .invalidRequest,
+                "The rate must be unlimited, or a size of at least "
+                    + "\(ByteSize.format(bytesPerSecondMin)) such as 100MiB; "
+                    + "'\(text.prefix(100).printable)' is not. To stop, run `dstnode erasure pause`."
+            )
+        }
+        return rate
+    }
+}
