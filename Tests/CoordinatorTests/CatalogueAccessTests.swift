@@ -40,7 +40,8 @@ import Wire
             .setMembership(.with { $0.membership = .member }),
             .setMembership(.with { $0.membership = .left }), .setHold(.init()),
             .releaseHold(.init()), .beginBackup(.init()), .endBackupSchedule(.init()),
-            .createUser(.init()), .setUserEnabled(.init()), .deleteUser(.init()),
+            .controlConversion(.init()), .createUser(.init()), .setUserEnabled(.init()),
+            .deleteUser(.init()),
             .createAccessKey(.init()), .changeBucketDocuments(.init()),
             .setPublicAccessBlocked(.init()), .setDefaultOwnership(.init()),
             .raiseReplication(.init()),
@@ -63,7 +64,8 @@ import Wire
             .abortUpload(.init()), .fenceBucket(.init()), .confirmFence(.init()),
             .pinGarbage(.init()), .setObjectAccess(.init()), .setQuota(.init()),
             .setVersioning(.init()), .setObjectLock(.init()), .deleteVersions(.init()),
-            .updateVersion(.init()),
+            .updateVersion(.init()), .setConversionPolicy(.init()), .swapChunk(.init()),
+            .advanceConversion(.init()),
         ]
         for kind in objects { #expect(try senders(range: kind) == [.gateway], "\(kind)") }
         let ofLeader: [ProtoRangeCommand.OneOf_Kind] = [
@@ -89,7 +91,8 @@ import Wire
             .getObject(.init()), .listObjects(.init()), .getUpload(.init()), .listParts(.init()),
             .readParts(.init()), .listUploads(.init()), .usage(.init()), .walk(.init()),
             .listDamaged(.init()), .getBucketUsage(.init()), .checkQuota(.init()),
-            .getBucketSettings(.init()), .listVersions(.init()),
+            .getBucketSettings(.init()), .listVersions(.init()), .getConversionQueue(.init()),
+            .walkConversion(.init()),
         ]
         let ofLeader: [ProtoRangeQuery.OneOf_Kind] = [
             .listGarbage(.init()), .listRepairs(.init()), .listFences(.init()), .getCensus(.init()),

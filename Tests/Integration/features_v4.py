@@ -10,6 +10,7 @@ from cluster import wait_until
 BUCKET = {"Bucket": "version-4"}
 SETTING = ("settings", "set", "DEFAULT_OBJECT_OWNERSHIP", "none")
 FACTOR = ("settings", "set", "REPLICATION_FACTOR", "8")
+ERASURE = (("erasure", "set", "off"), ("erasure", "rate", "64MiB"), ("erasure", "resume"))
 
 
 def policy(**fields):
@@ -55,6 +56,9 @@ def assert_refused(case, cluster):
             call(**arguments)
     case.assertIn("feature version 4", cluster.dstnode(*SETTING, gateway=-1).stderr)
     case.assertIn("feature version 4", cluster.dstnode(*FACTOR, gateway=-1).stderr)
+    for command in ERASURE:
+        case.assertIn("feature version 4", cluster.dstnode(*command, gateway=-1).stderr)
+    case.assertIn("cluster: off", cluster.dstnode("erasure", gateway=-1).stdout)
 
 
 def assert_accepted(case, cluster):
@@ -63,6 +67,8 @@ def assert_accepted(case, cluster):
     for call, arguments in requests(cluster):
         call(**arguments)
     case.assertEqual(provision_user(cluster).returncode, 0)
+    for command in ERASURE:
+        case.assertIn("conversion: complete", cluster.dstnode(*command, gateway=-1).stdout)
     s3 = cluster.s3()
     case.assertIn("ChecksumSHA512", s3.head_object(**BUCKET, Key="summed", ChecksumMode="ENABLED"))
     case.assertIn("RestoreObject", s3.get_bucket_policy(**BUCKET)["Policy"])

@@ -193,6 +193,7 @@ ADMIN_OPERATIONS = """
     POST /fsck, GET /fsck, POST /fsck/deep, POST /fsck/damaged
     GET /scrub, GET /scrub/{id}, POST /scrub, POST /scrub/{id}, GET /repair
     GET /settings, POST /settings
+    GET /erasure, POST /erasure, POST /erasure/pause, POST /erasure/resume, POST /erasure/rate
     GET /encryption, GET /encryption/ring, POST /encryption/adopt
 """
 ADMIN_ROUTES = re.findall(r"([A-Z]+) (/[^\s,]+)", ADMIN_OPERATIONS)
