@@ -51,6 +51,9 @@ extension Scenario {
             []
         ) {
             $0.recovery = .restore
+            $0.variation = nil
+            $0.settings.erasureProfile = ErasureProfile("3+2")
+            $0.settings.storageCount = 6
             $0.clients.count = 1
             $0.clients.pauseMax = 6_000
             $0.settings.spareCoordinatorCount = 3
