@@ -12,6 +12,7 @@ sys.path.append(str(Path(__file__).resolve().parent.parent / "Proof"))
 from audit import Audit, is_coded
 
 WAIT_SECONDS = 240
+ENCRYPTED_MIB = MIB + 16 * 16
 
 
 def inspect(cluster):
@@ -32,10 +33,10 @@ def coded_chunks(audit):
     return set(filter(is_coded, live_chunks(audit)))
 
 
-def large_copies(audit, bytes_min=MIB + 256):
-    """Chunks of objects that are replicated although they have `bytes_min` encrypted bytes."""
-    sizes = {chunk: place[3] for held in audit.held.values() for chunk, place in held.items()}
-    return {chunk for chunk in live_chunks(audit) if not is_coded(chunk) and sizes.get(chunk, 0) >= bytes_min}
+def large_copies(audit):
+    """Replicated chunks of objects that are not known to be below 1 MiB; an index lags its node's writes."""
+    small = {chunk for held in audit.held.values() for chunk, place in held.items() if place[3] < ENCRYPTED_MIB}
+    return {chunk for chunk in live_chunks(audit) - small if not is_coded(chunk)}
 
 
 def set_profile(cluster, profile):

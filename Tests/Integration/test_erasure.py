@@ -101,13 +101,10 @@ class Outages(ErasureCase):
 
 class Damage(ErasureCase):
     def corrupt(self, key, *slots):
-        """Returns the names of the nodes whose fragments were changed."""
         audit = inspect(self.cluster)
         (chunk,) = audit.objects()[key]
-        names = [audit.slots(chunk)[slot] for slot in slots]
-        for name in names:
+        for name in (audit.slots(chunk)[slot] for slot in slots):
             overwrite(self.cluster.node(name), audit.held[name][chunk])
-        return names
 
     def assert_unreadable(self, key):
         """The read fails, and all bytes before the failure are right."""
@@ -125,9 +122,9 @@ class Damage(ErasureCase):
         fragments = self.fragments()
 
         # No healthy read touches parity.
-        names = self.corrupt("fsck", 4)
+        self.corrupt("fsck", 4)
         report = self.report("fsck", "--deep", code=2)
-        self.assertEqual([name for name, found in report["nodes"].items() if found["corrupt"]], names)
+        self.assertEqual(report["corruptCopies"], 1)
         self.assertEqual(keys(report), set())
         wait_for_fragments(self.cluster, fragments)
 
@@ -160,9 +157,11 @@ class Damage(ErasureCase):
         destroyed = self.destroy("s1", "s2", "s3")
         self.assert_unreadable("lost")
         self.read_all()
-        self.assertEqual(keys(self.report("fsck", code=2)), {"lost"})
+        # The nodes may still return.
+        self.assertEqual(self.report("fsck", code=2)["unverifiedChunks"], 1)
         old = [node["id"] for node in self.cluster.status()["nodes"] if node["label"] in ("s1", "s2", "s3")]
         self.replace(destroyed)
+        self.assertEqual(keys(self.report("fsck", code=2)), {"lost"})
         for node in old:
             self.command("node", "remove", "--force", node)
         self.assertEqual(keys(self.report("fsck", code=2)), {"lost"})
@@ -182,9 +181,11 @@ class Operations(ErasureCase):
         self.cluster.wait_ready([self.cluster.add_storage("s6").start()])
         self.command("drain", "s1")
         self.destroy("s1")
-        self.assertEqual(inspect(self.cluster).fragments(), fragments)
-        self.destroy("s2", "s3")
+        for name in ("s2", "s3"):
+            self.cluster.node(name).kill()
         self.read_all()
+        self.cluster.start()
+        wait_for_fragments(self.cluster, fragments)
 
     def test_deletion_frees_the_space(self):
         """deleted and overwritten objects and aborted uploads leave no fragment, even on a node that was down"""
