@@ -128,6 +128,24 @@ import Testing
         return { set(true) }
     }
 
+    @Test(arguments: [2, 3])
+    func `an erasure-coded write is copied if K fragments are left`(lostCount: Int) async throws {
+        let bytes = pattern(1 << 20)
+        world.setProfile(ErasureProfile("3+2"))
+        let hold = try await losing { try await world.put("k", bytes) }
+        // The backup is older than the profile.
+        world.cluster.update { ($0.erasureProfile, $0.codedPartitions) = (nil, [:]) }
+        world.chunks.state.withLock { state in
+            for node in world.nodes.prefix(lostCount) { state.nodes[node]?.chunks = [:] }
+        }
+        let result = try #require(try await salvage(hold).first)
+        if lostCount == 2 {
+            #expect(try await read(result).bytes == bytes)
+        } else {
+            #expect(result.destination == nil)
+        }
+    }
+
     @Test func `a write with a customer's key is copied without that key`() async throws {
         let key = CustomerKey(pattern(32))
         let (single, last) = (pattern((8 << 20) + 70_000), pattern(20_000))

@@ -1,5 +1,6 @@
 import Core
 import Messages
+import Placement
 
 /// The unreferenced chunks of one body: a PUT, or one write of a part.
 struct LostBody: Sendable {
@@ -7,6 +8,8 @@ struct LostBody: Sendable {
         let id: ChunkID
         let index: Int
         let bytes: Int
+        /// An interrupted write or conversion can leave fewer than K fragments.
+        let isReadable: Bool
     }
 
     let part: Int
@@ -18,8 +21,10 @@ struct LostBody: Sendable {
 
     /// One for each position. A chunk that was sent again has the same bytes under a newer id.
     private var ordered: [Chunk] {
-        Dictionary(chunks.map { ($0.index, $0) }) { $0.id.born >= $1.id.born ? $0 : $1 }
-            .values.sorted { $0.index < $1.index }
+        Dictionary(chunks.filter(\.isReadable).map { ($0.index, $0) }) {
+            $0.id.born >= $1.id.born ? $0 : $1
+        }
+        .values.sorted { $0.index < $1.index }
     }
 
     var foundBytes: Int { ordered.reduce(0) { $0 + $1.bytes } }
@@ -81,7 +86,8 @@ struct LostWrites {
 
     var sorted: [LostWrite] { writes.values.sorted { $0.id < $1.id } }
 
-    mutating func add(_ chunk: ChunkID, _ owner: OwnerRecord) {
+    /// - Parameter nodeCount: Of the nodes that have a copy or a fragment of the chunk.
+    mutating func add(_ chunk: ChunkID, _ owner: OwnerRecord, nodeCount: Int) {
         let id = owner.upload.map { CommandID(high: $0.high, low: $0.low) } ?? owner.write
         if let first, id < first { return }
         if let next, id >= next { return }
@@ -97,7 +103,10 @@ struct LostWrites {
             write.bodies.removeValue(forKey: owner.write)
             ?? LostBody(part: owner.part, written: owner.written, wrappedKey: owner.wrappedKey)
         body.bytes = max(body.bytes, owner.bodyBytes)
-        body.chunks.append(LostBody.Chunk(id: chunk, index: owner.chunk, bytes: owner.chunkBytes))
+        body.chunks.append(
+            LostBody.Chunk(
+                id: chunk, index: owner.chunk, bytes: owner.chunkBytes,
+                isReadable: Redundancy(of: chunk, available: nodeCount).isReadable))
         write.bodies[owner.write] = body
         write.memoryBytes += cost
         memoryBytes += cost

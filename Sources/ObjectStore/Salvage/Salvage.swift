@@ -77,7 +77,9 @@ package struct Salvage: Sendable {
                         guard let record = records[chunk] else {
                             throw .damaged("no storage node returned its owner record")
                         }
-                        lost.add(chunk, try OwnerRecord(opening: record, by: objects.writer.keys))
+                        lost.add(
+                            chunk, try OwnerRecord(opening: record, by: objects.writer.keys),
+                            nodeCount: holders[chunk]?.count ?? 0)
                     } catch {
                         // Every pass meets it.
                         guard first == nil, isBeforeHold(chunk) else { continue }
