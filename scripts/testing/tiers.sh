@@ -38,7 +38,7 @@ MORE_SUITES=(integration terraform cloud monitoring compose helm release)
 build_and_simulate() {
     test_build
     stop_if_failed
-    together 'simulation_tests; core_seeds' 'unit_tests; fuzz_tests'
+    together simulation_tests 'unit_tests; fuzz_tests'
 }
 
 deployment_suites() {
@@ -48,7 +48,7 @@ deployment_suites() {
 
 quick_tier() {
     beside_release_build 'lint; set_up integration proof'
-    together build_and_simulate "cluster_seeds 0 $QUICK_SEEDS"
+    together build_and_simulate "core_seeds; cluster_seeds 0 $QUICK_SEEDS"
 
     together socket_tests 'proof_suite quick'
     integration_suite quick
@@ -63,15 +63,25 @@ more_tier() {
     deployment_suites
 }
 
-# The steps of both tiers. A build often uses only one core, so the second tier's first phase runs beside
-# the builds.
+# at_idle_priority COMMANDS: a line of shell that gets only the CPU time that other steps leave.
+at_idle_priority() (
+    local self=$BASHPID
+    chrt --idle --pid 0 "$self" || renice -n 19 -p "$self"
+    eval "$1"
+)
+
+# The steps of both tiers. Builds and the tests that wait for real time often leave a core idle, which goes
+# to the steps that have no timeouts.
 both_tiers() {
+    local spare
     beside_release_build "lint; set_up proof ${MORE_SUITES[*]}; release_suite cpu"
-    together build_and_simulate \
-        "integration_suite cpu; cloud_suite cpu; cluster_seeds 0 $MORE_SEEDS; previous_build"
+    at_idle_priority "previous_build; core_seeds; cluster_seeds 0 $MORE_SEEDS" &
+    spare=$!
+    together build_and_simulate 'integration_suite cpu; cloud_suite cpu'
 
     together socket_tests 'proof_suite quick'
     integration_suite quick slow
+    wait "$spare"
     deployment_suites
 }
 
