@@ -84,6 +84,39 @@ class Departure(DiscoveryCase):
         self.failed = False
 
 
+class Fragments(DiscoveryCase):
+    def test_a_machine_waits_for_its_replacement(self):
+        """with 3+2 on three machines of two disks, a terminating machine drains once a fourth has joined"""
+        self.finder = FakeCloud("aws")
+        cluster = self.cluster = CloudCluster(
+            "fragments", self.finder, coordinators=1, storage=4, gateways=1, ERASURE_CODING="3+2")
+        self.finder.state({"self": "i-s3"}, instances=cluster.instances())
+        for node in cluster.of("storage"):
+            node.environment.update(DATA_PATHS=f"{node.data}/d{{1...2}}", REQUIRE_MOUNTS="false", ZONE="one")
+        old, new = cluster.node("s3"), cluster.node("s4")
+        old.environment["LIFECYCLE"] = "aws"
+        cluster.wait_ready([node.start() for node in cluster.nodes if node is not new], 180)
+        wait_until("a healthy cluster", lambda: cluster.status_code() == 0, 300, 1)
+        wait_until("no moves", lambda: not cluster.status()["partitions"]["moving"], 300, 1)
+        s3 = cluster.s3()
+        s3.create_bucket(Bucket="kept")
+        bodies = {f"k{number}": content(f"k{number}", 1_200_000) for number in range(6)}
+        for key, body in bodies.items():
+            s3.put_object(Bucket="kept", Key=key, Body=body)
+
+        self.finder.state(target_lifecycle_state="Terminated")
+        refusal = "there are 4 storage nodes for the 5 fragments of 3+2"
+        wait_until("the refusal", lambda: refusal in cluster.dstnode("status").stdout, 120, 1)
+        self.assertEqual({node["membership"] for node in cluster.status()["nodes"]}, {"member"})
+        new.start()
+        wait_until("the drain", lambda: any("=CONTINUE" in call["body"] for call in self.finder.requests()), 400, 1)
+        old.kill()
+        cluster.node("s1").kill()
+        for key, body in bodies.items():
+            self.assertEqual(s3.get_object(Bucket="kept", Key=key)["Body"].read(), body)
+        self.failed = False
+
+
 class NotYetSafe(DiscoveryCase):
     """Three storage nodes hold three copies: what is on one of them has no other place to go."""
 
