@@ -23,7 +23,7 @@ package enum ByteSize {
         for (index, name) in names.enumerated() {
             let unit = 1 << (40 - index * 10)
             if bytes >= unit {
-                let tenths = bytes / (unit / 10)
+                let tenths = bytes / unit * 10 + min(9, bytes % unit / (unit / 10))
                 return tenths % 10 == 0 || tenths >= 1000
                     ? "\(tenths / 10) \(name)" : "\(tenths / 10).\(tenths % 10) \(name)"
             }

@@ -62,6 +62,7 @@ import Testing
     @Test func `sizes for people`() {
         #expect(ByteSize.format(0) == "0 B")
         #expect(ByteSize.format(1536) == "1.5 KiB")
+        #expect(ByteSize.format(64 << 10) == "64 KiB")
         #expect(ByteSize.format(8 << 30) == "8 GiB")
     }
 

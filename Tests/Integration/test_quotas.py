@@ -35,7 +35,7 @@ class Quotas(S3Case):
         self.s3.upload_part(**upload, PartNumber=1, Body=bytes(7))
         self.assertEqual(self.usage(), [2, 40_000, 1, 7])
         text = self.cluster.dstnode("bucket", "list").stdout
-        self.assertRegex(text, rf"{self.name} +dstorage +2 +39.2 KiB +1 \(7 B\) +none")
+        self.assertRegex(text, rf"{self.name} +dstorage +2 +39 KiB +1 \(7 B\) +none")
         self.s3.abort_multipart_upload(**upload)
         self.s3.delete_object(Bucket=self.name, Key="a")
         self.assertEqual(self.usage(), [1, 20_000, 0, 0])
