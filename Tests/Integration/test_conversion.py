@@ -113,7 +113,8 @@ class Conversion(ErasureCase):
         self.wait_for("the takeover", lambda progress: progress.get("gateway") == second.name)
         self.assertLess(self.progress()["convertedChunks"], 20)
         self.assertEqual(list(self.finish("rate", "unlimited").values()), [["3+2"]] * 20)
-        self.assertIn(f"dst_conversion_converted_bytes {20 * MIB}", http_get(second.address, "/metrics")[1])
+        metrics = http_get(second.address, "/metrics")[1]
+        self.assertIn(f'dst_conversion_converted_bytes{{node="g2"}} {20 * MIB}', metrics)
         self.reader = self.cluster.s3()
         self.read_all()
 
@@ -131,6 +132,15 @@ class Conversion(ErasureCase):
         self.assertEqual(self.finish()["copies"], ["3+2"])
         self.assertEqual(self.progress()["examinedBytes"], examined + 2 * MIB)
         self.reader = self.cluster.s3()
+        self.read_all()
+
+    def test_copies_restore_redundancy_when_a_lost_node_has_no_replacement(self):
+        self.start(REPAIR_DELAY="10s")
+        self.put("tail", CHUNK + 5)
+        self.put("customer-key", MIB, **CUSTOMER_KEY)
+        self.destroy("s1")
+        self.assertEqual(self.finish("set", "off"), {"tail": ["off", "off"], "customer-key": ["off"]})
+        self.destroy("s2", "s3")
         self.read_all()
 
     def test_bad_input_and_an_unreadable_object(self):

@@ -32,7 +32,8 @@ struct AdminErasure: AdminRoute {
         case ("POST", AdminPaths.conversionRate):
             let rate = try Self.rate(
                 AdminBody.decode(ConversionRate.self, from: body, fields: ["rate"]).rate)
-            try await control(.bytesPerSecond(UInt64(rate)), "\(rate) bytes per second")
+            let text = rate == .max ? "unlimited" : ByteSize.format(rate) + "/s"
+            try await control(.bytesPerSecond(UInt64(rate)), text)
         default: return nil
         }
         var report = try await show(isAfterChange: exchange.head.method == "POST")

@@ -20,7 +20,7 @@ package final class ConversionService: Sendable {
     private struct State {
         var status: ConversionStatus?
         /// With the progress by then: any later progress outdates it.
-        var failure: (reason: String, examinedBytes: UInt64)?
+        var failure: (reason: String, progress: UInt64)?
         var control: JobControl<Void>?
     }
 
@@ -71,7 +71,7 @@ package final class ConversionService: Sendable {
     private func publish(_ survey: ConversionSurvey) -> ConversionStatus {
         var status = survey.status()
         if let failure = shared.withLock({ $0.failure }), status.state == .running,
-            failure.examinedBytes == status.examinedBytes
+            failure.progress == status.progress
         {
             status = survey.status(failure: failure.reason)
         }
@@ -137,7 +137,7 @@ package final class ConversionService: Sendable {
             let reason = Salvage.text(error)
             context.logger.warning(
                 "conversion failed and will be retried", metadata: ["error": "\(reason)"])
-            shared.withLock { $0.failure = (reason, $0.status?.examinedBytes ?? 0) }
+            shared.withLock { $0.failure = (reason, $0.status?.progress ?? 0) }
             hasSucceeded = false
         }
         try await catalogue.change(.release(gateway.data))
@@ -188,4 +188,9 @@ package final class ConversionService: Sendable {
             }
         }
     }
+}
+
+extension ConversionStatus {
+    /// Rises with each chunk and each page.
+    fileprivate var progress: UInt64 { examinedBytes &+ convertedBytes }
 }
