@@ -254,6 +254,30 @@ class OneMachine(DisksCase):
         wait_until("the note", lambda: "count as 3 disks, but fail together" in self.ok("status"))
 
 
+class ThreeMachines(DisksCase):
+    def test_the_other_disks_outlive_the_catalogues_disk(self):
+        self.use(AllInOneCluster("disks", 3, METADATA_RANGES=1), "n3")
+        del self.node.environment["DATA_PATH"]
+        self.equip("d1", "d2", ext4=["d1"])
+        self.start()
+        self.mounts.fail("d1")
+        self.write()
+        self.assertIn(self.node.process.wait(120), (1, 75), self.node.tail())
+        self.node.start()
+        wait_until("the other disk serves", lambda: self.is_up("d2"))
+        wait_until("the reason", lambda: "n3 runs without its coordinator" in self.cluster.dstnode("status").stdout)
+        self.assertEqual([http_get(self.node.address, path)[0] for path in ("/health", "/ready")], [200, 503])
+        self.assertEqual(self.node.terminate(), 0)
+        self.mounts.unplug("d1")
+        self.mounts.blank("d1")
+        wait_until("the old roles are down", lambda: all(
+            node["state"] in ("down", "stopped") for node in self.cluster.status()["nodes"] if node.get("machine")
+        ))
+        self.cluster.start()
+        self.wait_healthy()
+        self.read()
+
+
 class StorageMachines(DisksCase):
     def setUp(self):
         self.use(Cluster("disks", 1, 1, 1, REPLICATION_FACTOR=1), "s1")

@@ -71,15 +71,15 @@ struct StartCommand: AsyncParsableCommand {
     {
         let (configuration, group) = (loaded.configuration, MultiThreadedEventLoopGroup.singleton)
         let disks = try DiskSurvey.forStart(configuration)
-        if disks == nil || configuration.isAllInOne {
+        if disks?.runsCatalogue != false {
             try DataPathCheck.run(loaded, logger: logger)
         }
         try MissingNetwork.check(loaded)
-        if configuration.isAllInOne {
+        if disks?.runsCatalogue ?? configuration.isAllInOne {
             return try AllInOneNode(configuration, disks: disks, group: group, logger: logger)
         }
         guard let disks else { return try NodeBase(configuration, group: group) }
-        return StorageProcess(host: try NodeHost(configuration, group: group), survey: disks)
+        return try StorageProcess(configuration, survey: disks, group: group)
     }
 
     /// The log's last line says what is wrong and what to do.

@@ -122,7 +122,8 @@ final class DiskSet: Sendable {
     func problems(reportedBy path: String?) -> [String] {
         guard path == reporter else { return [] }
         let machine = host.configuration.machine
-        return host.problems
+        let general = host.problems + [survey.catalogueFault].compactMap { $0 }
+        return general
             + all.filter { !$0.isRemoved }.compactMap { disk in
                 disk.problem.map { "disk \(machine):\(disk.path) is out of service: \($0)" }
             }

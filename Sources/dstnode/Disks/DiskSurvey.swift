@@ -8,6 +8,8 @@ struct DiskSurvey: Sendable {
     let rules: DiskRules
     /// In the order of the list.
     let disks: [(path: String, inspection: DiskFacts.Inspection)]
+    /// Why an `all` node runs without its coordinator and gateway; `nil` if it has them.
+    private(set) var catalogueFault: String?
     private let configuration: NodeConfiguration
 
     /// Writes nothing, and blocks for a bounded time.
@@ -37,13 +39,14 @@ struct DiskSurvey: Sendable {
     static func forStart(_ configuration: NodeConfiguration) throws -> DiskSurvey? {
         guard !configuration.disks.paths.isEmpty else { return nil }
         var survey = DiskSurvey(configuration)
+        survey.catalogueFault = survey.findCatalogueFault()
         if try survey.createTrialDirectories() { survey = DiskSurvey(configuration) }
         try survey.checkConflicts()
         if survey.usable.isEmpty, survey.catalogueCluster == nil {
             let isSlow = survey.disks.contains { $0.inspection == .failure(.unresponsive) }
             throw NoDiskLeft(problems: survey.problems, needsOperator: !isSlow)
         }
-        if configuration.isAllInOne {
+        if survey.runsCatalogue {
             try survey.checkCatalogueMount()
             try survey.checkCatalogueIsPresent()
         }
@@ -113,14 +116,45 @@ struct DiskSurvey: Sendable {
 
     private var layout: AllInOneLayout { AllInOneLayout(path: configuration.dataPath) }
 
+    var runsCatalogue: Bool { configuration.isAllInOne && catalogueFault == nil }
+
+    /// With coordinators on other machines, the disks can serve without the local catalogue.
+    private func findCatalogueFault() -> String? {
+        guard configuration.isAllInOne, !configuration.isStandalone,
+            usable.contains(where: { $0.identity?.cluster != nil })
+        else { return nil }
+        let call = BlockingCall { () -> String? in
+            do {
+                try checkCatalogueMount()
+                try checkCatalogueIsPresent()
+                try DurableFile.replace(
+                    layout.path(of: .coordinator) + "/node.json.check", with: [])
+                return nil
+            } catch let error as DurableFileError {
+                // Opening the directory deals with all other errors.
+                return [EIO, EROFS].contains(error.code) ? "\(error)" : nil
+            } catch {
+                return "\(error)"
+            }
+        }
+        let seconds = Double(DiskProbe.patienceMilliseconds) / 1000
+        let fault: String? =
+            BlockingCall.values(of: [call], within: seconds)[0]
+            ?? .some("\(layout.path) does not respond")
+        return fault.map {
+            "\(configuration.label) runs without its coordinator and gateway until it is restarted "
+                + "with a working disk for the catalogue: \($0)"
+        }
+    }
+
     /// An identity that cannot be read is reported when its directory is opened.
     private var catalogueCluster: ClusterID? {
-        guard configuration.isAllInOne else { return nil }
+        guard runsCatalogue else { return nil }
         return (try? DataDirectory.read(layout.path(of: .coordinator)))?.cluster
     }
 
     var catalogueDevice: UInt64? {
-        configuration.isAllInOne ? Container.device(of: layout.path) : nil
+        runsCatalogue ? Container.device(of: layout.path) : nil
     }
 
     private func holdsCatalogue(_ path: String) -> Bool {
