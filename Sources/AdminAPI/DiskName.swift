@@ -28,3 +28,11 @@ extension ClusterReport {
         }
     }
 }
+
+extension ClusterReport.Node {
+    /// A healthy disk reports the failed ones of its machine. Its own name in front of such a
+    /// problem would point the operator at the wrong disk.
+    package func concernsAnotherDisk(_ problem: String) -> Bool {
+        machine.map { problem.hasPrefix("disk \($0):/") } ?? false
+    }
+}

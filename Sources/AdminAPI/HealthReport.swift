@@ -64,6 +64,11 @@ package struct HealthReport: Codable, Sendable, Equatable {
                 add("\(node.label) is \(node.state)", remedy: remedy(forAbsent: node))
             }
             for problem in node.problems {
+                if node.concernsAnotherDisk(problem) {
+                    let remedy = "Mount or replace the disk: see docs/operate/disks.md."
+                    problems.append(Problem(text: problem, remedy: remedy, node: node.machine))
+                    continue
+                }
                 add(
                     "\(node.label): \(problem)",
                     remedy: "Read the node's log, and look the message up in "

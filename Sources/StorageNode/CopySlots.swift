@@ -13,9 +13,10 @@ package final class CopySlots: Sendable {
     private let other: Mutex<Pool>
     private let lastCopy: Mutex<Pool>
 
-    /// - Parameter divisor: Lowers the limits, for a process with many disks.    /// Here because all pullers of a node share it, like the slots.
+    /// Here because all pullers of a node share it, like the slots.
     let handOvers = HandOvers()
 
+    /// - Parameter divisor: Lowers the limits, for a process with many disks.
     package init(divisor: Int = 1) {
         other = Mutex(Pool(count: max(1, CopyLimits.copiesAtOnce / divisor)))
         lastCopy = Mutex(Pool(count: max(1, CopyLimits.lastCopySlots / divisor)))

@@ -64,7 +64,7 @@ class DisksCase(unittest.TestCase):
         return Scrape(self.node).values("dst_disk_up", disk=str(self.mounts.path(disk))) == [1]
 
     def wait_out(self, disk, reason):
-        line = f"disk {self.name(disk)} is out of service: {reason}"
+        line = f"\n  disk {self.name(disk)} is out of service: {reason}"
         wait_until(line, lambda: line in self.cluster.dstnode("status").stdout, 120, pause=0.5)
         self.assertFalse(self.is_up(disk))
         self.assertEqual(http_get(self.node.address, "/health")[0], 200)

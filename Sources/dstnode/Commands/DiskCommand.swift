@@ -38,7 +38,10 @@ struct DiskCommand: AsyncParsableCommand {
             if json { return try Terminal.sayJSON(NodeList(nodes: disks)) }
             Terminal.say(Self.table(of: disks))
             for disk in disks where disk.state == "up" {
-                for problem in disk.problems { Terminal.say("\(disk.label): \(problem)".printable) }
+                for problem in disk.problems {
+                    let subject = disk.concernsAnotherDisk(problem) ? "" : "\(disk.label): "
+                    Terminal.say((subject + problem).printable)
+                }
             }
         }
 
