@@ -93,7 +93,7 @@ struct FragmentTransfer: Sendable {
             budget.noteReceived(bytes: count)
         }
         if let replacingIn, puller.gate.map.place(of: chunk) != replacingIn { throw MapChanged() }
-        _ = try await write.commit()
+        guard try await write.commit() == .written else { return }
         budget.count {
             $0.receivedChunks += 1
             if code != nil { $0.reconstructedFragments += 1 }
