@@ -8,7 +8,7 @@ from contextlib import contextmanager
 
 from botocore.exceptions import BotoCoreError, ClientError
 
-from aftermath import repair, restart_later, settle
+from aftermath import SWEEP_AGE, repair, settle
 from cluster import wait_until
 from content import MIB, content
 from fragments import (
@@ -49,8 +49,9 @@ class PowerCase(unittest.TestCase):
         """The sweep removes exactly what the cuts left over, and any two nodes can then go."""
         cluster = trial.cluster
         repair(trial)
-        trial.cut_power(cluster.nodes, "none")
-        restart_later(trial)
+        for node in cluster.nodes:
+            node.environment["SWEEP_AGE"] = SWEEP_AGE
+        self.cut(trial, cluster.nodes, "none")
         settle(trial)
         checked = cluster.dstnode("fsck", "--deep")
         self.assertEqual(checked.returncode, 0, checked.stdout + checked.stderr)
