@@ -34,7 +34,8 @@ struct ConvertedBodies {
             for (index, ref) in known.enumerated() where !replaced.contains(index) {
                 guard let chunk = ChunkID(bytes: ref.id) else { continue }
                 result.bodies[id]?.chunks.append(
-                    LostBody.Chunk(id: chunk, index: index, bytes: Int(ref.bytes)))
+                    LostBody.Chunk(id: chunk, index: index, bytes: Int(ref.bytes), isReadable: true)
+                )
             }
         }
         return (result, parts.filter { !superseded.contains(Int($0.number)) })
