@@ -12,6 +12,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Callable
 from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
@@ -111,13 +112,11 @@ def conditions(results: list[Result], options: argparse.Namespace) -> str:
     return "\n".join(lines)
 
 
-def parse_options() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="scripts/bench --peers", description=__doc__)
+def parse_options(parser: argparse.ArgumentParser) -> argparse.Namespace:
+    """Adds the options that all comparisons have."""
     add = parser.add_argument
-    add("--only", nargs="+", choices=PEERS, default=list(PEERS), help="the peers to compare with")
     add("--rounds", type=int, default=3, help="measurements of each workload (default: 3)")
     add("--seconds", type=float, default=1.5, help="length of one measurement (default: 1.5)")
-    add("--no-sync", action="store_true", help="run SeaweedFS and Garage without syncs, as shipped")
     add(
         "--directory", type=Path, default=Path("/var/tmp"),
         help="for temporary data, on ext4 or XFS with 15 GB free or more (default: /var/tmp)",
@@ -131,10 +130,11 @@ def parse_options() -> argparse.Namespace:
 
 
 def main() -> None:
-    options = parse_options()
-    # Exit by an exception, so that the servers are stopped and their data is removed.
-    for name in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        signal.signal(name, lambda number, _: sys.exit(128 + number))
+    parser = argparse.ArgumentParser(prog="scripts/bench --peers", description=__doc__)
+    add = parser.add_argument
+    add("--only", nargs="+", choices=PEERS, default=list(PEERS), help="the peers to compare with")
+    add("--no-sync", action="store_true", help="run SeaweedFS and Garage without syncs, as shipped")
+    options = parse_options(parser)
     stores = [DSTORAGE, *(PEERS[name] for name in options.only)]
     binaries = {store: store.find_binary() for store in stores}
     results = []
@@ -150,8 +150,15 @@ def main() -> None:
     print(comparison(results), conditions(results, options), sep="\n\n")
 
 
-if __name__ == "__main__":
+def run(benchmark: Callable[[], None]) -> None:
+    # Exit by an exception, so that the servers are stopped and their data is removed.
+    for name in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(name, lambda number, _: sys.exit(128 + number))
     try:
-        main()
+        benchmark()
     except (BenchError, OSError, subprocess.SubprocessError) as error:
         sys.exit(f"scripts/bench: {error}")
+
+
+if __name__ == "__main__":
+    run(main)

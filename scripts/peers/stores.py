@@ -116,13 +116,14 @@ class Processes:
             process.wait()
 
 
-def start_dstorage(nodes: Processes) -> int:
+def start_dstorage(nodes: Processes, **settings: str) -> int:
     roles = ["coordinator"] * 3 + ["storage"] * STORAGE_NODES + ["gateway"] * 2
     ports = [free_port() for _ in roles]
     common = {
         "SEED_NODES": ",".join(f"{HOST}:{port}" for port in ports[:3]),
         "CLUSTER_SECRET": secrets.token_hex(32), "ENCRYPTION_KEY": secrets.token_hex(32),
         "ROOT_ACCESS_KEY": ACCESS_KEY, "ROOT_SECRET_KEY": SECRET_KEY, "CAPACITY_GB": "auto",
+        **settings,
     }
     for number, (role, port) in enumerate(zip(roles, ports, strict=True)):
         name = f"{role}-{number}"
