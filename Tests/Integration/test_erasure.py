@@ -28,10 +28,10 @@ class TwoAndTwo(ErasureCase):
     def test_four_of_five_nodes_are_destroyed(self):
         """two nodes are destroyed and rebuilt, then two others: everything reads at each step"""
         self.start()
-        before = self.disk_bytes()
+        wait_until("the disks are empty", lambda: self.disk_bytes() < MIB / 4)
         self.put("large", 3 * CHUNK)
         self.wait_collected()
-        ratio = (self.disk_bytes() - before) / (3 * CHUNK)
+        ratio = self.disk_bytes() / (3 * CHUNK)
         print(f"bytes on disk per byte: {ratio:.3f}")
         self.assertTrue(5 / 3 <= ratio <= 1.72, ratio)
         fragments = self.put_assortment()
