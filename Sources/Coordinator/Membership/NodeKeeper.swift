@@ -135,7 +135,7 @@ actor NodeKeeper {
         return report
     }
 
-    /// A storage node's machine is about to go. It drains only if the other machines have a disk for
+    /// A storage node's machine is about to go. It drains only if other machines have a disk for
     /// every copy and fragment; otherwise it goes as one that fails. One that holds nothing may go,
     /// and must get nothing any more.
     ///

@@ -31,7 +31,7 @@ struct PoolRetirement {
             ? nil : storage.filter { $0.isMember || $0.membership == .draining }.map(\.id)
     }
 
-    /// - Parameter emptyAt: The epoch at which all ``witnesses`` were empty; `nil` if they were not.
+    /// - Parameter emptyAt: The epoch at which all ``witnesses`` were empty; otherwise `nil`.
     func command(emptyAt: Epoch?) -> ProtoChangePartitions? {
         let partitions = Array(PartitionID.all(of: profile))
         var command = ProtoChangePartitions.with { $0.epoch = state.epoch.rawValue }
