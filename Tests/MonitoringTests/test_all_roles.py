@@ -18,8 +18,8 @@ class ThreeNodes(test_live.Live):
 
 
 class OneNode(test_live.Live):
-    # A node without seeds has no discovery source.
-    inapplicable_rules = ("DstorageDiscoveryFailing",)
+    # A node without seeds has no discovery source, and one without DATA_PATHS reports no disks.
+    inapplicable_rules = ("DstorageDiscoveryFailing", "DstorageDiskFailed")
 
     @classmethod
     def make_nodes(cls):

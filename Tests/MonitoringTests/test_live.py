@@ -23,8 +23,8 @@ MACHINE_DEPENDENT = {
 
 class Live(ClusterCase):
     token = secrets.token_hex(16)
-    # Rules whose series must not exist in this layout.
-    inapplicable_rules = ()
+    # Rules whose series must not exist in this layout, which has no DATA_PATHS.
+    inapplicable_rules = ("DstorageDiskFailed",)
 
     @classmethod
     def make_nodes(cls):

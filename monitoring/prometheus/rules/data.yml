@@ -119,11 +119,14 @@ groups:
           summary: "No census has completed for twice FSCK_INTERVAL."
           runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragefsckoverdue
 
-      # Before the first round, the node's uptime stands in for its age.
+      # Before the first round, the process's uptime stands in for the age, on each of its disks.
       - alert: DstorageScrubOverdue
         expr: |
-          (dst_scrub_last_age_seconds or ignoring (node) time() - process_start_time_seconds)
-          > ignoring (node) group_right () 2 * dst_scrub_interval_seconds
+          (
+            dst_scrub_last_age_seconds
+            or 0 * dst_scrub_interval_seconds
+              + ignoring (node, disk) group_left () (time() - process_start_time_seconds)
+          ) > 2 * dst_scrub_interval_seconds
         for: 1h
         labels: {severity: warning}
         annotations:

@@ -276,6 +276,22 @@ tests:
               summary: No scrub has completed on s2 for twice SCRUB_INTERVAL.
               runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragescruboverdue
 
+  - name: one disk of a machine never completes a scrub
+    interval: 1m
+    input_series:
+      - {series: 'process_start_time_seconds{instance="m",node="m"}', values: '0x200'}
+      - {series: 'dst_scrub_interval_seconds{instance="m",node="m-1",disk="/1"}', values: '3600x200'}
+      - {series: 'dst_scrub_interval_seconds{instance="m",node="m-2",disk="/2"}', values: '3600x200'}
+      - {series: 'dst_scrub_last_age_seconds{instance="m",node="m-1",disk="/1"}', values: '60x200'}
+    alert_rule_test:
+      - eval_time: 181m
+        alertname: DstorageScrubOverdue
+        exp_alerts:
+          - exp_labels: {instance: m, node: m-2, disk: /2, severity: warning}
+            exp_annotations:
+              summary: No scrub has completed on m-2 for twice SCRUB_INTERVAL.
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragescruboverdue
+
   - name: a node with all roles completes neither a census nor a scrub; another completes both
     interval: 1m
     input_series:
