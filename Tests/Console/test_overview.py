@@ -34,6 +34,8 @@ class Overview(ConsoleCase):
         expect(self.group("zone-2").get_by_role("listitem", name="s2")).to_contain_text("free of 4 GiB")
         expect(self.group("Coordinators")).to_contain_text("1 can fail")
         expect(self.group("Storage nodes")).to_contain_text("2 can fail")
+        expect(self.group("May fail")).to_contain_text("Catalogue included: 1 disk, 1 machine or 1 zone.")
+        expect(self.group("Erasure coding")).to_contain_text("off")
         expect(self.group("Last backup")).to_contain_text("Never")
 
         def shows_traffic():
@@ -97,3 +99,26 @@ class Overview(ConsoleCase):
         expect(self.node("s1")).not_to_contain_text("free of")
         self.open("#/buckets")
         expect(self.page.get_by_role("alert")).to_contain_text("lost its quorum", timeout=180_000)
+
+
+class OverviewWithDisks(ConsoleCase):
+    @classmethod
+    def make_cluster(cls):
+        cluster = Cluster("console-disks", coordinators=1, storage=3, gateways=1, ERASURE_CODING="4+2")
+        for node in cluster.of("storage"):
+            node.environment.update(DATA_PATHS=f"{node.data}-disk{{1...2}}", REQUIRE_MOUNTS="false")
+        return cluster
+
+    def test_the_profile_and_the_disks_of_each_machine_are_shown(self):
+        def group(name):
+            return self.page.get_by_role("group", name=name, exact=True)
+
+        self.sign_in()
+        expect(group("Erasure coding")).to_contain_text("4+2", timeout=180_000)
+        expect(group("May fail")).to_contain_text("Chunks alone: 2 disks, 1 machine or 1 zone.", timeout=180_000)
+        expect(group("May fail")).to_contain_text("Catalogue included: no disk.")
+        expect(group("zone-2").locator("h4:has-text('Machine s2') + ul > li")).to_have_count(2)
+        expect(group("Conversion")).to_contain_text("0 B left")
+        self.cluster.node("s2").terminate()
+        expect(group("Erasure coding")).to_contain_text("New 4+2 chunks are stored as copies")
+        expect(group("May fail")).to_contain_text("Chunks alone: no disk.")

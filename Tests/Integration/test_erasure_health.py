@@ -11,10 +11,12 @@ from test_fsck import forget
 
 
 class ErasureHealth(ErasureCase):
-    def wait_tolerated(self, disks, zones):
+    def wait_tolerated(self, count):
+        """Each node is a disk, a machine and a zone."""
+
         def agrees():
             found = self.cluster.status()["failuresTolerated"]["chunks"]
-            self.assertEqual(found, {"disks": disks, "machines": disks, "zones": zones})
+            self.assertEqual(found, {"disks": count, "machines": count, "zones": count})
             return True
 
         wait_until("the tolerance", agrees, WAIT_SECONDS, 0.3)
@@ -29,14 +31,14 @@ class ErasureHealth(ErasureCase):
         storage = self.cluster.of("storage")
 
         storage[0].terminate()
-        self.wait_tolerated(1, 0)
+        self.wait_tolerated(1)
         self.assertIn("new 3+2 chunks are stored as copies", self.command("status", code=2).stdout)
         gateway = self.cluster.node("g1")
         wait_until("the metric", lambda: metric(gateway, "dst_erasure_fallback_profiles") == 1)
 
         storage[1].terminate()
         storage[2].terminate()
-        self.wait_tolerated(-1, -1)
+        self.wait_tolerated(-1)
         result = self.report("fsck", code=2)
         self.assertEqual((result["unverifiedChunks"], result["damagedObjects"]), (2, []))
 
@@ -49,16 +51,16 @@ class ErasureHealth(ErasureCase):
         wait_until("all up", lambda: {node["state"] for node in self.cluster.status()["nodes"]} == {"up"})
         damaged = self.report("fsck", code=2)["damagedObjects"]
         self.assertEqual([(one["key"], one["damage"]) for one in damaged], [("lost", "noCopy")])
-        self.wait_tolerated(-1, -1)
+        self.wait_tolerated(-1)
         wait_for_fragments(self.cluster, kept)
 
         self.s3.delete_object(Bucket=BUCKET, Key="lost")
         self.wait_healthy()
-        self.wait_tolerated(2, 1)
+        self.wait_tolerated(2)
         self.assertEqual(self.report("fsck")["presentCopies"], 5)
 
     def check_healthy(self):
-        self.wait_tolerated(2, 1)
+        self.wait_tolerated(2)
         self.assertEqual(self.report("fsck")["presentCopies"], 10)
         text = self.command("status").stdout
         self.assertIn("erasure coding: 3+2\n", text)
