@@ -122,3 +122,5 @@ class OverviewWithDisks(ConsoleCase):
         self.cluster.node("s2").terminate()
         expect(group("Erasure coding")).to_contain_text("New 4+2 chunks are stored as copies")
         expect(group("May fail")).to_contain_text("Chunks alone: no disk.")
+        self.assert_accessible()
+        self.assert_fits_phone()

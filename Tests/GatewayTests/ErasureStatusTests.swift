@@ -84,6 +84,7 @@ import Testing
         let degraded = report(down: [1])
         #expect(degraded.erasure?.fallbackProfiles == ["3+2"])
         #expect(degraded.space?.usableBytes == 4 << 30)
+        #expect(degraded.notes?.contains { $0.hasPrefix("3+2 has no spare disk") } == true)
         let six = report(machines: "abcdef", zones: "xxyyzz", down: [1]).erasure
         #expect(six?.widerProfile == "4+2" && six?.fallbackProfiles == ["3+2"])
     }

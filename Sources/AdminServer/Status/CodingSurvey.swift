@@ -37,6 +37,12 @@ struct CodingSurvey {
             notes.append(
                 "new \(profile) chunks are stored as copies and converted later: \(reason)")
         }
+        let up = state.nodes(of: .storage).count { state.liveness[$0.id]?.state == .up }
+        for profile in state.codedPartitions.keys.sorted() where up < profile.width {
+            notes.append(
+                "\(profile) has no spare disk to rebuild fragments on, even after REPAIR_DELAY: "
+                    + "start or add \(profile.width - up)")
+        }
         if let current = state.erasureProfile, state.pendingErasureSetting == nil,
             let wider = state.topology.auto, wider.width > current.width
         {
