@@ -140,6 +140,22 @@ package struct ClusterReport: Codable, Sendable, Equatable {
         }
     }
 
+    /// What the catalogue survives, what the chunks survive, and what both do.
+    package struct MayFail: Codable, Sendable, Equatable {
+        package var catalogue: FailureDomains
+        package var chunks: FailureDomains
+        package var overall: FailureDomains
+
+        package init(catalogue: FailureDomains, chunks: FailureDomains) {
+            self.catalogue = catalogue
+            self.chunks = chunks
+            overall = FailureDomains(
+                disks: min(catalogue.disks, chunks.disks),
+                machines: min(catalogue.machines, chunks.machines),
+                zones: min(catalogue.zones, chunks.zones))
+        }
+    }
+
     /// How many more nodes may fail, whichever they are. -1: too many have failed already.
     /// `nil`: not known.
     package struct FailuresTolerated: Codable, Sendable, Equatable {
@@ -147,21 +163,6 @@ package struct ClusterReport: Codable, Sendable, Equatable {
         package var coordinators: Int?
         /// Before some object cannot be read from the live nodes.
         package var storageNodes: Int?
-        /// The same two by failure domain, and the lower of both.
-        package var catalogue: FailureDomains?
-        package var chunks: FailureDomains?
-        package var overall: FailureDomains?
-
-        package init(catalogue: FailureDomains?, chunks: FailureDomains?) {
-            self.init(coordinators: catalogue?.disks, storageNodes: chunks?.disks)
-            self.catalogue = catalogue
-            self.chunks = chunks
-            guard let catalogue, let chunks else { return }
-            overall = FailureDomains(
-                disks: min(catalogue.disks, chunks.disks),
-                machines: min(catalogue.machines, chunks.machines),
-                zones: min(catalogue.zones, chunks.zones))
-        }
 
         package init(coordinators: Int?, storageNodes: Int?) {
             self.coordinators = coordinators
@@ -191,6 +192,8 @@ package struct ClusterReport: Codable, Sendable, Equatable {
     /// `nil` while no leader vouches for the nodes' states.
     package var space: Space?
     package var failuresTolerated: FailuresTolerated?
+    /// `nil` unless both counts of ``failuresTolerated`` are known.
+    package var mayFail: MayFail?
     /// `nil` if the gateway cannot tell.
     package var backup: BackupStatus?
     /// Absent in a cluster without erasure coding.

@@ -13,12 +13,8 @@ interface Status {
   ranges: { name: string; leader?: string }[];
   usage?: { objects: number; bytes: number };
   space?: { usedBytes: number; freeBytes: number; usableBytes: number };
-  failuresTolerated?: {
-    coordinators?: number;
-    storageNodes?: number;
-    chunks?: FailureDomains;
-    overall?: FailureDomains;
-  };
+  failuresTolerated?: { coordinators?: number; storageNodes?: number };
+  mayFail?: { chunks: FailureDomains; overall: FailureDomains };
   erasure?: {
     profile: string;
     bucketOverrides: Record<string, number>;

@@ -59,7 +59,7 @@ import Testing
 
     @Test func `the domains with the most fragments fail first`() {
         func chunks(_ report: ClusterReport) -> [Int]? {
-            report.failuresTolerated?.chunks.map { [$0.disks, $0.machines, $0.zones] }
+            report.mayFail?.chunks.map { [$0.disks, $0.machines, $0.zones] }
         }
         #expect(chunks(report()) == [2, 2, 1])
         #expect(chunks(report(machines: "aabbc", zones: "xxyyy")) == [2, 1, 0])
@@ -70,8 +70,8 @@ import Testing
 
     @Test func `one machine survives no disk, because of its catalogue`() {
         let report = report(machines: "aaaaa", zones: "xxxxx")
-        #expect(report.failuresTolerated?.chunks == Domains(disks: 2, machines: 0, zones: 0))
-        #expect(report.failuresTolerated?.overall == Domains(disks: 0, machines: 0, zones: 0))
+        #expect(report.mayFail?.chunks == Domains(disks: 2, machines: 0, zones: 0))
+        #expect(report.mayFail?.overall == Domains(disks: 0, machines: 0, zones: 0))
         #expect(report.notes?.contains { $0.contains("catalogue is on disk /d0 of a") } == true)
     }
 

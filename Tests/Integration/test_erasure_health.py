@@ -15,7 +15,7 @@ class ErasureHealth(ErasureCase):
         """Each node is a disk, a machine and a zone."""
 
         def agrees():
-            found = self.cluster.status()["failuresTolerated"]["chunks"]
+            found = self.cluster.status()["mayFail"]["chunks"]
             self.assertEqual(found, {"disks": count, "machines": count, "zones": count})
             return True
 

@@ -71,8 +71,11 @@ package enum StatusReport {
         if !survey.isStale { CodingSurvey(state).describe(in: &report) }
         report.usage = usage(survey)
         report.space = survey.isStale ? nil : RoomReport.space(of: state)
-        report.failuresTolerated = tolerance(
-            survey, catalogue: FailureTolerance(of: groups, live: quorum.responding), report.census)
+        let catalogue = FailureTolerance(of: groups, live: quorum.responding)
+        let chunks = survey.isStale ? nil : FailureTolerance(survey, census: report.census)
+        report.failuresTolerated = ClusterReport.FailuresTolerated(
+            coordinators: catalogue.nodes, storageNodes: chunks?.nodes)
+        report.mayFail = mayFail(in: state, catalogue: catalogue, chunks: chunks)
         report.upgrade = UpgradeReport(survey)
         report.isStale = survey.isStale ? true : nil
         return report
@@ -101,22 +104,17 @@ package enum StatusReport {
         return survey.state.ranges.isEmpty ? nil : usage
     }
 
-    private static func tolerance(
-        _ survey: ClusterSurvey, catalogue: FailureTolerance, _ census: CensusReport?
-    ) -> ClusterReport.FailuresTolerated {
-        let chunks = survey.isStale ? nil : FailureTolerance(survey, census: census)
-        var tolerated = ClusterReport.FailuresTolerated(
-            catalogue: catalogue.domains(in: survey.state),
-            chunks: chunks?.domains(in: survey.state))
+    private static func mayFail(
+        in state: ClusterState, catalogue: FailureTolerance, chunks: FailureTolerance?
+    ) -> ClusterReport.MayFail? {
+        guard let catalogue = catalogue.domains(in: state), let chunks = chunks?.domains(in: state)
+        else { return nil }
+        var counts = ClusterReport.MayFail(catalogue: catalogue, chunks: chunks)
         // An `all` node that loses its catalogue's disk stops, with all its other disks.
-        if let overall = tolerated.overall,
-            survey.state.nodes(of: .coordinator).contains(where: {
-                $0.isMember && !$0.machine.isEmpty
-            })
-        {
-            tolerated.overall?.disks = min(overall.disks, overall.machines)
+        if state.nodes(of: .coordinator).contains(where: { $0.isMember && !$0.machine.isEmpty }) {
+            counts.overall.disks = counts.overall.machines
         }
-        return tolerated
+        return counts
     }
 
     private static func node(

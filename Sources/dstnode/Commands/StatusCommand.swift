@@ -104,8 +104,8 @@ enum StatusText {
             lines.append(
                 "further failures tolerated: coordinators \(coordinators), storage nodes \(storage)"
             )
-            lines += domains(tolerated)
         }
+        if let counts = report.mayFail { lines.append(line(of: counts)) }
         let skews = report.nodes.compactMap { node in
             node.clockSkewMilliseconds.map { (size: $0.magnitude, label: node.label) }
         }
@@ -128,15 +128,14 @@ enum StatusText {
             + (former.isEmpty ? "" : "; retiring \(former.joined(separator: ", "))")
     }
 
-    private static func domains(_ tolerated: ClusterReport.FailuresTolerated) -> [String] {
+    private static func line(of counts: ClusterReport.MayFail) -> String {
         func text(_ count: ClusterReport.FailureDomains) -> String {
             "disks \(max(0, count.disks)), machines \(max(0, count.machines)), "
                 + "zones \(max(0, count.zones))"
         }
-        guard let overall = tolerated.overall.map(text), let chunks = tolerated.chunks.map(text)
-        else { return [] }
+        let (overall, chunks) = (text(counts.overall), text(counts.chunks))
         let limit = overall == chunks ? "" : " (limited by the catalogue; chunks alone: \(chunks))"
-        return ["may fail: \(overall)\(limit)"]
+        return "may fail: \(overall)\(limit)"
     }
 
     private static func failures(_ count: Int?, exceeded: String) -> String {

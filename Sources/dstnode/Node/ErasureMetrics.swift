@@ -21,7 +21,7 @@ enum ErasureMetrics {
             Sample("erasure.info", [("profile", report.erasure?.profile ?? "off")], 1),
             Sample("erasure.fallback.profiles", [], report.erasure?.fallbackProfiles.count ?? 0),
         ]
-        if let count = report.failuresTolerated?.overall {
+        if let count = report.mayFail?.overall {
             samples += [("disk", count.disks), ("machine", count.machines), ("zone", count.zones)]
                 .map { Sample("domain.failures.tolerated", [("domain", $0)], $1) }
         }

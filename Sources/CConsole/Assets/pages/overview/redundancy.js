@@ -20,9 +20,9 @@ const domains = ({ disks, machines, zones }) =>
     : 'no disk';
 
 /** @param {Status} status */
-export function redundancyCard({ failuresTolerated, erasure, conversion }) {
-  const { overall, chunks } = failuresTolerated ?? {};
-  if (!overall || !chunks) return null;
+export function redundancyCard({ mayFail, erasure, conversion }) {
+  if (!mayFail) return null;
+  const { overall, chunks } = mayFail;
   const fallback = erasure?.fallbackProfiles ?? [];
   return card(
     { title: 'Redundancy' },
