@@ -146,7 +146,7 @@ extension MetricDescriptions {
                     """),
             .gauge(
                 "dst_conversion_remaining_bytes",
-                help: "Object bytes left to examine. Absent without erasure coding."),
+                help: "Object bytes left to examine; 0 without erasure coding."),
             .gauge(
                 "dst_conversion_converted_bytes",
                 help: "Object bytes converted since the cluster formed."),

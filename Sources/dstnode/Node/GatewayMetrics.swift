@@ -13,7 +13,9 @@ enum GatewayMetrics {
         base.metrics.add { [weak monitor] in monitor?.report.map(samples) ?? [] }
         base.metrics.add { [weak gateway] in gateway.map(ErasureMetrics.samples) ?? [] }
         base.metrics.add { [weak monitor] in monitor?.report.map(ErasureMetrics.samples) ?? [] }
-        base.metrics.add { [weak gateway] in gateway?.conversionStatus.map(samples) ?? [] }
+        base.metrics.add { [weak gateway] in
+            samples(of: gateway?.conversionStatus ?? ConversionStatus())
+        }
         async let _: Void = monitor.run()
         try await gateway.run()
     }
