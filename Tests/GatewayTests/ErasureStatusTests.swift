@@ -59,7 +59,7 @@ import Testing
 
     @Test func `the domains with the most fragments fail first`() {
         func chunks(_ report: ClusterReport) -> [Int]? {
-            report.mayFail?.chunks.map { [$0.disks, $0.machines, $0.zones] }
+            report.mayFail.map { [$0.chunks.disks, $0.chunks.machines, $0.chunks.zones] }
         }
         #expect(chunks(report()) == [2, 2, 1])
         #expect(chunks(report(machines: "aabbc", zones: "xxyyy")) == [2, 1, 0])
