@@ -79,8 +79,8 @@ struct ErasureCommand: AsyncParsableCommand {
             commandName: "set", abstract: "Set the profile of the cluster or of a bucket.",
             discussion: """
                 New objects use the profile at once, and stored ones are converted in the \
-                background. K+M needs K+M disks and survives the loss of M. auto chooses the widest \
-                profile that fits now.
+                background. K+M needs K+M disks and survives the loss of M. auto chooses the \
+                widest profile that fits now.
                 """)
 
         @Argument(help: "\(ErasureSetting.choices); with --bucket also inherit.")
