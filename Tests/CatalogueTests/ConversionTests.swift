@@ -194,15 +194,21 @@ import Testing
     }
 
     @Test func `a full queue falls back to the whole bucket`() throws {
-        try setPolicy(coded)
-        let entries = try (1...ConversionLimits.tasksMax + 5).map {
-            CatalogueEntry(
-                index: bucket.store.appliedIndex + UInt64($0),
-                payload: try bucket.make.put("\($0)", size: large).serializedBytes())
-        }
-        _ = try bucket.store.apply(entries)
-        #expect(try queue().taskCount == ConversionLimits.tasksMax + 1)
-        #expect(try queue().remainingBytes == (2 * ConversionLimits.tasksMax + 1) * large)
+        let scratch = try ScratchDirectory(isInMemory: true)
+        let (path, range) = (scratch.file("range"), RangeID(rawValue: 1))
+        try RangeStore.open(path: path, range: range).close()
+        // Filling the queue with commands would take seconds.
+        let slot = Registers.Name.conversionTaskCount.rawValue
+        try SQLiteConnection(path: path, mode: .readWrite, cacheKiB: 64)
+            .execute("INSERT INTO registers VALUES (\(slot), \(ConversionLimits.tasksMax - 1))")
+        let store = try RangeStore.open(path: path, range: range)
+        _ = try store.apply(bucket.make.raiseRules(to: FeatureVersion.interoperability))
+        _ = try store.apply(bucket.make.range { $0.setConversionPolicy.profile = coded })
+        for key in ["a", "b", "c"] { _ = try store.apply(bucket.make.put(key, size: large)) }
+        let due = try store.ask { $0.getConversionQueue = .init() }.conversionQueue.due
+        #expect(due.map(\.key) == [Data("a".utf8), Data()])
+        #expect(due.map(\.needsAnotherPass) == [false, true])
+        withExtendedLifetime(scratch) {}
     }
 
     @Test func `a policy queues the buckets that it changes, unless it is older`() throws {

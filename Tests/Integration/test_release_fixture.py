@@ -278,6 +278,8 @@ class Release020(FixtureCase):
         # The fixture's chunks are below the usual minimum. The largest has a block for each data fragment.
         self.restart(DST_TEST_CODED_BYTES_MIN="1")
         self.assertIn("finish the upgrade", cluster.dstnode("erasure", "set", "3+2").stderr.lower())
+        self.assertIn("feature version 4", cluster.dstnode("erasure", "pause").stderr)
+        self.assertIn("cluster: off", cluster.dstnode("erasure").stdout)
         wait_until("finalization", lambda: not self.admin("upgrade", "finalize")["isPending"], pause=0.5)
         large = [stored["key"] for stored in self.manifest["objects"] if stored["size"] > MIB // 8]
         copies = {chunk for key in large for chunk in inspect(cluster).objects()[key]}
