@@ -157,6 +157,24 @@ import Testing
         let position = backup.hasObject ? range.position : empty
         try await convert(to: "3+2")
         if !backup.isPinned { try range.collectGarbage() }
+        try await checkSalvage(restoring: position, copies: !backup.isPinned)
+    }
+
+    @Test func `salvage takes the old chunk where a conversion was interrupted`() async throws {
+        try await put()
+        let position = range.position
+        _ = try await conversion.convert(firstEntry(), to: ErasureProfile("3+2"))
+        try range.collectGarbage()
+        let before = world.storedChunks
+        try await convert(to: "3+2")
+        let torn = try #require(world.storedChunks.first { !before.contains($0) })
+        for node in world.nodes.prefix(3) {
+            world.chunks.state.withLock { $0.nodes[node]?.chunks[torn] = nil }
+        }
+        try await checkSalvage(restoring: position, copies: true)
+    }
+
+    private func checkSalvage(restoring position: Int, copies: Bool) async throws {
         try range.restore(to: position)
         world.clocks.advance(by: 5_000)
         let observer = Observer()
@@ -165,7 +183,7 @@ import Testing
             door: range, observer: observer
         ).run()
         let results = observer.results.withLock { $0 }
-        #expect(results.map(\.action) == (backup.isPinned ? [] : [.copied]))
+        #expect(results.map(\.action) == (copies ? [.copied] : []))
         let copy = results.first?.destination.map { ObjectAddress(bucket: "b", key: $0) }
         #expect(try await isIntact(copy))
     }

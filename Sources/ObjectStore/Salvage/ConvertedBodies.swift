@@ -24,7 +24,8 @@ struct ConvertedBodies {
                 try await write.owner.upload == nil
                 ? chunks(of: write.owner) : byKey[body.wrappedKey] ?? []
             if known.isEmpty { continue }
-            let replaced = Set(body.chunks.map(\.index)).intersection(known.indices)
+            let replaced = Set(body.chunks.filter(\.isReadable).map(\.index))
+                .intersection(known.indices)
             if try await areReadable(replaced.sorted(), of: known, key: body.wrappedKey) {
                 result.bodies[id] = nil
                 continue
