@@ -11,7 +11,7 @@ import Testing
     @Test(arguments: ["moves", "loss", "sweep", "convert", "restore"])
     func `fragments survive`(scenario: String) throws {
         let scenario = try #require(Scenario.named("erasure-\(scenario)"))
-        let report = try WorldTrial(seed: 3, scenario, milliseconds: 15_000).play()
+        let report = try WorldTrial(seed: 1, scenario, milliseconds: 15_000).play()
         #expect(report.operations.contains("fragments written: "), "\(report)")
     }
 

@@ -79,14 +79,21 @@ extension ErasureWorkload {
         try drainAndTakeBack(draining)
     }
 
-    private func drainAndTakeBack(_ node: SimulatedNode) throws {
+    /// - Parameter isReplaced: A node with an empty disk and a new identity comes back instead.
+    private func drainAndTakeBack(_ node: SimulatedNode, isReplaced: Bool = false) throws {
         let needed = world.scenario.settings.storageCountMin
-        note("\(node.name) is drained")
+        note("\(node.name) is drained" + (isReplaced ? ", and replaced" : ""))
         try run("\(node.name) is drained") { [administrator] in
             let isDrained = await administrator.drain(
                 node, copies: needed, atMost: Self.stepMilliseconds)
-            await administrator.takeBack(node)
+            if !isReplaced { await administrator.takeBack(node) }
             return isDrained
+        }
+        if isReplaced {
+            try time.perform {
+                node.wipe()
+                try node.start()
+            }
         }
         try expect("\(node.name) is a member again", every: 50) {
             OperatorDoor(nodes: world.nodes).avoidance == nil
@@ -130,7 +137,8 @@ extension ErasureWorkload {
 
     // MARK: Restore
 
-    /// Makes the backup's map wrong: it lacks a pool, and names nodes for other slots than they hold.
+    /// Makes the backup's map wrong: it lacks a pool, and names nodes for other slots than they
+    /// hold. With an even seed, it also names a node that no longer exists.
     func outdateBackup() throws {
         guard let backup = state else { throw Broken(text: "no gateway knows the map") }
         try expect("archived objects are converted") {
@@ -151,6 +159,9 @@ extension ErasureWorkload {
             }
             time.perform { countMisplaced(by: backup) }
             return world.watch.fragments.counts[.misplaced] != nil
+        }
+        if world.seed.isMultiple(of: 2) {
+            try drainAndTakeBack(holders(of: sampler.chunks.first)[0], isReplaced: true)
         }
     }
 

@@ -1,21 +1,38 @@
 import ChunkStore
 import Core
 
-/// Looks up some chunks on all disks twice a second, for the ``FragmentHistory``.
+/// Looks up some chunks on all disks, for the ``FragmentHistory``: every second, and whenever a
+/// repair has written, because a slot that it overwrites may be rebuilt within milliseconds.
 ///
 /// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
 final class FragmentSampler: @unchecked Sendable {
-    private static let intervalMilliseconds: UInt64 = 500
+    private static let intervalMilliseconds: UInt64 = 1_000
 
     var chunks: [ChunkID] = []
     private unowned let world: ClusterWorld
+    private var writtenCounts: [String: UInt64] = [:]
 
     init(_ world: ClusterWorld) { self.world = world }
 
     /// Goes on until the run ends.
     func start() {
+        world.time.afterDiskJob = { self.sampleAfterRepair() }
+        sampleRepeatedly()
+    }
+
+    private func sampleAfterRepair() {
+        guard let name = world.time.processor?.node,
+            let storage = world.nodes.first(where: { $0.name == name })?.process?.storage,
+            storage.copiesUnderWay > 0, let count = storage.openStore?.counters.chunksWritten
+        else { return }
+        if writtenCounts.updateValue(count, forKey: name) != count { sample() }
+    }
+
+    private func sampleRepeatedly() {
         sample()
-        world.time.after(SimulatedTime.milliseconds(Self.intervalMilliseconds)) { self.start() }
+        world.time.after(SimulatedTime.milliseconds(Self.intervalMilliseconds)) {
+            self.sampleRepeatedly()
+        }
     }
 
     func sample() {

@@ -28,6 +28,8 @@ package final class SimulatedTime: @unchecked Sendable {
     private static let lateTasksOneIn = 8
     /// Whose code runs now; `nil`: the world's own. It goes with tasks and disk threads' jobs.
     private(set) var processor: SimulatedProcessor?
+    /// For a check that must see every state of the disks.
+    var afterDiskJob: (() -> Void)?
     /// Jobs and events that ran.
     package private(set) var stepCount = 0
     /// Too much happened without time passing: something waits by asking again at once.
@@ -163,6 +165,7 @@ package final class SimulatedTime: @unchecked Sendable {
     func clear() {
         planned = EventQueue()
         ready = []
+        afterDiskJob = nil
     }
 
     /// Whether a limit is tight in this world: an eighth to three quarters of them are, the same
@@ -263,6 +266,7 @@ private final class SimulatedLane: SimulatedEvent, @unchecked Sendable {
     private func work() {
         isBusy = false
         jobs.popFirst()?()
+        time?.afterDiskJob?()
         if !isBusy { plan() }
     }
 }
