@@ -27,14 +27,18 @@ struct ChunkEncoding {
     private var encoder: StripeEncoder?
     /// One for each distinct stream; none while storage nodes of release 0.1.0 may run.
     private var checksums: [CRC32C]
+    /// By slot: blocks that wait for more, so that each node is woken less often.
+    private var batch: [[ByteBuffer]]
+    private var batchBytes = 0
 
     init(_ stripes: StripeLayout?, isChecksummed: Bool) {
         encoder = stripes.map(StripeEncoder.init)
+        batch = stripes?.slots.map { _ in [] } ?? []
         checksums = Array(
             repeating: CRC32C(), count: isChecksummed ? stripes?.profile.width ?? 1 : 0)
     }
 
-    /// - Returns: The next bytes of each slot, or one list for all copies. At the end, no list is
+    /// - Returns: The next bytes of each slot, or one list for all nodes. At the end, no list is
     ///   empty.
     mutating func streams(for bytes: ByteBuffer, end: Bool) -> [[ByteBuffer]] {
         var streams = encoder?.encode(bytes) ?? [[bytes]]
@@ -43,6 +47,14 @@ struct ChunkEncoding {
                 piece.withUnsafeReadableBytes { checksums[index].update($0) }
             }
             if end { Self.append(checksums[index].value, to: &streams[index]) }
+        }
+        if encoder != nil {
+            streams = zip(batch, streams).map(+)
+            batchBytes += bytes.readableBytes
+            let isDue = end || batchBytes >= ObjectStoreLimits.stripeBatchBytes
+            batch = isDue ? streams.map { _ in [] } : streams
+            guard isDue else { return [[]] }
+            batchBytes = 0
         }
         for index in streams.indices where end && streams[index].isEmpty {
             streams[index] = [ByteBuffer()]

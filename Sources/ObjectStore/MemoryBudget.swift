@@ -103,6 +103,9 @@ package final class MemoryBudget: Sendable {
     /// More than half is in use: new readers take smaller steps.
     var isScarce: Bool { state.withLock { $0.usedBytes > $0.bytesMax / 2 } }
 
+    /// Less than a quarter is in use: new readers of erasure-coded chunks take larger steps.
+    var isPlentiful: Bool { state.withLock { $0.usedBytes < $0.bytesMax / 4 } }
+
     /// Returns at once where there is room. Who holds memory already must not ask for more: all
     /// might wait for each other.
     ///

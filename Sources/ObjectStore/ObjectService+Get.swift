@@ -160,15 +160,17 @@ extension ObjectService {
     ) async throws(ObjectStoreError) -> ObjectBody {
         guard !range.isEmpty else { return ObjectBody(length: 0, first: nil, rest: nil) }
         let isScarce = budget.isScarce
+        let widest = found.info.size < ErasureProfile.codedBytesMin ? nil : widestProfile
+        // A step costs K requests there.
+        let scale = widest != nil && budget.isPlentiful ? 2 : 1
         let blocksMax =
-            isScarce ? ObjectStoreLimits.fetchBlocksLean : ObjectStoreLimits.fetchBlocksMax
+            isScarce ? ObjectStoreLimits.fetchBlocksLean : scale * ObjectStoreLimits.fetchBlocksMax
         let stepBytes = blocksMax * Limits.blockBytes
         let streamBytes =
             isScarce
-            ? ObjectStoreLimits.getStreamBytesLean : ObjectStoreLimits.getStreamBytes
+            ? ObjectStoreLimits.getStreamBytesLean : scale * ObjectStoreLimits.getStreamBytes
         let readBytes = min(
             streamBytes, max(ObjectStoreLimits.smallStreamBytesMin, 2 * range.count))
-        let widest = found.info.size < ErasureProfile.codedBytesMin ? nil : widestProfile
         let reservation = try await budget.reserve(
             readBytes + FragmentReader.memory(widest, stepBytes: stepBytes, length: range.count)
                 + (isCopied ? Self.memoryForWrite(of: range.count, widest) : 0))

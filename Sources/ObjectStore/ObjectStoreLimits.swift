@@ -7,6 +7,8 @@ package enum ObjectStoreLimits {
     package static let fetchBlocksLean = 4
     /// Sealed blocks that are filled, sealed and sent as one piece.
     package static var sendBlocksMax: Int { ProcessDoors.limit(4, tight: 1) }
+    /// Of an erasure-coded chunk: so much is encoded before its fragments are sent.
+    static var stripeBatchBytes: Int { 3 * sendBlocksMax * Limits.sealedBlockBytes }
     /// Pieces of one upload that are kept for reuse.
     package static var sendBuffersMax: Int { ProcessDoors.limit(4, tight: 1) }
     /// Sealed bytes of a chunk kept so that it can be sent again to another partition. More than

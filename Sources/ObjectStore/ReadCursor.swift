@@ -134,7 +134,8 @@ struct ReadCursor: Sendable {
         let first = (position - chunkStart) / Limits.blockBytes
         let wantedEnd = min(end - chunkStart, chunkBytes)
         let last = (wantedEnd - (Mutation.isOn(.readPassesBorder) ? 0 : 1)) / Limits.blockBytes
-        var blocks = first..<min(last + 1, first + blocksMax)
+        let fetchable = ObjectStoreLimits.fetchBlocksMax * (id.profile?.dataCount ?? 1)
+        var blocks = first..<min(last + 1, first + blocksMax, first + fetchable)
         // A step ends with a stripe, so that a degraded read fetches no stripe twice.
         if let count = id.profile?.dataCount, blocks.upperBound <= last, blocks.count >= count {
             blocks = first..<blocks.upperBound / count * count

@@ -7,7 +7,7 @@ import Testing
 
 @Suite(.timeLimit(.minutes(1))) struct ErasureTests {
     /// Two steps of a reader, and a last stripe that is short and incomplete.
-    private static let bytes = pattern(19 * Limits.blockBytes + 77)
+    private static let bytes = pattern(34 * Limits.blockBytes + 77)
 
     private func stored(_ profile: String = "3+2") async throws -> World {
         let world = try await World.coded(profile)
