@@ -319,8 +319,9 @@ class Release020(FixtureCase):
 
 class EveryRelease(unittest.TestCase):
     def test_each_fixture_has_tests(self):
+        own = [case for case in FixtureCase.__subclasses__() if case.__module__ == __name__]
         self.assertCountEqual(
-            [f"release-{case.release}.json" for case in FixtureCase.__subclasses__()],
+            [f"release-{case.release}.json" for case in own],
             [path.name for path in FIXTURES.glob("release-*.json")],
         )
 
