@@ -110,7 +110,7 @@ import Testing
     @Test func `what cannot be understood is refused`() {
         var state = ClusterState()
         #expect(
-            state.apply(changes(1) { $0.partitions = [.with { $0.partition = 4096 }] }) == false)
+            state.apply(changes(1) { $0.partitions = [.with { $0.partition = 5120 }] }) == false)
         #expect(state.apply(changes(1) { $0.nodes = [ProtoNode()] }) == false)
     }
 

@@ -41,7 +41,7 @@ import Testing
             #expect(chunk.born == born)
             #expect(chunk.partition.rawValue == 4095)
         }
-        #expect(PartitionID(rawValue: 4096) == nil)
+        #expect(PartitionID(number: 4096, profile: nil) == nil)
     }
 
     @Test(
