@@ -17,7 +17,7 @@ struct NodeHost: Sendable {
     /// `nil` where the port serves no HTTPS.
     let https: CertificateReloader?
     private let candidates: Candidates
-    /// What the machine's cloud is asked with; nobody is asked before somebody wants to know.
+    /// For requests to the machine's cloud. None is sent until a caller needs one.
     let clouds: CloudClients
     private(set) var metrics: MetricRegistry
     /// Who started this process and wants to know how it does, if anybody.
