@@ -180,6 +180,7 @@ let package = Package(
         module("S3Base", ["Core"]),
         module("S3Lifecycle", ["Core", "S3Base"]),
         module("S3", ["Core", "S3Base", crypto]),
+        module("IAM", ["Core", "Messages", "S3"]),
         module("Provisioning", ["Core", "S3", "S3Lifecycle", "AdminAPI"]),
         module(
             "Wire",

@@ -72,6 +72,16 @@ package enum CatalogueLimits {
     /// One policy or other setting, and those of all buckets and keys together.
     package static let documentBytesMax = 256 << 10
     package static let allDocumentBytesMax = 256 << 20
+    /// IAM entities, encoded: one, an account's, and the cluster's, which every gateway holds.
+    package static let entityBytesMax = 256 << 10
+    package static let accountEntityBytesMax = 8 << 20
+    package static let allEntityBytesMax = 64 << 20
+    /// What an entity counts at least, for the memory that it takes when decoded.
+    static let entityBytesMin = 512
+    package static let entitiesPerCommandMax = 1_000
+    package static let entityDeletionsMax = 4_096
+    /// A page of changes ends with the entity that reaches this size.
+    static let entityPageBytes = 1 << 20
     /// A lifecycle configuration may be larger than other documents, to hold 1,000 rules.
     package static let lifecycleBytesMax = 768 << 10
     /// The serialized key ring, which is part of the whole state that a watch may carry.

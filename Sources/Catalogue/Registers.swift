@@ -52,6 +52,11 @@ struct Registers {
         /// With those of deleted users.
         case userNameCount = 42
         case documentBytes = 43
+        /// Of the last change to an IAM entity; 0: ``IAMTable`` does not exist.
+        case iamRevision = 44
+        case iamBytes = 45
+        case iamDeletionCount = 46
+        case iamPrunedRevision = 47
         // Conversion, in a range of the object index.
         /// 1 once the tables of ``ConversionTables`` exist.
         case hasConversionTables = 50

@@ -36,6 +36,7 @@ extension SystemChange {
         if hasDocuments, !new.user.isEmpty || new.policyRevision != 0 {
             return result(.noSuchAccessKey)
         }
+        if hasIAM, !new.iamUser.isEmpty { return result(.noSuchAccessKey) }
         // A key that says when it was made was there already.
         if new.createdMs != 0, try wasDeleted(new.id) { return result(.noSuchAccessKey) }
         if writer.registers[.accessKeyCount] >= CatalogueLimits.accessKeysMax {

@@ -21,6 +21,9 @@ extension SystemChange {
         {
             return result(.preconditionFailed, "another user has the address \(command.email)")
         }
+        if hasIAM, let other = try account(withIDOf: name) {
+            return result(.preconditionFailed, "\(name) would have the account id of \(other)")
+        }
         let wasDeleted = try isDeletedUser(name)
         if wasDeleted, !command.reusesName {
             return result(
@@ -64,7 +67,8 @@ extension SystemChange {
             return result(
                 .preconditionFailed, "\(name) owns buckets, such as \(bucket); delete them first")
         }
-        for id in try accessKeys(of: name) { _ = try removeAccessKey(id) }
+        for id in try accessKeys(where: { $0.user == name }) { _ = try removeAccessKey(id) }
+        try deleteEntities(of: name)
         try connection.statement(
             "UPDATE users SET is_deleted = 1, email = '', value = x'' WHERE name = ?1"
         ).bind(1, name).run()
@@ -76,6 +80,7 @@ extension SystemChange {
     func createAccessKey(_ command: ProtoCreateAccessKey) throws(SQLiteError) -> [UInt8] {
         var key = command.key
         if !key.user.isEmpty, try user(key.user) == nil { return result(.noSuchUser, key.user) }
+        if try lacksIAMUser(of: key) { return result(.noSuchUser, key.iamUser) }
         if try accessKey(key.id) != nil { return result(.invalidCommand, "the key's id is taken") }
         if writer.registers[.accessKeyCount] >= CatalogueLimits.accessKeysMax {
             return result(.tooMany, "access keys")
@@ -92,7 +97,7 @@ extension SystemChange {
         return result(.none)
     }
 
-    private func user(_ name: String) throws(SQLiteError) -> ProtoUser? {
+    func user(_ name: String) throws(SQLiteError) -> ProtoUser? {
         let row = try connection.statement(
             "SELECT value FROM users WHERE name = ?1 AND NOT is_deleted")
         row.bind(1, name)
@@ -119,13 +124,13 @@ extension SystemChange {
         return try row.step() ? row.text(0) : nil
     }
 
-    private func accessKeys(of user: String) throws(SQLiteError) -> [String] {
+    func accessKeys(where matches: (ProtoAccessKey) -> Bool) throws(SQLiteError) -> [String] {
         let rows = try connection.statement("SELECT value FROM access_keys ORDER BY id")
         defer { rows.reset() }
         var ids: [String] = []
         while try rows.step() {
             let key = try decode(ProtoAccessKey.self, rows.bytes(0))
-            if key.user == user { ids.append(key.id) }
+            if matches(key) { ids.append(key.id) }
         }
         return ids
     }

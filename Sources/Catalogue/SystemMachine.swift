@@ -8,7 +8,7 @@ struct SystemMachine: StoreMachine {
     let schemaVersion: Int64 = 2
     let schema = SystemSchema.tables
     var rules = CatalogueRules.current
-    let largeTables: Set<String> = ["commands", "documents"]
+    let largeTables: Set<String> = ["commands", "documents", "iam"]
 
     /// Version 1 had no join tokens.
     func upgrade(from version: Int64, _ connection: SQLiteConnection) throws(SQLiteError) -> Bool {
@@ -69,6 +69,7 @@ enum SystemLimits {
         case .createAccessKey(let command):
             return command.policy.count > CatalogueLimits.documentBytesMax
                 ? "the policy is too large" : accessKey(command.key) ?? text(command.key.user)
+        case .changeIam(let command): return iam(command)
         case .createUser(let command): return user(command)
         case .setUserEnabled(let command): return text(command.name)
         case .deleteUser(let command): return text(command.name)

@@ -15,6 +15,9 @@ struct SystemReader {
         case .listBuckets(let query): return try buckets(query)
         case .getDocuments(let query): return try documents(query)
         case .findDeleted(let query): return try deleted(query)
+        case .getIamChanges(let query):
+            let changes = try IAMTable(connection: connection).changes(since: query.since)
+            return bytes { $0.iamChanges = changes }
         case .getChanges(let query):
             let changes = try changes(since: query.since)
             return bytes { $0.changes = changes }
@@ -182,6 +185,7 @@ struct SystemReader {
             changes.censusRequest = UInt64(try Registers.read(.censusRequest, on: connection))
             changes.censusAlarm = UInt64(try Registers.read(.censusAlarm, on: connection))
         }
+        changes.iamRevision = UInt64(try Registers.read(.iamRevision, on: connection))
         // Every node asks every second, and no row is newer than the range.
         if from == revision, !isFull { return changes }
         if try Registers.read(.rangesRevision, on: connection) > from {

@@ -65,6 +65,8 @@ package struct ClusterState: PartitionMap, Sendable {
     package private(set) var censusRequest: UInt64 = 0
     /// The newest request that was made because copies may be missing.
     package private(set) var censusAlarm: UInt64 = 0
+    /// Of the last change to an IAM entity. Gateways fetch the entities themselves.
+    package private(set) var iamRevision: UInt64 = 0
     /// Its generation is 0 until the first gateway has created it.
     package private(set) var keyRing = ProtoKeyRing()
     package private(set) var replicationFactor = 0
@@ -200,6 +202,7 @@ package struct ClusterState: PartitionMap, Sendable {
         hold = changes.hold
         censusRequest = changes.censusRequest
         censusAlarm = changes.censusAlarm
+        iamRevision = changes.iamRevision
         if changes.hasKeyRing { keyRing = changes.keyRing }
         return true
     }

@@ -49,7 +49,7 @@ enum CatalogueAccess {
         // Only the leader releases a pin, because of its expiry or for space.
         case .changeBackup(let command):
             if case .releasePin = command.change { [] } else { [.gateway] }
-        case .controlConversion: [.gateway]
+        case .controlConversion, .changeIam: [.gateway]
         // The leader of a range finishes a bucket deletion that a gateway began.
         case .deleteBucket, .requestCensus: [.gateway, .coordinator]
         // Drain, undrain and remove, for the admin API. Only the leader marks a node lost.
@@ -79,7 +79,7 @@ enum CatalogueAccess {
     private static func senders(of kind: ProtoSystemQuery.OneOf_Kind?) -> [NodeRole] {
         switch kind {
         case .getBucket, .listBuckets, .listJoinTokens, .listAccessKeyUses, .findDeleted: [.gateway]
-        case .getConversionControl: [.gateway]
+        case .getConversionControl, .getIamChanges: [.gateway]
         // The leader of a range reads lifecycle rules.
         case .getDocuments: [.gateway, .coordinator]
         // The leader of a range reads the newest cluster map.

@@ -525,6 +525,10 @@ package nonisolated struct ProtoAccessKey: Sendable {
   /// key is disabled, or renewed after its expiry. Since feature version 3.
   package var sessionGeneration: UInt32 = 0
 
+  /// The id of the IAM user that has this key; empty: the account itself. Set by CreateAccessKey.
+  /// Since feature version 4.
+  package var iamUser: String = String()
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -1734,6 +1738,15 @@ package nonisolated struct ProtoSystemCommand: @unchecked Sendable {
   }
 
   /// feature version 4
+  package var changeIam: ProtoChangeIAM {
+    get {
+      if case .changeIam(let v)? = _storage._kind {return v}
+      return ProtoChangeIAM()
+    }
+    set {_uniqueStorage()._kind = .changeIam(newValue)}
+  }
+
+  /// feature version 4
   package var controlConversion: ProtoControlConversion {
     get {
       if case .controlConversion(let v)? = _storage._kind {return v}
@@ -1785,6 +1798,8 @@ package nonisolated struct ProtoSystemCommand: @unchecked Sendable {
     case finishReplication(ProtoFinishReplication)
     /// feature version 4
     case setErasureCoding(ProtoSetErasureCoding)
+    /// feature version 4
+    case changeIam(ProtoChangeIAM)
     /// feature version 4
     case controlConversion(ProtoControlConversion)
 
@@ -2018,6 +2033,12 @@ package nonisolated struct ProtoChanges: @unchecked Sendable {
   package var deletedUsers: [String] {
     get {_storage._deletedUsers}
     set {_uniqueStorage()._deletedUsers = newValue}
+  }
+
+  /// of the last change to an IAM entity; in every answer
+  package var iamRevision: UInt64 {
+    get {_storage._iamRevision}
+    set {_uniqueStorage()._iamRevision = newValue}
   }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -2288,6 +2309,14 @@ package nonisolated struct ProtoSystemQuery: Sendable {
     set {kind = .findDeleted(newValue)}
   }
 
+  package var getIamChanges: ProtoGetIAMChanges {
+    get {
+      if case .getIamChanges(let v)? = kind {return v}
+      return ProtoGetIAMChanges()
+    }
+    set {kind = .getIamChanges(newValue)}
+  }
+
   package var getConversionControl: ProtoGetConversionControl {
     get {
       if case .getConversionControl(let v)? = kind {return v}
@@ -2309,6 +2338,7 @@ package nonisolated struct ProtoSystemQuery: Sendable {
     case listAccessKeyUses(ProtoListAccessKeyUses)
     case getDocuments(ProtoGetDocuments)
     case findDeleted(ProtoFindDeleted)
+    case getIamChanges(ProtoGetIAMChanges)
     case getConversionControl(ProtoGetConversionControl)
 
   }
@@ -2407,6 +2437,14 @@ package nonisolated struct ProtoSystemAnswer: Sendable {
     set {kind = .deleted(newValue)}
   }
 
+  package var iamChanges: ProtoIAMChanges {
+    get {
+      if case .iamChanges(let v)? = kind {return v}
+      return ProtoIAMChanges()
+    }
+    set {kind = .iamChanges(newValue)}
+  }
+
   package var conversionControl: ProtoConversionControl {
     get {
       if case .conversionControl(let v)? = kind {return v}
@@ -2428,6 +2466,7 @@ package nonisolated struct ProtoSystemAnswer: Sendable {
     case accessKeyUses(ProtoAccessKeyUses)
     case documents(ProtoDocumentList)
     case deleted(ProtoDeletedNames)
+    case iamChanges(ProtoIAMChanges)
     case conversionControl(ProtoConversionControl)
 
   }
@@ -2764,7 +2803,7 @@ nonisolated extension ProtoDocument: SwiftProtobuf.Message, SwiftProtobuf._Messa
 
 nonisolated extension ProtoAccessKey: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".AccessKey"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}sealed_secret\0\u{3}is_enabled\0\u{1}label\0\u{3}created_ms\0\u{3}expires_ms\0\u{3}last_used_ms\0\u{1}user\0\u{3}policy_revision\0\u{3}session_generation\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}sealed_secret\0\u{3}is_enabled\0\u{1}label\0\u{3}created_ms\0\u{3}expires_ms\0\u{3}last_used_ms\0\u{1}user\0\u{3}policy_revision\0\u{3}session_generation\0\u{3}iam_user\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2782,6 +2821,7 @@ nonisolated extension ProtoAccessKey: SwiftProtobuf.Message, SwiftProtobuf._Mess
       case 8: try { try decoder.decodeSingularStringField(value: &self.user) }()
       case 9: try { try decoder.decodeSingularUInt64Field(value: &self.policyRevision) }()
       case 10: try { try decoder.decodeSingularUInt32Field(value: &self.sessionGeneration) }()
+      case 11: try { try decoder.decodeSingularStringField(value: &self.iamUser) }()
       default: break
       }
     }
@@ -2818,6 +2858,9 @@ nonisolated extension ProtoAccessKey: SwiftProtobuf.Message, SwiftProtobuf._Mess
     if self.sessionGeneration != 0 {
       try visitor.visitSingularUInt32Field(value: self.sessionGeneration, fieldNumber: 10)
     }
+    if !self.iamUser.isEmpty {
+      try visitor.visitSingularStringField(value: self.iamUser, fieldNumber: 11)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -2832,6 +2875,7 @@ nonisolated extension ProtoAccessKey: SwiftProtobuf.Message, SwiftProtobuf._Mess
     if lhs.user != rhs.user {return false}
     if lhs.policyRevision != rhs.policyRevision {return false}
     if lhs.sessionGeneration != rhs.sessionGeneration {return false}
+    if lhs.iamUser != rhs.iamUser {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -4632,7 +4676,7 @@ nonisolated extension ProtoRaiseDiskMarks: SwiftProtobuf.Message, SwiftProtobuf.
 
 nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SystemCommand"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{1}initialize\0\u{3}put_node\0\u{3}set_membership\0\u{3}create_bucket\0\u{3}delete_bucket\0\u{3}put_access_key\0\u{3}set_access_key_enabled\0\u{3}delete_access_key\0\u{3}change_partitions\0\u{3}put_join_token\0\u{3}revoke_join_token\0\u{3}raise_rules\0\u{3}set_hold\0\u{3}release_hold\0\u{3}begin_timeline\0\u{3}begin_backup\0\u{3}change_backup\0\u{3}end_backup_schedule\0\u{3}request_census\0\u{3}set_repair_delay\0\u{4}\u{2}raise_disk_marks\0\u{3}digest_span\0\u{3}put_key_ring\0\u{3}set_access_key_expiry\0\u{3}record_access_key_uses\0\u{3}create_user\0\u{3}set_user_enabled\0\u{3}delete_user\0\u{3}create_access_key\0\u{3}change_bucket_documents\0\u{3}set_public_access_blocked\0\u{3}set_default_ownership\0\u{3}raise_replication\0\u{3}finish_replication\0\u{3}set_erasure_coding\0\u{4}\u{c}control_conversion\0\u{c}\u{17}\u{1}")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{1}initialize\0\u{3}put_node\0\u{3}set_membership\0\u{3}create_bucket\0\u{3}delete_bucket\0\u{3}put_access_key\0\u{3}set_access_key_enabled\0\u{3}delete_access_key\0\u{3}change_partitions\0\u{3}put_join_token\0\u{3}revoke_join_token\0\u{3}raise_rules\0\u{3}set_hold\0\u{3}release_hold\0\u{3}begin_timeline\0\u{3}begin_backup\0\u{3}change_backup\0\u{3}end_backup_schedule\0\u{3}request_census\0\u{3}set_repair_delay\0\u{4}\u{2}raise_disk_marks\0\u{3}digest_span\0\u{3}put_key_ring\0\u{3}set_access_key_expiry\0\u{3}record_access_key_uses\0\u{3}create_user\0\u{3}set_user_enabled\0\u{3}delete_user\0\u{3}create_access_key\0\u{3}change_bucket_documents\0\u{3}set_public_access_blocked\0\u{3}set_default_ownership\0\u{3}raise_replication\0\u{3}finish_replication\0\u{3}set_erasure_coding\0\u{3}change_iam\0\u{4}\u{b}control_conversion\0\u{c}\u{17}\u{1}")
 
   fileprivate class _StorageClass {
     var _id: Data = Data()
@@ -5126,6 +5170,19 @@ nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._
             _storage._kind = .setErasureCoding(v)
           }
         }()
+        case 39: try {
+          var v: ProtoChangeIAM?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .changeIam(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .changeIam(v)
+          }
+        }()
         case 50: try {
           var v: ProtoControlConversion?
           var hadOneofValue = false
@@ -5297,6 +5354,10 @@ nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._
       case .setErasureCoding?: try {
         guard case .setErasureCoding(let v)? = _storage._kind else { preconditionFailure() }
         try visitor.visitSingularMessageField(value: v, fieldNumber: 38)
+      }()
+      case .changeIam?: try {
+        guard case .changeIam(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 39)
       }()
       case .controlConversion?: try {
         guard case .controlConversion(let v)? = _storage._kind else { preconditionFailure() }
@@ -5531,7 +5592,7 @@ nonisolated extension ProtoGetChanges: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoChanges: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Changes"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}revision\0\u{3}is_full\0\u{1}epoch\0\u{1}settings\0\u{1}nodes\0\u{1}partitions\0\u{1}buckets\0\u{3}deleted_buckets\0\u{3}access_keys\0\u{3}deleted_access_keys\0\u{1}ranges\0\u{1}cluster\0\u{3}cluster_name\0\u{3}feature_version\0\u{1}timeline\0\u{1}hold\0\u{3}census_request\0\u{4}\u{2}census_alarm\0\u{3}key_ring\0\u{1}users\0\u{3}deleted_users\0\u{c}\u{12}\u{1}")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}revision\0\u{3}is_full\0\u{1}epoch\0\u{1}settings\0\u{1}nodes\0\u{1}partitions\0\u{1}buckets\0\u{3}deleted_buckets\0\u{3}access_keys\0\u{3}deleted_access_keys\0\u{1}ranges\0\u{1}cluster\0\u{3}cluster_name\0\u{3}feature_version\0\u{1}timeline\0\u{1}hold\0\u{3}census_request\0\u{4}\u{2}census_alarm\0\u{3}key_ring\0\u{1}users\0\u{3}deleted_users\0\u{3}iam_revision\0\u{c}\u{12}\u{1}")
 
   fileprivate class _StorageClass {
     var _revision: UInt64 = 0
@@ -5555,6 +5616,7 @@ nonisolated extension ProtoChanges: SwiftProtobuf.Message, SwiftProtobuf._Messag
     var _keyRing: ProtoKeyRing? = nil
     var _users: [ProtoUser] = []
     var _deletedUsers: [String] = []
+    var _iamRevision: UInt64 = 0
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -5586,6 +5648,7 @@ nonisolated extension ProtoChanges: SwiftProtobuf.Message, SwiftProtobuf._Messag
       _keyRing = source._keyRing
       _users = source._users
       _deletedUsers = source._deletedUsers
+      _iamRevision = source._iamRevision
     }
   }
 
@@ -5625,6 +5688,7 @@ nonisolated extension ProtoChanges: SwiftProtobuf.Message, SwiftProtobuf._Messag
         case 20: try { try decoder.decodeSingularMessageField(value: &_storage._keyRing) }()
         case 21: try { try decoder.decodeRepeatedMessageField(value: &_storage._users) }()
         case 22: try { try decoder.decodeRepeatedStringField(value: &_storage._deletedUsers) }()
+        case 23: try { try decoder.decodeSingularUInt64Field(value: &_storage._iamRevision) }()
         default: break
         }
       }
@@ -5700,6 +5764,9 @@ nonisolated extension ProtoChanges: SwiftProtobuf.Message, SwiftProtobuf._Messag
       if !_storage._deletedUsers.isEmpty {
         try visitor.visitRepeatedStringField(value: _storage._deletedUsers, fieldNumber: 22)
       }
+      if _storage._iamRevision != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._iamRevision, fieldNumber: 23)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -5730,6 +5797,7 @@ nonisolated extension ProtoChanges: SwiftProtobuf.Message, SwiftProtobuf._Messag
         if _storage._keyRing != rhs_storage._keyRing {return false}
         if _storage._users != rhs_storage._users {return false}
         if _storage._deletedUsers != rhs_storage._deletedUsers {return false}
+        if _storage._iamRevision != rhs_storage._iamRevision {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -6099,7 +6167,7 @@ nonisolated extension ProtoDeletedNames: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension ProtoSystemQuery: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SystemQuery"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}get_bucket\0\u{3}list_buckets\0\u{3}get_changes\0\u{3}get_join_token\0\u{3}list_join_tokens\0\u{3}list_backups\0\u{3}get_disk_mark\0\u{3}list_access_key_uses\0\u{3}get_documents\0\u{3}find_deleted\0\u{4}(get_conversion_control\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}get_bucket\0\u{3}list_buckets\0\u{3}get_changes\0\u{3}get_join_token\0\u{3}list_join_tokens\0\u{3}list_backups\0\u{3}get_disk_mark\0\u{3}list_access_key_uses\0\u{3}get_documents\0\u{3}find_deleted\0\u{3}get_iam_changes\0\u{4}'get_conversion_control\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -6237,6 +6305,19 @@ nonisolated extension ProtoSystemQuery: SwiftProtobuf.Message, SwiftProtobuf._Me
           self.kind = .findDeleted(v)
         }
       }()
+      case 11: try {
+        var v: ProtoGetIAMChanges?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .getIamChanges(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .getIamChanges(v)
+        }
+      }()
       case 50: try {
         var v: ProtoGetConversionControl?
         var hadOneofValue = false
@@ -6301,6 +6382,10 @@ nonisolated extension ProtoSystemQuery: SwiftProtobuf.Message, SwiftProtobuf._Me
       guard case .findDeleted(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 10)
     }()
+    case .getIamChanges?: try {
+      guard case .getIamChanges(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
+    }()
     case .getConversionControl?: try {
       guard case .getConversionControl(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 50)
@@ -6319,7 +6404,7 @@ nonisolated extension ProtoSystemQuery: SwiftProtobuf.Message, SwiftProtobuf._Me
 
 nonisolated extension ProtoSystemAnswer: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SystemAnswer"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}bucket\0\u{1}buckets\0\u{1}changes\0\u{3}join_token\0\u{3}join_tokens\0\u{1}backups\0\u{3}disk_mark\0\u{3}access_key_uses\0\u{1}documents\0\u{1}deleted\0\u{4}&conversion_control\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}bucket\0\u{1}buckets\0\u{1}changes\0\u{3}join_token\0\u{3}join_tokens\0\u{1}backups\0\u{3}disk_mark\0\u{3}access_key_uses\0\u{1}documents\0\u{1}deleted\0\u{3}iam_changes\0\u{4}%conversion_control\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -6454,6 +6539,19 @@ nonisolated extension ProtoSystemAnswer: SwiftProtobuf.Message, SwiftProtobuf._M
           self.kind = .deleted(v)
         }
       }()
+      case 13: try {
+        var v: ProtoIAMChanges?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .iamChanges(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .iamChanges(v)
+        }
+      }()
       case 50: try {
         var v: ProtoConversionControl?
         var hadOneofValue = false
@@ -6523,6 +6621,10 @@ nonisolated extension ProtoSystemAnswer: SwiftProtobuf.Message, SwiftProtobuf._M
     case .deleted?: try {
       guard case .deleted(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 12)
+    }()
+    case .iamChanges?: try {
+      guard case .iamChanges(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
     }()
     case .conversionControl?: try {
       guard case .conversionControl(let v)? = self.kind else { preconditionFailure() }

@@ -1,0 +1,57 @@
+import Core
+import Messages
+
+package typealias IAMEntity = ProtoIAMEntity
+
+extension IAMEntity {
+    /// A new entity, with an id in AWS's form.
+    package init(
+        _ kind: ProtoEntityKind, named name: String, path: String = "/", account: String,
+        now: WallTime, random: Randomness = .system
+    ) {
+        self.init()
+        let digits = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZ234567".utf8)
+        let suffix = random.bytes(17).map { digits[Int($0 & 31)] }
+        id = kind.idPrefix + String(decoding: suffix, as: UTF8.self)
+        self.kind = kind
+        self.name = name
+        self.path = path
+        self.account = account
+        createdMs = now.milliseconds
+    }
+
+    /// Whether it is one of ``BuiltInPolicies``, which belong to no account.
+    package var isBuiltIn: Bool { account.isEmpty }
+
+    package var arn: String {
+        "arn:aws:iam::\(isBuiltIn ? "aws" : AccountID.of(account)):\(kind.arnType)\(path)\(name)"
+    }
+
+    /// Of a managed policy.
+    package var defaultDocument: String? {
+        versions.first { $0.number == defaultVersion }?.document
+    }
+}
+
+extension ProtoEntityKind {
+    package var arnType: String {
+        switch self {
+        case .user: "user"
+        case .group: "group"
+        case .role: "role"
+        case .policy: "policy"
+        case .provider: "oidc-provider"
+        case .unknown, .UNRECOGNIZED: "unknown"
+        }
+    }
+
+    fileprivate var idPrefix: String {
+        switch self {
+        case .user: "AIDA"
+        case .group: "AGPA"
+        case .role: "AROA"
+        case .policy: "ANPA"
+        case .provider, .unknown, .UNRECOGNIZED: "AOPA"
+        }
+    }
+}
