@@ -438,6 +438,12 @@ package nonisolated struct ProtoRoleSession: Sendable {
 
   package var tags: [ProtoIAMTag] = []
 
+  /// User.session_generation at its issue
+  package var accountGeneration: UInt32 = 0
+
+  /// set if the session was obtained with another one
+  package var providerAccount: String = String()
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -1109,7 +1115,7 @@ nonisolated extension ProtoTokenClaim: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoRoleSession: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RoleSession"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}account\0\u{1}role\0\u{1}name\0\u{3}issued_ms\0\u{3}expires_ms\0\u{1}policy\0\u{3}source_key\0\u{3}source_generation\0\u{3}source_check\0\u{1}provider\0\u{1}subject\0\u{1}claims\0\u{1}tags\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}account\0\u{1}role\0\u{1}name\0\u{3}issued_ms\0\u{3}expires_ms\0\u{1}policy\0\u{3}source_key\0\u{3}source_generation\0\u{3}source_check\0\u{1}provider\0\u{1}subject\0\u{1}claims\0\u{1}tags\0\u{3}account_generation\0\u{3}provider_account\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1130,6 +1136,8 @@ nonisolated extension ProtoRoleSession: SwiftProtobuf.Message, SwiftProtobuf._Me
       case 11: try { try decoder.decodeSingularStringField(value: &self.subject) }()
       case 12: try { try decoder.decodeRepeatedMessageField(value: &self.claims) }()
       case 13: try { try decoder.decodeRepeatedMessageField(value: &self.tags) }()
+      case 14: try { try decoder.decodeSingularUInt32Field(value: &self.accountGeneration) }()
+      case 15: try { try decoder.decodeSingularStringField(value: &self.providerAccount) }()
       default: break
       }
     }
@@ -1175,6 +1183,12 @@ nonisolated extension ProtoRoleSession: SwiftProtobuf.Message, SwiftProtobuf._Me
     if !self.tags.isEmpty {
       try visitor.visitRepeatedMessageField(value: self.tags, fieldNumber: 13)
     }
+    if self.accountGeneration != 0 {
+      try visitor.visitSingularUInt32Field(value: self.accountGeneration, fieldNumber: 14)
+    }
+    if !self.providerAccount.isEmpty {
+      try visitor.visitSingularStringField(value: self.providerAccount, fieldNumber: 15)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1192,6 +1206,8 @@ nonisolated extension ProtoRoleSession: SwiftProtobuf.Message, SwiftProtobuf._Me
     if lhs.subject != rhs.subject {return false}
     if lhs.claims != rhs.claims {return false}
     if lhs.tags != rhs.tags {return false}
+    if lhs.accountGeneration != rhs.accountGeneration {return false}
+    if lhs.providerAccount != rhs.providerAccount {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
