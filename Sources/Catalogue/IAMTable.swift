@@ -47,7 +47,7 @@ struct IAMTable {
 
     /// - Returns: The revision of that deletion.
     func pruneOldestDeletion() throws(SQLiteError) -> Int64 {
-        let oldest = try connection.integer("SELECT min(revision) FROM iam WHERE bytes = 0")
+        let oldest = try connection.integer("SELECT min(revision) FROM iam WHERE bytes = 0") ?? 0
         try connection.statement("DELETE FROM iam WHERE revision = ?1").bind(1, oldest).run()
         return oldest
     }
