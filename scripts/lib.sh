@@ -95,6 +95,21 @@ install_conda_packages() {
     echo "$*" >"$prefix/packages.txt"
 }
 
+# Unpacks Debian's glewlwyd into .build/glewlwyd. Installing that package would start a service.
+install_glewlwyd() {
+    local prefix=$ROOT/.build/glewlwyd libraries unpacked
+    install_packages glewlwyd-common openssl
+    mapfile -t libraries < <(apt-cache depends glewlwyd | sed -n 's/^ *Depends: \(lib.*\)/\1/p')
+    install_packages "${libraries[@]}"
+    [ ! -d "$prefix" ] || return 0
+    mkdir -p "$ROOT/.build"
+    unpacked=$(mktemp -d "$prefix.XXXXXX")
+    (cd "$unpacked" && apt-get download -qq glewlwyd && dpkg-deb --extract glewlwyd_*.deb .) ||
+        die "cannot download glewlwyd"
+    # Another process may have been faster.
+    mv -T "$unpacked" "$prefix" 2>/dev/null || rm -r "$unpacked"
+}
+
 # Sets HELM, unless that already names a binary. Returns like install_conda_packages.
 install_helm() {
     [ -n "${HELM:-}" ] || install_conda_packages "$ROOT/.build/helm" kubernetes-helm=4.2.0 || return
