@@ -6,6 +6,10 @@ package enum AuditLimits {
     static let batchBytesMax = 256 << 10
     /// Bucket names, access keys and other short client text.
     static let nameBytesMax = 64
+    /// Holds the longest path and name of an IAM entity.
+    static let arnBytesMax = 680
+    /// The issuer or subject of a web identity token.
+    static let claimBytesMax = 255
     /// Why a request was allowed or denied.
     static let reasonBytesMax = 200
     /// The path of a request that names no valid bucket and key.

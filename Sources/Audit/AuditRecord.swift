@@ -44,6 +44,15 @@ package struct AuditRecord {
     var user: String?
     /// The long-term key behind temporary credentials.
     var parentKey: String?
+    /// The ARN of the IAM user or session that signed.
+    var principal: String?
+    /// Of the web identity token that the request presents, or that its session began with.
+    var issuer: String?
+    var subject: String?
+    /// The ARN that an IAM or STS request is about.
+    var entity: String?
+    /// The policy, group, user or key that the request ties to ``entity`` or removes from it.
+    var related: String?
     /// The policy action that ``reason`` is about.
     var action: String?
     var reason: String?
@@ -124,6 +133,7 @@ package struct AuditRecord {
         line.add("durationMs", thousandths: microseconds)
         if let user { line.add("user", user.utf8) }
         if let parentKey { line.add("parentAccessKey", parentKey.utf8) }
+        addIdentities(to: &line)
         if let action { line.add("action", action) }
         if let reason { line.add("reason", reason.utf8, bytesMax: AuditLimits.reasonBytesMax) }
         if let version = request.version { line.add("versionId", version.description) }
@@ -148,6 +158,15 @@ package struct AuditRecord {
         if request.isPresigned { line.add("presigned", true) }
         if isConnectionBroken { line.add("connectionBroken", true) }
         return line
+    }
+
+    private func addIdentities(to line: inout JSONLine) {
+        let (arn, claim) = (AuditLimits.arnBytesMax, AuditLimits.claimBytesMax)
+        if let principal { line.add("principal", principal.utf8, bytesMax: arn) }
+        if let issuer { line.add("issuer", issuer.utf8, bytesMax: claim) }
+        if let subject { line.add("subject", subject.utf8, bytesMax: claim) }
+        if let entity { line.add("entity", entity.utf8, bytesMax: arn) }
+        if let related { line.add("related", related.utf8, bytesMax: arn) }
     }
 
     /// RFC 3339 with milliseconds; S3's own format always has `.000`.

@@ -28,6 +28,13 @@ package final class RequestAudit {
     private var isDenied = false
     /// It counts as a write, whatever its method.
     private var isIssuing = false
+    /// It counts as a read, whatever its method.
+    private var isReading = false
+    private var principal: String?
+    private var webIdentity: (issuer: String?, subject: String?, isVerified: Bool)?
+    private var target: (entity: String, related: String?)?
+    /// Of an admin, IAM or STS action.
+    private var decision: (action: String, result: AccessDecision)?
     /// The operation was allowed to start.
     private var isAdmitted = false
     /// The operation did not start because its record would not fit.
@@ -51,7 +58,7 @@ package final class RequestAudit {
 
     private var isWrite: Bool {
         let method = exchange.head.method
-        return isIssuing || method != "GET" && method != "HEAD" && method != "OPTIONS"
+        return isIssuing || !isReading && method != "GET" && method != "HEAD" && method != "OPTIONS"
     }
 
     private var isRecorded: Bool {
@@ -70,15 +77,36 @@ package final class RequestAudit {
         named = (operation ?? named?.operation, bucket, key)
     }
 
+    /// The ARN of the caller, or of the session that a web identity token is exchanged for.
+    package func names(principal arn: String) { principal = arn }
+
+    /// The target of an IAM or STS request.
+    ///
+    /// - Parameter related: The policy, group, user or key that is tied to it or removed from it.
+    package func names(entity arn: String, related: String? = nil) { target = (arn, related) }
+
+    /// What a web identity token claims. Only a verified one makes the request authenticated.
+    package func webIdentity(issuer: String?, subject: String?, isVerified: Bool) {
+        webIdentity = (issuer, subject, isVerified)
+    }
+
+    /// The decision about an admin, IAM or STS action.
+    package func decided(_ action: String, _ result: AccessDecision) { decision = (action, result) }
+
+    /// Call before ``admit()`` for a `POST` that changes nothing.
+    package func onlyReads() { isReading = true }
+
     /// Records this decision, although a website goes on to read its error document.
     package func keep(_ outcome: AccessGrant.Outcome?) { keptOutcome = outcome }
 
-    package func failed(with error: S3Error) { refusal = error.status == 403 ? error.message : nil }
+    package func failed(with error: S3Error) {
+        refusal = error.status == 403 || isDenied && webIdentity != nil ? error.message : nil
+    }
 
     /// The access key that a form names, which its head does not tell.
     package func claims(accessKey: String) { record.accessKey = unverified(accessKey) }
 
-    /// Call before ``admit()`` for a request for temporary credentials.
+    /// Call before ``admit()`` for a request for temporary credentials, or an IAM change.
     package func issuesCredentials() { isIssuing = true }
 
     package func issued(accessKey: String) { record.createdKey = accessKey }
@@ -191,6 +219,12 @@ package final class RequestAudit {
             record.user = identity.user
             record.parentKey = identity.session == nil ? nil : identity.keyID
         }
+        record.principal = principal
+        (record.entity, record.related) = (target?.entity, target?.related)
+        if let webIdentity {
+            (record.issuer, record.subject) = (webIdentity.issuer, webIdentity.subject)
+            if webIdentity.isVerified { record.isAuthenticated = true }
+        }
         if let named {
             record.request.operation = named.operation ?? record.request.operation
             (record.request.bucket, record.request.key) = (named.bucket, named.key)
@@ -200,14 +234,18 @@ package final class RequestAudit {
 
     /// A request that was allowed may still be refused, for example by a public access block.
     private func explain() {
-        guard let outcome = keptOutcome ?? exchange.grant?.outcome else {
+        let outcome = keptOutcome ?? exchange.grant?.outcome
+        guard let (action, result) = decision ?? outcome.map({ ($0.action.name, $0.decision) })
+        else {
             // A form's own policy, or STS, has refused it before any access decision.
-            if identity != nil, named != nil { record.reason = refusal.map { "denied: \($0)" } }
+            if identity != nil && named != nil || webIdentity != nil {
+                record.reason = refusal.map { "denied: \($0)" }
+            }
             return
         }
-        record.action = outcome.action.name
-        let refusal = outcome.decision.isAllowed ? refusal : nil
-        record.reason = refusal.map { "denied: \($0)" } ?? outcome.decision.description
+        record.action = action
+        let refusal = result.isAllowed ? refusal : nil
+        record.reason = refusal.map { "denied: \($0)" } ?? result.description
     }
 
     private func result(status: Int, code: String) -> AuditRecord.Result {
