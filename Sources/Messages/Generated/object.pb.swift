@@ -285,7 +285,7 @@ package nonisolated struct ProtoWrappedKey: Sendable {
   /// 32 bytes of key, 16 of tag
   package var sealed: Data = Data()
 
-  /// SSE-C: `sealed` holds a secret, and the data key is derived from it and the customer's key.
+  /// SSE-C, SSE-KMS: `sealed` holds a secret; the data key is derived from it and the checked key.
   package var customerKey: ProtoCustomerKeyCheck {
     get {_customerKey ?? ProtoCustomerKeyCheck()}
     set {_customerKey = newValue}
@@ -546,6 +546,54 @@ package nonisolated struct ProtoCustomerKeyCheck: Sendable {
   /// 32 bytes: HKDF-SHA256 of the key and the salt
   package var digest: Data = Data()
 
+  /// SSE-KMS: the key comes from here, and not from the client
+  package var kms: ProtoKMSDataKey {
+    get {_kms ?? ProtoKMSDataKey()}
+    set {_kms = newValue}
+  }
+  /// Returns true if `kms` has been explicitly set.
+  package var hasKms: Bool {self._kms != nil}
+  /// Clears the value of `kms`. Subsequent reads from it will return its default value.
+  package mutating func clearKms() {self._kms = nil}
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+
+  fileprivate var _kms: ProtoKMSDataKey? = nil
+}
+
+/// A key of 32 bytes that only Vault can decrypt. Since feature version 4.
+package nonisolated struct ProtoKMSDataKey: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// of the transit key
+  package var name: String = String()
+
+  /// as Vault returned it
+  package var ciphertext: String = String()
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+/// The SSE-KMS parameters of a write, for responses and policies. Since feature version 4.
+package nonisolated struct ProtoKMSParameters: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// as the client spelled it; empty if that is the key's name
+  package var keyID: String = String()
+
+  /// x-amz-server-side-encryption-context
+  package var context: String = String()
+
+  package var isBucketKeyEnabled: Bool = false
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -636,7 +684,7 @@ package nonisolated struct ProtoObjectHead: @unchecked Sendable {
     set {_uniqueStorage()._legalHold = newValue}
   }
 
-  /// SSE-C: the ETag is keyed, and checksum values, those of the parts too, are encrypted.
+  /// SSE-C, SSE-KMS: the ETag is keyed, and checksum values, those of the parts too, are encrypted.
   package var customerKey: ProtoCustomerKeyCheck {
     get {_storage._customerKey ?? ProtoCustomerKeyCheck()}
     set {_uniqueStorage()._customerKey = newValue}
@@ -651,6 +699,16 @@ package nonisolated struct ProtoObjectHead: @unchecked Sendable {
     get {_storage._nullSequence}
     set {_uniqueStorage()._nullSequence = newValue}
   }
+
+  /// with customer_key.kms; absent in a salvaged copy
+  package var kms: ProtoKMSParameters {
+    get {_storage._kms ?? ProtoKMSParameters()}
+    set {_uniqueStorage()._kms = newValue}
+  }
+  /// Returns true if `kms` has been explicitly set.
+  package var hasKms: Bool {_storage._kms != nil}
+  /// Clears the value of `kms`. Subsequent reads from it will return its default value.
+  package mutating func clearKms() {_uniqueStorage()._kms = nil}
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -725,52 +783,69 @@ package nonisolated struct ProtoHeadOwner: Sendable {
   fileprivate var _access: ProtoHeadOwner.Access? = nil
 }
 
-package nonisolated struct ProtoPart: Sendable {
+package nonisolated struct ProtoPart: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   /// 1...10,000
-  package var number: UInt32 = 0
+  package var number: UInt32 {
+    get {_storage._number}
+    set {_uniqueStorage()._number = newValue}
+  }
 
-  package var size: UInt64 = 0
+  package var size: UInt64 {
+    get {_storage._size}
+    set {_uniqueStorage()._size = newValue}
+  }
 
   /// without quotes
-  package var etag: String = String()
+  package var etag: String {
+    get {_storage._etag}
+    set {_uniqueStorage()._etag = newValue}
+  }
 
-  package var modifiedMs: Int64 = 0
+  package var modifiedMs: Int64 {
+    get {_storage._modifiedMs}
+    set {_uniqueStorage()._modifiedMs = newValue}
+  }
 
   package var checksum: ProtoObjectChecksum {
-    get {_checksum ?? ProtoObjectChecksum()}
-    set {_checksum = newValue}
+    get {_storage._checksum ?? ProtoObjectChecksum()}
+    set {_uniqueStorage()._checksum = newValue}
   }
   /// Returns true if `checksum` has been explicitly set.
-  package var hasChecksum: Bool {self._checksum != nil}
+  package var hasChecksum: Bool {_storage._checksum != nil}
   /// Clears the value of `checksum`. Subsequent reads from it will return its default value.
-  package mutating func clearChecksum() {self._checksum = nil}
+  package mutating func clearChecksum() {_uniqueStorage()._checksum = nil}
 
   /// inline or chunked
   package var body: ProtoBody {
-    get {_body ?? ProtoBody()}
-    set {_body = newValue}
+    get {_storage._body ?? ProtoBody()}
+    set {_uniqueStorage()._body = newValue}
   }
   /// Returns true if `body` has been explicitly set.
-  package var hasBody: Bool {self._body != nil}
+  package var hasBody: Bool {_storage._body != nil}
   /// Clears the value of `body`. Subsequent reads from it will return its default value.
-  package mutating func clearBody() {self._body = nil}
+  package mutating func clearBody() {_uniqueStorage()._body = nil}
 
   /// of its first byte in the object; set when the upload is completed
-  package var offset: UInt64 = 0
+  package var offset: UInt64 {
+    get {_storage._offset}
+    set {_uniqueStorage()._offset = newValue}
+  }
 
   /// CRC-64/NVME of a part whose upload names no algorithm; empty if release 0.1.0 wrote it.
-  package var defaultCrc: Data = Data()
+  package var defaultCrc: Data {
+    get {_storage._defaultCrc}
+    set {_uniqueStorage()._defaultCrc = newValue}
+  }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _checksum: ProtoObjectChecksum? = nil
-  fileprivate var _body: ProtoBody? = nil
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 package nonisolated struct ProtoUpload: Sendable {
@@ -1379,7 +1454,7 @@ nonisolated extension ProtoRetention: SwiftProtobuf.Message, SwiftProtobuf._Mess
 
 nonisolated extension ProtoCustomerKeyCheck: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".CustomerKeyCheck"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}salt\0\u{1}digest\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}salt\0\u{1}digest\0\u{1}kms\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1389,24 +1464,108 @@ nonisolated extension ProtoCustomerKeyCheck: SwiftProtobuf.Message, SwiftProtobu
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularBytesField(value: &self.salt) }()
       case 2: try { try decoder.decodeSingularBytesField(value: &self.digest) }()
+      case 3: try { try decoder.decodeSingularMessageField(value: &self._kms) }()
       default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
     if !self.salt.isEmpty {
       try visitor.visitSingularBytesField(value: self.salt, fieldNumber: 1)
     }
     if !self.digest.isEmpty {
       try visitor.visitSingularBytesField(value: self.digest, fieldNumber: 2)
     }
+    try { if let v = self._kms {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoCustomerKeyCheck, rhs: ProtoCustomerKeyCheck) -> Bool {
     if lhs.salt != rhs.salt {return false}
     if lhs.digest != rhs.digest {return false}
+    if lhs._kms != rhs._kms {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoKMSDataKey: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".KMSDataKey"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}ciphertext\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.name) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.ciphertext) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.name.isEmpty {
+      try visitor.visitSingularStringField(value: self.name, fieldNumber: 1)
+    }
+    if !self.ciphertext.isEmpty {
+      try visitor.visitSingularStringField(value: self.ciphertext, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoKMSDataKey, rhs: ProtoKMSDataKey) -> Bool {
+    if lhs.name != rhs.name {return false}
+    if lhs.ciphertext != rhs.ciphertext {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoKMSParameters: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".KMSParameters"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}key_id\0\u{1}context\0\u{3}is_bucket_key_enabled\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.keyID) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.context) }()
+      case 3: try { try decoder.decodeSingularBoolField(value: &self.isBucketKeyEnabled) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.keyID.isEmpty {
+      try visitor.visitSingularStringField(value: self.keyID, fieldNumber: 1)
+    }
+    if !self.context.isEmpty {
+      try visitor.visitSingularStringField(value: self.context, fieldNumber: 2)
+    }
+    if self.isBucketKeyEnabled != false {
+      try visitor.visitSingularBoolField(value: self.isBucketKeyEnabled, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoKMSParameters, rhs: ProtoKMSParameters) -> Bool {
+    if lhs.keyID != rhs.keyID {return false}
+    if lhs.context != rhs.context {return false}
+    if lhs.isBucketKeyEnabled != rhs.isBucketKeyEnabled {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1414,7 +1573,7 @@ nonisolated extension ProtoCustomerKeyCheck: SwiftProtobuf.Message, SwiftProtobu
 
 nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ObjectHead"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}size\0\u{1}etag\0\u{3}modified_ms\0\u{1}headers\0\u{3}user_metadata\0\u{1}checksum\0\u{3}part_count\0\u{1}access\0\u{1}version\0\u{3}tag_count\0\u{1}retention\0\u{3}legal_hold\0\u{3}customer_key\0\u{3}null_sequence\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}size\0\u{1}etag\0\u{3}modified_ms\0\u{1}headers\0\u{3}user_metadata\0\u{1}checksum\0\u{3}part_count\0\u{1}access\0\u{1}version\0\u{3}tag_count\0\u{1}retention\0\u{3}legal_hold\0\u{3}customer_key\0\u{3}null_sequence\0\u{1}kms\0")
 
   fileprivate class _StorageClass {
     var _size: UInt64 = 0
@@ -1431,6 +1590,7 @@ nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._Mes
     var _legalHold: ProtoLegalHold = .none
     var _customerKey: ProtoCustomerKeyCheck? = nil
     var _nullSequence: UInt64 = 0
+    var _kms: ProtoKMSParameters? = nil
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -1455,6 +1615,7 @@ nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._Mes
       _legalHold = source._legalHold
       _customerKey = source._customerKey
       _nullSequence = source._nullSequence
+      _kms = source._kms
     }
   }
 
@@ -1487,6 +1648,7 @@ nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._Mes
         case 12: try { try decoder.decodeSingularEnumField(value: &_storage._legalHold) }()
         case 13: try { try decoder.decodeSingularMessageField(value: &_storage._customerKey) }()
         case 14: try { try decoder.decodeSingularUInt64Field(value: &_storage._nullSequence) }()
+        case 15: try { try decoder.decodeSingularMessageField(value: &_storage._kms) }()
         default: break
         }
       }
@@ -1541,6 +1703,9 @@ nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._Mes
       if _storage._nullSequence != 0 {
         try visitor.visitSingularUInt64Field(value: _storage._nullSequence, fieldNumber: 14)
       }
+      try { if let v = _storage._kms {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 15)
+      } }()
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1564,6 +1729,7 @@ nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._Mes
         if _storage._legalHold != rhs_storage._legalHold {return false}
         if _storage._customerKey != rhs_storage._customerKey {return false}
         if _storage._nullSequence != rhs_storage._nullSequence {return false}
+        if _storage._kms != rhs_storage._kms {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -1700,66 +1866,116 @@ nonisolated extension ProtoPart: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
   package static let protoMessageName: String = _protobuf_package + ".Part"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}number\0\u{1}size\0\u{1}etag\0\u{3}modified_ms\0\u{1}checksum\0\u{1}body\0\u{1}offset\0\u{3}default_crc\0")
 
+  fileprivate class _StorageClass {
+    var _number: UInt32 = 0
+    var _size: UInt64 = 0
+    var _etag: String = String()
+    var _modifiedMs: Int64 = 0
+    var _checksum: ProtoObjectChecksum? = nil
+    var _body: ProtoBody? = nil
+    var _offset: UInt64 = 0
+    var _defaultCrc: Data = Data()
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _number = source._number
+      _size = source._size
+      _etag = source._etag
+      _modifiedMs = source._modifiedMs
+      _checksum = source._checksum
+      _body = source._body
+      _offset = source._offset
+      _defaultCrc = source._defaultCrc
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
+
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularUInt32Field(value: &self.number) }()
-      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.size) }()
-      case 3: try { try decoder.decodeSingularStringField(value: &self.etag) }()
-      case 4: try { try decoder.decodeSingularInt64Field(value: &self.modifiedMs) }()
-      case 5: try { try decoder.decodeSingularMessageField(value: &self._checksum) }()
-      case 6: try { try decoder.decodeSingularMessageField(value: &self._body) }()
-      case 7: try { try decoder.decodeSingularUInt64Field(value: &self.offset) }()
-      case 8: try { try decoder.decodeSingularBytesField(value: &self.defaultCrc) }()
-      default: break
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularUInt32Field(value: &_storage._number) }()
+        case 2: try { try decoder.decodeSingularUInt64Field(value: &_storage._size) }()
+        case 3: try { try decoder.decodeSingularStringField(value: &_storage._etag) }()
+        case 4: try { try decoder.decodeSingularInt64Field(value: &_storage._modifiedMs) }()
+        case 5: try { try decoder.decodeSingularMessageField(value: &_storage._checksum) }()
+        case 6: try { try decoder.decodeSingularMessageField(value: &_storage._body) }()
+        case 7: try { try decoder.decodeSingularUInt64Field(value: &_storage._offset) }()
+        case 8: try { try decoder.decodeSingularBytesField(value: &_storage._defaultCrc) }()
+        default: break
+        }
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if self.number != 0 {
-      try visitor.visitSingularUInt32Field(value: self.number, fieldNumber: 1)
-    }
-    if self.size != 0 {
-      try visitor.visitSingularUInt64Field(value: self.size, fieldNumber: 2)
-    }
-    if !self.etag.isEmpty {
-      try visitor.visitSingularStringField(value: self.etag, fieldNumber: 3)
-    }
-    if self.modifiedMs != 0 {
-      try visitor.visitSingularInt64Field(value: self.modifiedMs, fieldNumber: 4)
-    }
-    try { if let v = self._checksum {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
-    } }()
-    try { if let v = self._body {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
-    } }()
-    if self.offset != 0 {
-      try visitor.visitSingularUInt64Field(value: self.offset, fieldNumber: 7)
-    }
-    if !self.defaultCrc.isEmpty {
-      try visitor.visitSingularBytesField(value: self.defaultCrc, fieldNumber: 8)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      if _storage._number != 0 {
+        try visitor.visitSingularUInt32Field(value: _storage._number, fieldNumber: 1)
+      }
+      if _storage._size != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._size, fieldNumber: 2)
+      }
+      if !_storage._etag.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._etag, fieldNumber: 3)
+      }
+      if _storage._modifiedMs != 0 {
+        try visitor.visitSingularInt64Field(value: _storage._modifiedMs, fieldNumber: 4)
+      }
+      try { if let v = _storage._checksum {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
+      } }()
+      try { if let v = _storage._body {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
+      } }()
+      if _storage._offset != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._offset, fieldNumber: 7)
+      }
+      if !_storage._defaultCrc.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._defaultCrc, fieldNumber: 8)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoPart, rhs: ProtoPart) -> Bool {
-    if lhs.number != rhs.number {return false}
-    if lhs.size != rhs.size {return false}
-    if lhs.etag != rhs.etag {return false}
-    if lhs.modifiedMs != rhs.modifiedMs {return false}
-    if lhs._checksum != rhs._checksum {return false}
-    if lhs._body != rhs._body {return false}
-    if lhs.offset != rhs.offset {return false}
-    if lhs.defaultCrc != rhs.defaultCrc {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._number != rhs_storage._number {return false}
+        if _storage._size != rhs_storage._size {return false}
+        if _storage._etag != rhs_storage._etag {return false}
+        if _storage._modifiedMs != rhs_storage._modifiedMs {return false}
+        if _storage._checksum != rhs_storage._checksum {return false}
+        if _storage._body != rhs_storage._body {return false}
+        if _storage._offset != rhs_storage._offset {return false}
+        if _storage._defaultCrc != rhs_storage._defaultCrc {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

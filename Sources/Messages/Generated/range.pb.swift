@@ -350,45 +350,33 @@ package nonisolated struct ProtoCreateUpload: Sendable {
 }
 
 /// Replaces an earlier part of that number.
-package nonisolated struct ProtoPutPart: @unchecked Sendable {
+package nonisolated struct ProtoPutPart: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var bucket: UInt64 {
-    get {_storage._bucket}
-    set {_uniqueStorage()._bucket = newValue}
-  }
+  package var bucket: UInt64 = 0
 
-  package var key: Data {
-    get {_storage._key}
-    set {_uniqueStorage()._key = newValue}
-  }
+  package var key: Data = Data()
 
-  package var upload: Data {
-    get {_storage._upload}
-    set {_uniqueStorage()._upload = newValue}
-  }
+  package var upload: Data = Data()
 
   package var part: ProtoPart {
-    get {_storage._part ?? ProtoPart()}
-    set {_uniqueStorage()._part = newValue}
+    get {_part ?? ProtoPart()}
+    set {_part = newValue}
   }
   /// Returns true if `part` has been explicitly set.
-  package var hasPart: Bool {_storage._part != nil}
+  package var hasPart: Bool {self._part != nil}
   /// Clears the value of `part`. Subsequent reads from it will return its default value.
-  package mutating func clearPart() {_uniqueStorage()._part = nil}
+  package mutating func clearPart() {self._part = nil}
 
-  package var missing: [ProtoMissingCopy] {
-    get {_storage._missing}
-    set {_uniqueStorage()._missing = newValue}
-  }
+  package var missing: [ProtoMissingCopy] = []
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _storage = _StorageClass.defaultInstance
+  fileprivate var _part: ProtoPart? = nil
 }
 
 package nonisolated struct ProtoCompletedPart: Sendable {
@@ -2701,95 +2689,51 @@ nonisolated extension ProtoPutPart: SwiftProtobuf.Message, SwiftProtobuf._Messag
   package static let protoMessageName: String = _protobuf_package + ".PutPart"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}key\0\u{1}upload\0\u{1}part\0\u{1}missing\0")
 
-  fileprivate class _StorageClass {
-    var _bucket: UInt64 = 0
-    var _key: Data = Data()
-    var _upload: Data = Data()
-    var _part: ProtoPart? = nil
-    var _missing: [ProtoMissingCopy] = []
-
-      // This property is used as the initial default value for new instances of the type.
-      // The type itself is protecting the reference to its storage via CoW semantics.
-      // This will force a copy to be made of this reference when the first mutation occurs;
-      // hence, it is safe to mark this as `nonisolated(unsafe)`.
-      static nonisolated(unsafe) let defaultInstance = _StorageClass()
-
-    private init() {}
-
-    init(copying source: _StorageClass) {
-      _bucket = source._bucket
-      _key = source._key
-      _upload = source._upload
-      _part = source._part
-      _missing = source._missing
-    }
-  }
-
-  fileprivate mutating func _uniqueStorage() -> _StorageClass {
-    if !isKnownUniquelyReferenced(&_storage) {
-      _storage = _StorageClass(copying: _storage)
-    }
-    return _storage
-  }
-
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    _ = _uniqueStorage()
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      while let fieldNumber = try decoder.nextFieldNumber() {
-        // The use of inline closures is to circumvent an issue where the compiler
-        // allocates stack space for every case branch when no optimizations are
-        // enabled. https://github.com/apple/swift-protobuf/issues/1034
-        switch fieldNumber {
-        case 1: try { try decoder.decodeSingularFixed64Field(value: &_storage._bucket) }()
-        case 2: try { try decoder.decodeSingularBytesField(value: &_storage._key) }()
-        case 3: try { try decoder.decodeSingularBytesField(value: &_storage._upload) }()
-        case 4: try { try decoder.decodeSingularMessageField(value: &_storage._part) }()
-        case 5: try { try decoder.decodeRepeatedMessageField(value: &_storage._missing) }()
-        default: break
-        }
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularFixed64Field(value: &self.bucket) }()
+      case 2: try { try decoder.decodeSingularBytesField(value: &self.key) }()
+      case 3: try { try decoder.decodeSingularBytesField(value: &self.upload) }()
+      case 4: try { try decoder.decodeSingularMessageField(value: &self._part) }()
+      case 5: try { try decoder.decodeRepeatedMessageField(value: &self.missing) }()
+      default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every if/case branch local when no optimizations
-      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-      // https://github.com/apple/swift-protobuf/issues/1182
-      if _storage._bucket != 0 {
-        try visitor.visitSingularFixed64Field(value: _storage._bucket, fieldNumber: 1)
-      }
-      if !_storage._key.isEmpty {
-        try visitor.visitSingularBytesField(value: _storage._key, fieldNumber: 2)
-      }
-      if !_storage._upload.isEmpty {
-        try visitor.visitSingularBytesField(value: _storage._upload, fieldNumber: 3)
-      }
-      try { if let v = _storage._part {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
-      } }()
-      if !_storage._missing.isEmpty {
-        try visitor.visitRepeatedMessageField(value: _storage._missing, fieldNumber: 5)
-      }
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if self.bucket != 0 {
+      try visitor.visitSingularFixed64Field(value: self.bucket, fieldNumber: 1)
+    }
+    if !self.key.isEmpty {
+      try visitor.visitSingularBytesField(value: self.key, fieldNumber: 2)
+    }
+    if !self.upload.isEmpty {
+      try visitor.visitSingularBytesField(value: self.upload, fieldNumber: 3)
+    }
+    try { if let v = self._part {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
+    } }()
+    if !self.missing.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.missing, fieldNumber: 5)
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoPutPart, rhs: ProtoPutPart) -> Bool {
-    if lhs._storage !== rhs._storage {
-      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
-        let _storage = _args.0
-        let rhs_storage = _args.1
-        if _storage._bucket != rhs_storage._bucket {return false}
-        if _storage._key != rhs_storage._key {return false}
-        if _storage._upload != rhs_storage._upload {return false}
-        if _storage._part != rhs_storage._part {return false}
-        if _storage._missing != rhs_storage._missing {return false}
-        return true
-      }
-      if !storagesAreEqual {return false}
-    }
+    if lhs.bucket != rhs.bucket {return false}
+    if lhs.key != rhs.key {return false}
+    if lhs.upload != rhs.upload {return false}
+    if lhs._part != rhs._part {return false}
+    if lhs.missing != rhs.missing {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
