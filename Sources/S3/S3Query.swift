@@ -9,14 +9,14 @@ package struct S3Query: Sendable {
     package let parameters: [Parameter]
 
     /// - Throws: `InvalidURI` for a broken percent code, text that is not UTF-8, or too many.
-    package init(_ raw: String) throws(S3Error) {
+    package init(_ raw: String, countMax: Int = S3Limits.queryCountMax) throws(S3Error) {
         guard !raw.isEmpty else {
             parameters = []
             return
         }
         var parameters: [Parameter] = []
         for part in raw.utf8.split(separator: UInt8(ascii: "&")) {
-            guard parameters.count < S3Limits.queryCountMax else {
+            guard parameters.count < countMax else {
                 throw S3Error(.invalidURI, "The query has too many parameters.")
             }
             let mark = part.firstIndex(of: UInt8(ascii: "=")) ?? part.endIndex

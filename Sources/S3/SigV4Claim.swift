@@ -23,15 +23,35 @@ package struct SigV4Claim: Sendable {
     /// What a signature is for.
     package enum Service: Sendable {
         case s3
-        /// Its clients sign the body's hash without sending it.
+        /// Their clients sign the body's hash without sending it.
         case sts(body: [UInt8])
+        case iam(body: [UInt8])
 
-        var name: String { if case .s3 = self { "s3" } else { "sts" } }
+        var name: String {
+            switch self {
+            case .s3: "s3"
+            case .sts: "sts"
+            case .iam: "iam"
+            }
+        }
 
         var payloadText: String? {
-            guard case .sts(let body) = self else { return nil }
-            return Hex.encode(Digest.of(body, .sha256))
+            switch self {
+            case .s3: nil
+            case .sts(let body), .iam(let body): Hex.encode(Digest.of(body, .sha256))
+            }
         }
+    }
+
+    /// IAM and STS share a path, so the credential's scope tells their requests apart.
+    package static func isForIAM(_ head: S3RequestHead, query: S3Query) -> Bool {
+        var credential = query["X-Amz-Credential"]
+        if let header = head.headers["authorization"], header.utf8.starts(with: algorithm.utf8) {
+            credential = header.withBytes {
+                AuthorizationFields($0.part(algorithm.utf8.count...)).credential
+            }
+        }
+        return credential?.hasSuffix("/iam/aws4_request") == true
     }
 
     /// - Returns: `nil` for a request that carries no signature at all (anonymous).

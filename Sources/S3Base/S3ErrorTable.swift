@@ -16,6 +16,11 @@ extension S3ErrorCode {
         case .bucketAlreadyExists, .bucketAlreadyOwnedByYou, .bucketNotEmpty,
             .conditionalRequestConflict:
             (409, conflict)
+        case .noSuchEntity: (404, "The IAM entity does not exist.")
+        case .entityAlreadyExists: (409, "An IAM entity of that name exists already.")
+        case .deleteConflict: (409, "The IAM entity is still in use.")
+        case .limitExceeded: (409, "The request would exceed a limit of IAM.")
+        case .invalidInput: (400, "A parameter has an invalid value.")
         case .notModified: (304, "Not Modified")
         case .methodNotAllowed:
             (405, "The specified method is not allowed against this resource.")
