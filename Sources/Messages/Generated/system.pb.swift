@@ -1342,6 +1342,11 @@ package nonisolated struct ProtoKeyRingSlot: Sendable {
   /// nonce (12) ‖ AES-256-GCM ciphertext ‖ tag
   package var wrappedKey: Data = Data()
 
+  /// Since feature version 4: the value is a data key from Vault, encrypted under this transit key.
+  package var transitKey: String = String()
+
+  package var transitCiphertext: String = String()
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -4477,7 +4482,7 @@ nonisolated extension ProtoSetErasureCoding: SwiftProtobuf.Message, SwiftProtobu
 
 nonisolated extension ProtoKeyRingSlot: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".KeyRingSlot"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}value_id\0\u{3}wrapped_key\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}value_id\0\u{3}wrapped_key\0\u{3}transit_key\0\u{3}transit_ciphertext\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -4487,6 +4492,8 @@ nonisolated extension ProtoKeyRingSlot: SwiftProtobuf.Message, SwiftProtobuf._Me
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularFixed64Field(value: &self.valueID) }()
       case 2: try { try decoder.decodeSingularBytesField(value: &self.wrappedKey) }()
+      case 3: try { try decoder.decodeSingularStringField(value: &self.transitKey) }()
+      case 4: try { try decoder.decodeSingularStringField(value: &self.transitCiphertext) }()
       default: break
       }
     }
@@ -4499,12 +4506,20 @@ nonisolated extension ProtoKeyRingSlot: SwiftProtobuf.Message, SwiftProtobuf._Me
     if !self.wrappedKey.isEmpty {
       try visitor.visitSingularBytesField(value: self.wrappedKey, fieldNumber: 2)
     }
+    if !self.transitKey.isEmpty {
+      try visitor.visitSingularStringField(value: self.transitKey, fieldNumber: 3)
+    }
+    if !self.transitCiphertext.isEmpty {
+      try visitor.visitSingularStringField(value: self.transitCiphertext, fieldNumber: 4)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoKeyRingSlot, rhs: ProtoKeyRingSlot) -> Bool {
     if lhs.valueID != rhs.valueID {return false}
     if lhs.wrappedKey != rhs.wrappedKey {return false}
+    if lhs.transitKey != rhs.transitKey {return false}
+    if lhs.transitCiphertext != rhs.transitCiphertext {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
