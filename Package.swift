@@ -190,6 +190,7 @@ let package = Package(
             ]),
         module("Cloud", ["Core", "S3Base", asyncHTTPClient, nioCore, nioPosix, nioSSL, nioHTTP1]),
         module("S3Client", ["Core", "S3Base", "Cloud", nioCore, nioSSL]),
+        module("Vault", ["Core", "Cloud", "S3Client", nioSSL, logging]),
         module("Discovery", ["Core", "Cloud", nioCore, nioPosix, logging]),
 
         // 2: what is on disk.
@@ -210,7 +211,7 @@ let package = Package(
             "ClusterClient",
             [
                 "Core", "Messages", "Placement", "S3", "Wire", "ClusterView", "ObjectStore",
-                nioCore, logging, protobuf,
+                "Vault", nioCore, logging, protobuf,
             ]),
         module(
             "Access",
@@ -246,7 +247,7 @@ let package = Package(
                 "CConsole", "Core", "Messages", "AdminAPI", "Placement", "S3", "S3Lifecycle",
                 "Provisioning", "Wire", "ClusterView", "ObjectStore", "ClusterClient", "Access",
                 "HTTPServer", "Audit", "Jobs", "AdminServer", httpTypes, nioCore, nioHTTP1, logging,
-                metrics, lifecycle,
+                "Vault", metrics, lifecycle,
             ]),
         module(
             "Coordinator",
@@ -272,7 +273,10 @@ let package = Package(
             swiftSettings: settings + (isTested || isFuzzed ? [] : [uncheckedAccess])),
         module(
             "NodeConfiguration",
-            ["Core", "Backup", "Cloud", "Provisioning", "Wire", configuration, yams, logging]),
+            [
+                "Core", "Backup", "Cloud", "Provisioning", "Vault", "Wire", configuration, yams,
+                logging,
+            ]),
 
         // 6: the program.
         .executableTarget(
@@ -282,7 +286,8 @@ let package = Package(
                 "Catalogue", "ChunkStore", "Wire", "ClusterView", "Cloud", "Discovery", "Gateway",
                 "Coordinator", "StorageNode", "Simulation", "S3", "S3Base", "S3Client",
                 "NodeConfiguration", "AdminAPI", "Backup", "HTTPServer", "Audit", "Jobs",
-                "AdminServer", argumentParser, asyncHTTPClient, histogram, lifecycle, unixSignals,
+                "AdminServer", "Vault", argumentParser, asyncHTTPClient, histogram, lifecycle,
+                unixSignals,
                 logging, metrics, coreMetrics, nioCore, nioPosix, nioHTTP1, nioSSL,
             ] + pinnedOnly,
             swiftSettings: settings
@@ -380,7 +385,7 @@ if isTested {
     let unoptimized: Set<String> = [
         "Access", "AdminServer", "Audit", "ClusterClient", "HTTPServer", "Jobs", "AdminAPI",
         "Backup", "Cloud", "Discovery", "Gateway", "NodeConfiguration", "ObjectStoreModel",
-        "Provisioning", "S3", "S3Base", "S3Client", "S3Lifecycle", "dstnode",
+        "Provisioning", "S3", "S3Base", "S3Client", "S3Lifecycle", "Vault", "dstnode",
     ]
     for target in package.targets where unoptimized.contains(target.name) {
         target.swiftSettings?.append(.unsafeFlags(["-Onone"]))

@@ -22,7 +22,7 @@ package struct HTTPTransport: CloudTransport {
 
     /// No proxy, no redirects, no decompression, nothing kept between requests but connections.
     /// For as long as the process lives. It starts when it is first used.
-    package static let shared = HTTPTransport()
+    package static let shared = HTTPTransport(connectionsPerHost: 4)
 
     /// `nil`: the system's CAs.
     package var tls: TLSConfiguration?
@@ -33,13 +33,15 @@ package struct HTTPTransport: CloudTransport {
         client = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
     }
 
-    private init() {
+    /// Like ``shared``, with a connection pool of its own.
+    package init(connectionsPerHost: Int) {
         var configuration = HTTPClient.Configuration(
             redirectConfiguration: .disallow,
             timeout: .init(connect: .seconds(2)), proxy: nil, decompression: .disabled)
         configuration.httpVersion = .http1Only
         configuration.connectionPool = .init(
-            idleTimeout: .seconds(30), concurrentHTTP1ConnectionsPerHostSoftLimit: 4)
+            idleTimeout: .seconds(30),
+            concurrentHTTP1ConnectionsPerHostSoftLimit: connectionsPerHost)
         // Who asks tries again in its own time; a name that does not exist is an answer at once.
         configuration.connectionPool.retryConnectionEstablishment = false
         self.init(configuration)

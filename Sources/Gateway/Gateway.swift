@@ -16,6 +16,7 @@ import Placement
 import Provisioning
 import ServiceLifecycle
 import Synchronization
+import Vault
 import Wire
 
 /// The gateway role: speaks S3 to clients, keeps objects through the cluster. Holds no state of its
@@ -37,6 +38,8 @@ package final class Gateway: Service {
         package var sealKeys: @Sendable () -> [[UInt8]] = { [] }
         /// `ENCRYPTION_KEY`, 32 bytes each, the current one first.
         package var encryptionKeys: [[UInt8]]
+        /// `nil` without `KMS_VAULT_URL`.
+        package var vault: VaultClient?
         package var requestsInFlightMax = GatewayLimits.requestsInFlight
         /// `GATEWAY_MEMORY`: bytes that requests may hold.
         package var memoryBytesMax = ObjectStoreLimits.memoryBytesMax
@@ -264,6 +267,7 @@ package final class Gateway: Service {
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { await self.service.run() }
             group.addTask { try await self.serve() }
+            group.addTask { try await self.configuration.vault?.run(logger: self.base.logger) }
             group.addTask {
                 try? await gracefulShutdown()
                 // Ready no more, and missed by nobody; what is under way ends; then everything

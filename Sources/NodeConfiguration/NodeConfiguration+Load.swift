@@ -46,6 +46,7 @@ extension NodeConfiguration {
             formation: readFormation(&reader) ?? .auto,
             rootKey: readRootKey(&reader),
             encryptionKeys: reader.hexKeys(.encryptionKey, countMax: 8),
+            vault: reader.vault(isUsed: role == .gateway),
             region: reader.label(.s3Region),
             domain: domains.api, websiteDomain: domains.website,
             gatewayMemoryBytes: reader.size(.gatewayMemory, min: gatewayMemoryBytesMin)

@@ -1,6 +1,7 @@
 import Core
 import Logging
 import Provisioning
+import Vault
 
 /// What one node was told: read once, checked as a whole, handed down as a value.
 package struct NodeConfiguration: Sendable, Equatable {
@@ -47,6 +48,8 @@ package struct NodeConfiguration: Sendable, Equatable {
     package var rootKey: RootKey?
     /// Key-encryption keys of 32 bytes; the first seals, all open. Empty unless a gateway.
     package var encryptionKeys: [Redacted<[UInt8]>]
+    /// `nil` without `KMS_VAULT_URL`.
+    package var vault: VaultSettings?
     /// Which clients must sign for; `nil`: any.
     package var region: String?
     package var domain: String?

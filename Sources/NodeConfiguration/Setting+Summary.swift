@@ -81,7 +81,35 @@ extension Setting {
         case .rootSecretKey: "The root key's secret, 8 to 256 characters. Gateways."
         case .encryptionKey:
             "64 hex digits, the same on all gateways: encrypts the key ring. During a rotation, "
-                + "several separated by commas, the new one first. Required for gateways."
+                + "several separated by commas, the new one first. Required for gateways "
+                + "without KMS_VAULT_RING_KEY."
+        case .vaultURL:
+            "Vault or OpenBao, as https://host:port, for SSE-KMS and KMS_VAULT_RING_KEY. Gateways. "
+                + "Default: none."
+        case .vaultRingKey:
+            "The transit key that wraps the key ring in place of ENCRYPTION_KEY. Default: none."
+        case .vaultOldRingKey:
+            "A transit key that only decrypts the key ring, during a move away from it."
+        case .vaultToken:
+            "A Vault token. It is renewed, and its file is read again when it changes."
+        case .vaultRoleID:
+            "The role ID for an AppRole login to Vault."
+        case .vaultSecretID:
+            "The secret ID for an AppRole login. Its file is read again for each login."
+        case .vaultKubernetesRole:
+            "The role for a Kubernetes login to Vault."
+        case .vaultJWTFile:
+            "The service account token for a Kubernetes login. Default: the pod's own."
+        case .vaultAuthMount:
+            "The path of Vault's login method. Default: approle or kubernetes."
+        case .vaultMount:
+            "The path of Vault's transit engine."
+        case .vaultNamespace:
+            "The Vault namespace. Default: none."
+        case .vaultCAFile:
+            "PEM certificates to trust for Vault, besides the system's."
+        case .vaultCheckInterval:
+            "How often a gateway checks Vault, its token and the key ring's transit key; 1s to 1h."
         case .s3Region:
             "Region that clients must sign for. Default: any region is accepted, and buckets "
                 + "report us-east-1."

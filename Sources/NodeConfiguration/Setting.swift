@@ -34,6 +34,19 @@ package enum Setting: String, CaseIterable, Sendable {
     case rootAccessKey = "ROOT_ACCESS_KEY"
     case rootSecretKey = "ROOT_SECRET_KEY"
     case encryptionKey = "ENCRYPTION_KEY"
+    case vaultURL = "KMS_VAULT_URL"
+    case vaultRingKey = "KMS_VAULT_RING_KEY"
+    case vaultOldRingKey = "KMS_VAULT_OLD_RING_KEY"
+    case vaultToken = "KMS_VAULT_TOKEN"
+    case vaultRoleID = "KMS_VAULT_ROLE_ID"
+    case vaultSecretID = "KMS_VAULT_SECRET_ID"
+    case vaultKubernetesRole = "KMS_VAULT_KUBERNETES_ROLE"
+    case vaultJWTFile = "KMS_VAULT_JWT_FILE"
+    case vaultAuthMount = "KMS_VAULT_AUTH_MOUNT"
+    case vaultMount = "KMS_VAULT_MOUNT"
+    case vaultNamespace = "KMS_VAULT_NAMESPACE"
+    case vaultCAFile = "KMS_VAULT_CA_FILE"
+    case vaultCheckInterval = "KMS_VAULT_CHECK_INTERVAL"
     case s3Region = "S3_REGION"
     case s3Domain = "S3_DOMAIN"
     case websiteDomain = "WEBSITE_DOMAIN"
@@ -111,7 +124,7 @@ package enum Setting: String, CaseIterable, Sendable {
     package var isSecret: Bool {
         switch self {
         case .clusterSecret, .joinToken, .rootSecretKey, .encryptionKey, .backupS3SecretKey,
-            .metricsToken, .auditToken:
+            .metricsToken, .auditToken, .vaultToken, .vaultSecretID:
             true
         default: false
         }
@@ -120,7 +133,7 @@ package enum Setting: String, CaseIterable, Sendable {
     /// May also be given as `…_FILE`: the path of a file that holds it. An access key is no secret,
     /// but lives beside one.
     package var mayBeInFile: Bool {
-        isSecret || self == .rootAccessKey || self == .backupS3AccessKey
+        isSecret || self == .rootAccessKey || self == .backupS3AccessKey || self == .vaultRoleID
     }
 
     /// Values separated by commas, or a YAML list.
@@ -158,6 +171,8 @@ package enum Setting: String, CaseIterable, Sendable {
         case .clusterName: "dstorage"
         case .bootstrapExpect: "3"
         case .formCluster: "auto"
+        case .vaultMount: "transit"
+        case .vaultCheckInterval: "10s"
         case .gatewayMemory: "192MiB"
         case .metadataRanges: "4"
         case .repairDelay: "10m"
@@ -190,6 +205,8 @@ package enum Setting: String, CaseIterable, Sendable {
             .discoveryDNSNames, .discoveryDNSServer, .discoveryAzureClientID, .backupTarget,
             .backupS3Endpoint, .backupS3AccessKey, .backupS3SecretKey, .tlsCertFile, .tlsKeyFile,
             .tlsCAFile, .trustedProxies, .metricsToken, .auditToken, .backupS3Region, .launchHook,
+            .vaultURL, .vaultRingKey, .vaultOldRingKey, .vaultToken, .vaultRoleID, .vaultSecretID,
+            .vaultKubernetesRole, .vaultJWTFile, .vaultAuthMount, .vaultNamespace, .vaultCAFile,
             .defaultBuckets, .provisionFile, .consoleAddress, .dataPaths,
             .joinTokenSource, .storageTokenTarget, .gatewayTokenTarget, .websiteDomain:
             nil

@@ -38,6 +38,8 @@ struct SettingReader {
     private(set) var problems: [ConfigurationProblem]
     private(set) var warnings: [ConfigurationProblem]
     private(set) var values: [Setting: EffectiveValue] = [:]
+    /// The files from which values were read.
+    private(set) var files: [Setting: String] = [:]
 
     init(_ sources: ConfigurationSources) {
         let environment = SettingText.normalized(sources.environment)
@@ -121,6 +123,7 @@ struct SettingReader {
         of setting: Setting, inFile path: String, origin: Origin
     ) -> String? {
         note(setting, "", origin)
+        files[setting] = path
         do {
             let text = try TextFile.secret(path)
             note(setting, text, origin)
@@ -142,6 +145,7 @@ struct SettingReader {
         do {
             let text = try TextFile.secret(path)
             guard !text.isEmpty else { return nil }
+            files[setting] = path
             note(setting, text, origin)
             return text
         } catch {

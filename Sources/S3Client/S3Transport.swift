@@ -8,13 +8,14 @@ package protocol S3Transport: Sendable {
 
 /// Limits the time from connecting to the last byte of the response.
 package struct TimedTransport: S3Transport {
-    private var http = HTTPTransport.shared
+    private var http: HTTPTransport
     private let limit: Duration
 
     /// - Parameter tls: `nil`: the system's CAs.
-    package init(limit: Duration, tls: ClientTLS?) {
+    package init(limit: Duration, tls: ClientTLS?, http: HTTPTransport = .shared) {
         self.limit = limit
-        http.tls = tls?.configuration
+        self.http = http
+        self.http.tls = tls?.configuration
     }
 
     /// The HTTP client's own deadline does not cover a response body that stalls.

@@ -87,6 +87,32 @@ struct SettingFlags: ParsableArguments {
     var rootSecretKeyFile: String?
     @Option(help: "A file with ENCRYPTION_KEY. \(Setting.encryptionKey.summary)")
     var encryptionKeyFile: String?
+    @Option(help: "\(Setting.vaultURL.summary)")
+    var kmsVaultUrl: String?
+    @Option(help: "\(Setting.vaultRingKey.summary)")
+    var kmsVaultRingKey: String?
+    @Option(help: "\(Setting.vaultOldRingKey.summary)")
+    var kmsVaultOldRingKey: String?
+    @Option(help: "A file with KMS_VAULT_TOKEN. \(Setting.vaultToken.summary)")
+    var kmsVaultTokenFile: String?
+    @Option(help: "\(Setting.vaultRoleID.summary)")
+    var kmsVaultRoleId: String?
+    @Option(help: "A file with KMS_VAULT_SECRET_ID. \(Setting.vaultSecretID.summary)")
+    var kmsVaultSecretIdFile: String?
+    @Option(help: "\(Setting.vaultKubernetesRole.summary)")
+    var kmsVaultKubernetesRole: String?
+    @Option(help: "\(Setting.vaultJWTFile.summary)")
+    var kmsVaultJwtFile: String?
+    @Option(help: "\(Setting.vaultAuthMount.summary)")
+    var kmsVaultAuthMount: String?
+    @Option(help: "\(Setting.vaultMount.summary)")
+    var kmsVaultMount: String?
+    @Option(help: "\(Setting.vaultNamespace.summary)")
+    var kmsVaultNamespace: String?
+    @Option(help: "\(Setting.vaultCAFile.summary)")
+    var kmsVaultCaFile: String?
+    @Option(help: "\(Setting.vaultCheckInterval.summary)")
+    var kmsVaultCheckInterval: String?
     @Option(name: .customLong("s3-region"), help: "\(Setting.s3Region.summary)")
     var s3Region: String?
     @Option(name: .customLong("s3-domain"), help: "\(Setting.s3Domain.summary)")
@@ -197,6 +223,13 @@ struct SettingFlags: ParsableArguments {
             (.joinToken, joinTokenFile), (.bootstrapExpect, bootstrapExpect),
             (.formCluster, formCluster), (.rootAccessKey, rootAccessKey),
             (.rootSecretKey, rootSecretKeyFile), (.encryptionKey, encryptionKeyFile),
+            (.vaultURL, kmsVaultUrl), (.vaultRingKey, kmsVaultRingKey),
+            (.vaultOldRingKey, kmsVaultOldRingKey), (.vaultToken, kmsVaultTokenFile),
+            (.vaultRoleID, kmsVaultRoleId), (.vaultSecretID, kmsVaultSecretIdFile),
+            (.vaultKubernetesRole, kmsVaultKubernetesRole), (.vaultJWTFile, kmsVaultJwtFile),
+            (.vaultAuthMount, kmsVaultAuthMount), (.vaultMount, kmsVaultMount),
+            (.vaultNamespace, kmsVaultNamespace), (.vaultCAFile, kmsVaultCaFile),
+            (.vaultCheckInterval, kmsVaultCheckInterval),
             (.s3Region, s3Region), (.s3Domain, s3Domain), (.gatewayMemory, gatewayMemory),
             (.defaultBuckets, defaultBuckets), (.provisionFile, provisionFile),
             (.websiteDomain, websiteDomain), (.metadataRanges, metadataRanges),

@@ -5,6 +5,7 @@ import Core
 import Gateway
 import Messages
 import NodeConfiguration
+import Vault
 
 /// Puts a gateway together.
 enum GatewayAssembly {
@@ -14,6 +15,7 @@ enum GatewayAssembly {
         let metrics = base.metrics
         var settings = Gateway.Configuration(
             node: node(base), encryptionKeys: configuration.encryptionKeys.map(\.value))
+        settings.vault = try configuration.vault.map { try VaultClient($0, clocks: base.clocks) }
         settings.region = configuration.region
         settings.domain = configuration.domain ?? ""
         settings.websiteDomain = configuration.websiteDomain ?? ""
