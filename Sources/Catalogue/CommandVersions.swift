@@ -12,7 +12,7 @@ enum CommandVersions {
             .setAccessKeyEnabled, .deleteAccessKey, .changePartitions, .putJoinToken,
             .revokeJoinToken, .raiseRules:
             1
-        case .controlConversion, .changeIam: FeatureVersion.interoperability
+        case .controlConversion, .changeIam, .setAccountLimits: FeatureVersion.interoperability
         case .setHold, .releaseHold, .beginTimeline, .beginBackup, .changeBackup,
             .endBackupSchedule, .requestCensus, .setRepairDelay, .putKeyRing,
             .raiseDiskMarks, .digestSpan, .setAccessKeyExpiry, .recordAccessKeyUses, .createUser,

@@ -115,7 +115,7 @@ extension RangeReader {
             change = try table.change(
                 part: query.part, size: size, of: query.upload, key: query.key)
         }
-        let reason = usage.refusal(of: change)
-        return Self.failure(reason == nil ? .none : .quotaExceeded, reason ?? "")
+        if let reason = usage.refusal(of: change) { return Self.failure(.quotaExceeded, reason) }
+        return Self.bytes { $0.growthBytes = change.amount.bytes }
     }
 }

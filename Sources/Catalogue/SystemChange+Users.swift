@@ -61,6 +61,19 @@ extension SystemChange {
         return result(.none)
     }
 
+    func setLimits(_ command: ProtoSetAccountLimits) throws(SQLiteError) -> [UInt8] {
+        if command.account == UserName.builtIn, var cluster = try cluster() {
+            cluster.settings.builtInLimits = command.limits
+            return try store(cluster)
+        }
+        guard var user = try user(command.account) else {
+            return result(.noSuchUser, command.account)
+        }
+        user.limits = command.limits
+        try write(user)
+        return result(.none)
+    }
+
     func deleteUser(_ name: String) throws(SQLiteError) -> [UInt8] {
         guard try user(name) != nil else { return result(.noSuchUser, name) }
         if let bucket = try firstBucket(of: name) {

@@ -43,6 +43,7 @@ struct SystemChange {
         case .recordAccessKeyUses(let command): return try record(command.uses)
         case .raiseDiskMarks(let command): return try raiseDiskMarks(command.marks)
         case .changeIam(let command): return try changeIAM(command)
+        case .setAccountLimits(let command): return try setLimits(command)
         case .createUser(let command): return try createUser(command)
         case .setUserEnabled(let command): return try setEnabled(command)
         case .deleteUser(let command): return try deleteUser(command.name)

@@ -70,6 +70,7 @@ enum SystemLimits {
             return command.policy.count > CatalogueLimits.documentBytesMax
                 ? "the policy is too large" : accessKey(command.key) ?? text(command.key.user)
         case .changeIam(let command): return iam(command)
+        case .setAccountLimits(let command): return command.limits.problem ?? text(command.account)
         case .createUser(let command): return user(command)
         case .setUserEnabled(let command): return text(command.name)
         case .deleteUser(let command): return text(command.name)

@@ -98,6 +98,8 @@ package struct ClusterState: PartitionMap, Sendable {
     package private(set) var accessKeys: [String: ProtoAccessKey] = [:]
     /// By name, without the built-in user.
     package private(set) var users: [String: ProtoUser] = [:]
+    /// Of the accounts that have any, the built-in one included.
+    package private(set) var accountLimits: [String: ProtoAccountLimits] = [:]
     /// BLOCK_PUBLIC_ACCESS.
     package private(set) var blocksPublicAccess = false
     /// DEFAULT_OBJECT_OWNERSHIP; empty for none.
@@ -178,6 +180,7 @@ package struct ClusterState: PartitionMap, Sendable {
         for key in changes.accessKeys { accessKeys[key.id] = key }
         for name in changes.deletedUsers { users[name] = nil }
         for user in changes.users { users[user.name] = user }
+        applyAccountLimits(changes)
         if !changes.ranges.isEmpty { setRanges(changes.ranges) }
         if changes.hasSettings {
             replicationFactor = Int(changes.settings.replicationFactor)
@@ -218,6 +221,15 @@ package struct ClusterState: PartitionMap, Sendable {
             liveness[node] =
                 entry.isHeard ? Liveness(entry) : Liveness(unheard: entry, before[node])
         }
+    }
+
+    private mutating func applyAccountLimits(_ changes: ProtoChanges) {
+        for name in changes.deletedUsers { accountLimits[name] = nil }
+        var changed = changes.users.map { ($0.name, $0.limits) }
+        if changes.hasSettings {
+            changed.append((UserName.builtIn, changes.settings.builtInLimits))
+        }
+        for (name, limits) in changed { accountLimits[name] = limits.isUnlimited ? nil : limits }
     }
 
     private func keepingLiveness(_ liveness: [NodeID: Liveness]) -> Self {

@@ -21,6 +21,7 @@ package struct Method: RawRepresentable, Hashable, Sendable, CustomStringConvert
     package static let status = Method(rawValue: 22)
     package static let control = Method(rawValue: 23)
     package static let repairStatus = Method(rawValue: 24)
+    package static let consumption = Method(rawValue: 25)
     // Formation: also before there is a cluster.
     package static let formationProbe = Method(rawValue: 30)
     package static let formationPropose = Method(rawValue: 31)
@@ -88,6 +89,7 @@ package struct MethodRule: Sendable {
             .watch: rule("cluster.watch", .control, everyone),
             .heartbeat: rule("cluster.heartbeat", .control, everyone),
             .status: rule("cluster.status", .control, [.gateway]),
+            .consumption: rule("gateway.consumption", .control, [.gateway]),
             .formationProbe: rule(
                 "formation.probe", .control, everyone, beforeFormation: true),
             .formationPropose: rule(

@@ -44,7 +44,7 @@ import Wire
             .deleteUser(.init()),
             .createAccessKey(.init()), .changeBucketDocuments(.init()),
             .setPublicAccessBlocked(.init()), .setDefaultOwnership(.init()),
-            .raiseReplication(.init()),
+            .raiseReplication(.init()), .setAccountLimits(.init()),
         ]
         for kind in administration { #expect(try senders(system: kind) == [.gateway], "\(kind)") }
         #expect(try senders(system: .deleteBucket(.init())) == [.gateway, .coordinator])

@@ -49,7 +49,7 @@ enum CatalogueAccess {
         // Only the leader releases a pin, because of its expiry or for space.
         case .changeBackup(let command):
             if case .releasePin = command.change { [] } else { [.gateway] }
-        case .controlConversion, .changeIam: [.gateway]
+        case .controlConversion, .changeIam, .setAccountLimits: [.gateway]
         // The leader of a range finishes a bucket deletion that a gateway began.
         case .deleteBucket, .requestCensus: [.gateway, .coordinator]
         // Drain, undrain and remove, for the admin API. Only the leader marks a node lost.

@@ -2329,6 +2329,15 @@ package nonisolated struct ProtoRangeAnswer: @unchecked Sendable {
     set {_uniqueStorage()._kind = .versions(newValue)}
   }
 
+  /// CheckQuota: what the write would add. Not from release 0.2.0
+  package var growthBytes: Int64 {
+    get {
+      if case .growthBytes(let v)? = _storage._kind {return v}
+      return 0
+    }
+    set {_uniqueStorage()._kind = .growthBytes(newValue)}
+  }
+
   package var conversionQueue: ProtoConversionQueue {
     get {
       if case .conversionQueue(let v)? = _storage._kind {return v}
@@ -2388,6 +2397,8 @@ package nonisolated struct ProtoRangeAnswer: @unchecked Sendable {
     case bucketUsage(ProtoBucketUsageList)
     case settings(ProtoBucketSettings)
     case versions(ProtoVersionList)
+    /// CheckQuota: what the write would add. Not from release 0.2.0
+    case growthBytes(Int64)
     case conversionQueue(ProtoConversionQueue)
     case conversionPage(ProtoConversionPage)
 
@@ -6185,7 +6196,7 @@ nonisolated extension ProtoRangeQuery: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoRangeAnswer: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeAnswer"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}object\0\u{1}objects\0\u{1}upload\0\u{1}parts\0\u{1}uploads\0\u{1}garbage\0\u{1}repairs\0\u{1}fences\0\u{1}usage\0\u{1}unnamed\0\u{3}stale_uploads\0\u{1}pins\0\u{1}versioning\0\u{3}is_lock_enabled\0\u{1}marker\0\u{2}\u{3}page\0\u{1}census\0\u{1}damaged\0\u{1}queued\0\u{3}bucket_usage\0\u{1}settings\0\u{1}versions\0\u{4}\u{18}conversion_queue\0\u{3}conversion_page\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}object\0\u{1}objects\0\u{1}upload\0\u{1}parts\0\u{1}uploads\0\u{1}garbage\0\u{1}repairs\0\u{1}fences\0\u{1}usage\0\u{1}unnamed\0\u{3}stale_uploads\0\u{1}pins\0\u{1}versioning\0\u{3}is_lock_enabled\0\u{1}marker\0\u{2}\u{3}page\0\u{1}census\0\u{1}damaged\0\u{1}queued\0\u{3}bucket_usage\0\u{1}settings\0\u{1}versions\0\u{4}\u{e}growth_bytes\0\u{4}\u{a}conversion_queue\0\u{3}conversion_page\0")
 
   fileprivate class _StorageClass {
     var _failure: ProtoCatalogueFailure = .none
@@ -6480,6 +6491,14 @@ nonisolated extension ProtoRangeAnswer: SwiftProtobuf.Message, SwiftProtobuf._Me
             _storage._kind = .versions(v)
           }
         }()
+        case 40: try {
+          var v: Int64?
+          try decoder.decodeSingularSInt64Field(value: &v)
+          if let v = v {
+            if _storage._kind != nil {try decoder.handleConflictingOneOf()}
+            _storage._kind = .growthBytes(v)
+          }
+        }()
         case 50: try {
           var v: ProtoConversionQueue?
           var hadOneofValue = false
@@ -6612,6 +6631,10 @@ nonisolated extension ProtoRangeAnswer: SwiftProtobuf.Message, SwiftProtobuf._Me
       case .versions?: try {
         guard case .versions(let v)? = _storage._kind else { preconditionFailure() }
         try visitor.visitSingularMessageField(value: v, fieldNumber: 26)
+      }()
+      case .growthBytes?: try {
+        guard case .growthBytes(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularSInt64Field(value: v, fieldNumber: 40)
       }()
       case .conversionQueue?: try {
         guard case .conversionQueue(let v)? = _storage._kind else { preconditionFailure() }

@@ -473,9 +473,21 @@ package nonisolated struct ProtoUser: Sendable {
   /// as AccessKey's, for all keys of the user
   package var sessionGeneration: UInt32 = 0
 
+  /// since feature version 4
+  package var limits: ProtoAccountLimits {
+    get {_limits ?? ProtoAccountLimits()}
+    set {_limits = newValue}
+  }
+  /// Returns true if `limits` has been explicitly set.
+  package var hasLimits: Bool {self._limits != nil}
+  /// Clears the value of `limits`. Subsequent reads from it will return its default value.
+  package mutating func clearLimits() {self._limits = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
+
+  fileprivate var _limits: ProtoAccountLimits? = nil
 }
 
 /// Opaque to the catalogue. Not in the change feed, which carries its subject's revision.
@@ -614,40 +626,64 @@ package nonisolated struct ProtoSettings: Sendable {
 
   package var isErasureFixed: Bool = false
 
+  /// Of the built-in account, which has no User. Since feature version 4.
+  package var builtInLimits: ProtoAccountLimits {
+    get {_builtInLimits ?? ProtoAccountLimits()}
+    set {_builtInLimits = newValue}
+  }
+  /// Returns true if `builtInLimits` has been explicitly set.
+  package var hasBuiltInLimits: Bool {self._builtInLimits != nil}
+  /// Clears the value of `builtInLimits`. Subsequent reads from it will return its default value.
+  package mutating func clearBuiltInLimits() {self._builtInLimits = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
+
+  fileprivate var _builtInLimits: ProtoAccountLimits? = nil
 }
 
 /// First command of a cluster: written once, at formation.
-package nonisolated struct ProtoInitializeCluster: Sendable {
+package nonisolated struct ProtoInitializeCluster: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   /// ClusterID
-  package var cluster: Data = Data()
+  package var cluster: Data {
+    get {_storage._cluster}
+    set {_uniqueStorage()._cluster = newValue}
+  }
 
-  package var name: String = String()
+  package var name: String {
+    get {_storage._name}
+    set {_uniqueStorage()._name = newValue}
+  }
 
   package var settings: ProtoSettings {
-    get {_settings ?? ProtoSettings()}
-    set {_settings = newValue}
+    get {_storage._settings ?? ProtoSettings()}
+    set {_uniqueStorage()._settings = newValue}
   }
   /// Returns true if `settings` has been explicitly set.
-  package var hasSettings: Bool {self._settings != nil}
+  package var hasSettings: Bool {_storage._settings != nil}
   /// Clears the value of `settings`. Subsequent reads from it will return its default value.
-  package mutating func clearSettings() {self._settings = nil}
+  package mutating func clearSettings() {_uniqueStorage()._settings = nil}
 
-  package var ranges: [ProtoRangeBounds] = []
+  package var ranges: [ProtoRangeBounds] {
+    get {_storage._ranges}
+    set {_uniqueStorage()._ranges = newValue}
+  }
 
-  package var coordinators: [ProtoNode] = []
+  package var coordinators: [ProtoNode] {
+    get {_storage._coordinators}
+    set {_uniqueStorage()._coordinators = newValue}
+  }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _settings: ProtoSettings? = nil
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 package nonisolated struct ProtoPutNode: Sendable {
@@ -1436,328 +1472,328 @@ package nonisolated struct ProtoRaiseDiskMarks: Sendable {
   package init() {}
 }
 
-package nonisolated struct ProtoSystemCommand: @unchecked Sendable {
+package nonisolated struct ProtoSystemCommand: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   /// CommandID
-  package var id: Data {
-    get {_storage._id}
-    set {_uniqueStorage()._id = newValue}
-  }
+  package var id: Data = Data()
 
-  package var timeMs: Int64 {
-    get {_storage._timeMs}
-    set {_uniqueStorage()._timeMs = newValue}
-  }
+  package var timeMs: Int64 = 0
 
-  package var kind: OneOf_Kind? {
-    get {return _storage._kind}
-    set {_uniqueStorage()._kind = newValue}
-  }
+  package var kind: ProtoSystemCommand.OneOf_Kind? = nil
 
   package var initialize: ProtoInitializeCluster {
     get {
-      if case .initialize(let v)? = _storage._kind {return v}
+      if case .initialize(let v)? = kind {return v}
       return ProtoInitializeCluster()
     }
-    set {_uniqueStorage()._kind = .initialize(newValue)}
+    set {kind = .initialize(newValue)}
   }
 
   package var putNode: ProtoPutNode {
     get {
-      if case .putNode(let v)? = _storage._kind {return v}
+      if case .putNode(let v)? = kind {return v}
       return ProtoPutNode()
     }
-    set {_uniqueStorage()._kind = .putNode(newValue)}
+    set {kind = .putNode(newValue)}
   }
 
   package var setMembership: ProtoSetMembership {
     get {
-      if case .setMembership(let v)? = _storage._kind {return v}
+      if case .setMembership(let v)? = kind {return v}
       return ProtoSetMembership()
     }
-    set {_uniqueStorage()._kind = .setMembership(newValue)}
+    set {kind = .setMembership(newValue)}
   }
 
   package var createBucket: ProtoCreateBucket {
     get {
-      if case .createBucket(let v)? = _storage._kind {return v}
+      if case .createBucket(let v)? = kind {return v}
       return ProtoCreateBucket()
     }
-    set {_uniqueStorage()._kind = .createBucket(newValue)}
+    set {kind = .createBucket(newValue)}
   }
 
   package var deleteBucket: ProtoDeleteBucket {
     get {
-      if case .deleteBucket(let v)? = _storage._kind {return v}
+      if case .deleteBucket(let v)? = kind {return v}
       return ProtoDeleteBucket()
     }
-    set {_uniqueStorage()._kind = .deleteBucket(newValue)}
+    set {kind = .deleteBucket(newValue)}
   }
 
   package var putAccessKey: ProtoPutAccessKey {
     get {
-      if case .putAccessKey(let v)? = _storage._kind {return v}
+      if case .putAccessKey(let v)? = kind {return v}
       return ProtoPutAccessKey()
     }
-    set {_uniqueStorage()._kind = .putAccessKey(newValue)}
+    set {kind = .putAccessKey(newValue)}
   }
 
   package var setAccessKeyEnabled: ProtoSetAccessKeyEnabled {
     get {
-      if case .setAccessKeyEnabled(let v)? = _storage._kind {return v}
+      if case .setAccessKeyEnabled(let v)? = kind {return v}
       return ProtoSetAccessKeyEnabled()
     }
-    set {_uniqueStorage()._kind = .setAccessKeyEnabled(newValue)}
+    set {kind = .setAccessKeyEnabled(newValue)}
   }
 
   package var deleteAccessKey: ProtoDeleteAccessKey {
     get {
-      if case .deleteAccessKey(let v)? = _storage._kind {return v}
+      if case .deleteAccessKey(let v)? = kind {return v}
       return ProtoDeleteAccessKey()
     }
-    set {_uniqueStorage()._kind = .deleteAccessKey(newValue)}
+    set {kind = .deleteAccessKey(newValue)}
   }
 
   package var changePartitions: ProtoChangePartitions {
     get {
-      if case .changePartitions(let v)? = _storage._kind {return v}
+      if case .changePartitions(let v)? = kind {return v}
       return ProtoChangePartitions()
     }
-    set {_uniqueStorage()._kind = .changePartitions(newValue)}
+    set {kind = .changePartitions(newValue)}
   }
 
   package var putJoinToken: ProtoPutJoinToken {
     get {
-      if case .putJoinToken(let v)? = _storage._kind {return v}
+      if case .putJoinToken(let v)? = kind {return v}
       return ProtoPutJoinToken()
     }
-    set {_uniqueStorage()._kind = .putJoinToken(newValue)}
+    set {kind = .putJoinToken(newValue)}
   }
 
   package var revokeJoinToken: ProtoRevokeJoinToken {
     get {
-      if case .revokeJoinToken(let v)? = _storage._kind {return v}
+      if case .revokeJoinToken(let v)? = kind {return v}
       return ProtoRevokeJoinToken()
     }
-    set {_uniqueStorage()._kind = .revokeJoinToken(newValue)}
+    set {kind = .revokeJoinToken(newValue)}
   }
 
   package var raiseRules: ProtoRaiseRules {
     get {
-      if case .raiseRules(let v)? = _storage._kind {return v}
+      if case .raiseRules(let v)? = kind {return v}
       return ProtoRaiseRules()
     }
-    set {_uniqueStorage()._kind = .raiseRules(newValue)}
+    set {kind = .raiseRules(newValue)}
   }
 
   package var setHold: ProtoSetHold {
     get {
-      if case .setHold(let v)? = _storage._kind {return v}
+      if case .setHold(let v)? = kind {return v}
       return ProtoSetHold()
     }
-    set {_uniqueStorage()._kind = .setHold(newValue)}
+    set {kind = .setHold(newValue)}
   }
 
   package var releaseHold: ProtoReleaseHold {
     get {
-      if case .releaseHold(let v)? = _storage._kind {return v}
+      if case .releaseHold(let v)? = kind {return v}
       return ProtoReleaseHold()
     }
-    set {_uniqueStorage()._kind = .releaseHold(newValue)}
+    set {kind = .releaseHold(newValue)}
   }
 
   package var beginTimeline: ProtoBeginTimeline {
     get {
-      if case .beginTimeline(let v)? = _storage._kind {return v}
+      if case .beginTimeline(let v)? = kind {return v}
       return ProtoBeginTimeline()
     }
-    set {_uniqueStorage()._kind = .beginTimeline(newValue)}
+    set {kind = .beginTimeline(newValue)}
   }
 
   package var beginBackup: ProtoBeginBackup {
     get {
-      if case .beginBackup(let v)? = _storage._kind {return v}
+      if case .beginBackup(let v)? = kind {return v}
       return ProtoBeginBackup()
     }
-    set {_uniqueStorage()._kind = .beginBackup(newValue)}
+    set {kind = .beginBackup(newValue)}
   }
 
   package var changeBackup: ProtoChangeBackup {
     get {
-      if case .changeBackup(let v)? = _storage._kind {return v}
+      if case .changeBackup(let v)? = kind {return v}
       return ProtoChangeBackup()
     }
-    set {_uniqueStorage()._kind = .changeBackup(newValue)}
+    set {kind = .changeBackup(newValue)}
   }
 
   package var endBackupSchedule: ProtoEndBackupSchedule {
     get {
-      if case .endBackupSchedule(let v)? = _storage._kind {return v}
+      if case .endBackupSchedule(let v)? = kind {return v}
       return ProtoEndBackupSchedule()
     }
-    set {_uniqueStorage()._kind = .endBackupSchedule(newValue)}
+    set {kind = .endBackupSchedule(newValue)}
   }
 
   package var requestCensus: ProtoRequestCensus {
     get {
-      if case .requestCensus(let v)? = _storage._kind {return v}
+      if case .requestCensus(let v)? = kind {return v}
       return ProtoRequestCensus()
     }
-    set {_uniqueStorage()._kind = .requestCensus(newValue)}
+    set {kind = .requestCensus(newValue)}
   }
 
   package var setRepairDelay: ProtoSetRepairDelay {
     get {
-      if case .setRepairDelay(let v)? = _storage._kind {return v}
+      if case .setRepairDelay(let v)? = kind {return v}
       return ProtoSetRepairDelay()
     }
-    set {_uniqueStorage()._kind = .setRepairDelay(newValue)}
+    set {kind = .setRepairDelay(newValue)}
   }
 
   package var raiseDiskMarks: ProtoRaiseDiskMarks {
     get {
-      if case .raiseDiskMarks(let v)? = _storage._kind {return v}
+      if case .raiseDiskMarks(let v)? = kind {return v}
       return ProtoRaiseDiskMarks()
     }
-    set {_uniqueStorage()._kind = .raiseDiskMarks(newValue)}
+    set {kind = .raiseDiskMarks(newValue)}
   }
 
   package var digestSpan: ProtoDigestSpan {
     get {
-      if case .digestSpan(let v)? = _storage._kind {return v}
+      if case .digestSpan(let v)? = kind {return v}
       return ProtoDigestSpan()
     }
-    set {_uniqueStorage()._kind = .digestSpan(newValue)}
+    set {kind = .digestSpan(newValue)}
   }
 
   /// PRECONDITION_FAILED unless its generation is the next one
   package var putKeyRing: ProtoKeyRing {
     get {
-      if case .putKeyRing(let v)? = _storage._kind {return v}
+      if case .putKeyRing(let v)? = kind {return v}
       return ProtoKeyRing()
     }
-    set {_uniqueStorage()._kind = .putKeyRing(newValue)}
+    set {kind = .putKeyRing(newValue)}
   }
 
   package var setAccessKeyExpiry: ProtoSetAccessKeyExpiry {
     get {
-      if case .setAccessKeyExpiry(let v)? = _storage._kind {return v}
+      if case .setAccessKeyExpiry(let v)? = kind {return v}
       return ProtoSetAccessKeyExpiry()
     }
-    set {_uniqueStorage()._kind = .setAccessKeyExpiry(newValue)}
+    set {kind = .setAccessKeyExpiry(newValue)}
   }
 
   package var recordAccessKeyUses: ProtoAccessKeyUses {
     get {
-      if case .recordAccessKeyUses(let v)? = _storage._kind {return v}
+      if case .recordAccessKeyUses(let v)? = kind {return v}
       return ProtoAccessKeyUses()
     }
-    set {_uniqueStorage()._kind = .recordAccessKeyUses(newValue)}
+    set {kind = .recordAccessKeyUses(newValue)}
   }
 
   package var createUser: ProtoCreateUser {
     get {
-      if case .createUser(let v)? = _storage._kind {return v}
+      if case .createUser(let v)? = kind {return v}
       return ProtoCreateUser()
     }
-    set {_uniqueStorage()._kind = .createUser(newValue)}
+    set {kind = .createUser(newValue)}
   }
 
   package var setUserEnabled: ProtoSetUserEnabled {
     get {
-      if case .setUserEnabled(let v)? = _storage._kind {return v}
+      if case .setUserEnabled(let v)? = kind {return v}
       return ProtoSetUserEnabled()
     }
-    set {_uniqueStorage()._kind = .setUserEnabled(newValue)}
+    set {kind = .setUserEnabled(newValue)}
   }
 
   package var deleteUser: ProtoDeleteUser {
     get {
-      if case .deleteUser(let v)? = _storage._kind {return v}
+      if case .deleteUser(let v)? = kind {return v}
       return ProtoDeleteUser()
     }
-    set {_uniqueStorage()._kind = .deleteUser(newValue)}
+    set {kind = .deleteUser(newValue)}
   }
 
   package var createAccessKey: ProtoCreateAccessKey {
     get {
-      if case .createAccessKey(let v)? = _storage._kind {return v}
+      if case .createAccessKey(let v)? = kind {return v}
       return ProtoCreateAccessKey()
     }
-    set {_uniqueStorage()._kind = .createAccessKey(newValue)}
+    set {kind = .createAccessKey(newValue)}
   }
 
   package var changeBucketDocuments: ProtoChangeBucketDocuments {
     get {
-      if case .changeBucketDocuments(let v)? = _storage._kind {return v}
+      if case .changeBucketDocuments(let v)? = kind {return v}
       return ProtoChangeBucketDocuments()
     }
-    set {_uniqueStorage()._kind = .changeBucketDocuments(newValue)}
+    set {kind = .changeBucketDocuments(newValue)}
   }
 
   package var setPublicAccessBlocked: ProtoSetPublicAccessBlocked {
     get {
-      if case .setPublicAccessBlocked(let v)? = _storage._kind {return v}
+      if case .setPublicAccessBlocked(let v)? = kind {return v}
       return ProtoSetPublicAccessBlocked()
     }
-    set {_uniqueStorage()._kind = .setPublicAccessBlocked(newValue)}
+    set {kind = .setPublicAccessBlocked(newValue)}
   }
 
   /// feature version 4
   package var setDefaultOwnership: ProtoSetDefaultOwnership {
     get {
-      if case .setDefaultOwnership(let v)? = _storage._kind {return v}
+      if case .setDefaultOwnership(let v)? = kind {return v}
       return ProtoSetDefaultOwnership()
     }
-    set {_uniqueStorage()._kind = .setDefaultOwnership(newValue)}
+    set {kind = .setDefaultOwnership(newValue)}
   }
 
   /// feature version 4
   package var raiseReplication: ProtoRaiseReplication {
     get {
-      if case .raiseReplication(let v)? = _storage._kind {return v}
+      if case .raiseReplication(let v)? = kind {return v}
       return ProtoRaiseReplication()
     }
-    set {_uniqueStorage()._kind = .raiseReplication(newValue)}
+    set {kind = .raiseReplication(newValue)}
   }
 
   /// feature version 4
   package var finishReplication: ProtoFinishReplication {
     get {
-      if case .finishReplication(let v)? = _storage._kind {return v}
+      if case .finishReplication(let v)? = kind {return v}
       return ProtoFinishReplication()
     }
-    set {_uniqueStorage()._kind = .finishReplication(newValue)}
+    set {kind = .finishReplication(newValue)}
   }
 
   /// feature version 4
   package var setErasureCoding: ProtoSetErasureCoding {
     get {
-      if case .setErasureCoding(let v)? = _storage._kind {return v}
+      if case .setErasureCoding(let v)? = kind {return v}
       return ProtoSetErasureCoding()
     }
-    set {_uniqueStorage()._kind = .setErasureCoding(newValue)}
+    set {kind = .setErasureCoding(newValue)}
   }
 
   /// feature version 4
   package var changeIam: ProtoChangeIAM {
     get {
-      if case .changeIam(let v)? = _storage._kind {return v}
+      if case .changeIam(let v)? = kind {return v}
       return ProtoChangeIAM()
     }
-    set {_uniqueStorage()._kind = .changeIam(newValue)}
+    set {kind = .changeIam(newValue)}
+  }
+
+  /// feature version 4
+  package var setAccountLimits: ProtoSetAccountLimits {
+    get {
+      if case .setAccountLimits(let v)? = kind {return v}
+      return ProtoSetAccountLimits()
+    }
+    set {kind = .setAccountLimits(newValue)}
   }
 
   /// feature version 4
   package var controlConversion: ProtoControlConversion {
     get {
-      if case .controlConversion(let v)? = _storage._kind {return v}
+      if case .controlConversion(let v)? = kind {return v}
       return ProtoControlConversion()
     }
-    set {_uniqueStorage()._kind = .controlConversion(newValue)}
+    set {kind = .controlConversion(newValue)}
   }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -1806,13 +1842,13 @@ package nonisolated struct ProtoSystemCommand: @unchecked Sendable {
     /// feature version 4
     case changeIam(ProtoChangeIAM)
     /// feature version 4
+    case setAccountLimits(ProtoSetAccountLimits)
+    /// feature version 4
     case controlConversion(ProtoControlConversion)
 
   }
 
   package init() {}
-
-  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 package nonisolated struct ProtoSystemResult: Sendable {
@@ -2723,7 +2759,7 @@ nonisolated extension ProtoBucket: SwiftProtobuf.Message, SwiftProtobuf._Message
 
 nonisolated extension ProtoUser: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".User"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}email\0\u{3}is_enabled\0\u{3}created_ms\0\u{3}session_generation\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}email\0\u{3}is_enabled\0\u{3}created_ms\0\u{3}session_generation\0\u{2}#limits\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2736,12 +2772,17 @@ nonisolated extension ProtoUser: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
       case 3: try { try decoder.decodeSingularBoolField(value: &self.isEnabled) }()
       case 4: try { try decoder.decodeSingularInt64Field(value: &self.createdMs) }()
       case 5: try { try decoder.decodeSingularUInt32Field(value: &self.sessionGeneration) }()
+      case 40: try { try decoder.decodeSingularMessageField(value: &self._limits) }()
       default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
     if !self.name.isEmpty {
       try visitor.visitSingularStringField(value: self.name, fieldNumber: 1)
     }
@@ -2757,6 +2798,9 @@ nonisolated extension ProtoUser: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
     if self.sessionGeneration != 0 {
       try visitor.visitSingularUInt32Field(value: self.sessionGeneration, fieldNumber: 5)
     }
+    try { if let v = self._limits {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 40)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -2766,6 +2810,7 @@ nonisolated extension ProtoUser: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
     if lhs.isEnabled != rhs.isEnabled {return false}
     if lhs.createdMs != rhs.createdMs {return false}
     if lhs.sessionGeneration != rhs.sessionGeneration {return false}
+    if lhs._limits != rhs._limits {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2988,7 +3033,7 @@ nonisolated extension ProtoRangeBounds: SwiftProtobuf.Message, SwiftProtobuf._Me
 
 nonisolated extension ProtoSettings: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Settings"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}replication_factor\0\u{3}partition_count\0\u{3}repair_delay_ms\0\u{3}configured_repair_delay_ms\0\u{3}blocks_public_access\0\u{3}default_object_ownership\0\u{3}target_replication_factor\0\u{3}replication_epoch\0\u{3}erasure_profile\0\u{3}initial_erasure_coding\0\u{3}is_erasure_fixed\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}replication_factor\0\u{3}partition_count\0\u{3}repair_delay_ms\0\u{3}configured_repair_delay_ms\0\u{3}blocks_public_access\0\u{3}default_object_ownership\0\u{3}target_replication_factor\0\u{3}replication_epoch\0\u{3}erasure_profile\0\u{3}initial_erasure_coding\0\u{3}is_erasure_fixed\0\u{4}\u{1d}built_in_limits\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -3007,12 +3052,17 @@ nonisolated extension ProtoSettings: SwiftProtobuf.Message, SwiftProtobuf._Messa
       case 9: try { try decoder.decodeSingularUInt32Field(value: &self.erasureProfile) }()
       case 10: try { try decoder.decodeSingularStringField(value: &self.initialErasureCoding) }()
       case 11: try { try decoder.decodeSingularBoolField(value: &self.isErasureFixed) }()
+      case 40: try { try decoder.decodeSingularMessageField(value: &self._builtInLimits) }()
       default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
     if self.replicationFactor != 0 {
       try visitor.visitSingularUInt32Field(value: self.replicationFactor, fieldNumber: 1)
     }
@@ -3046,6 +3096,9 @@ nonisolated extension ProtoSettings: SwiftProtobuf.Message, SwiftProtobuf._Messa
     if self.isErasureFixed != false {
       try visitor.visitSingularBoolField(value: self.isErasureFixed, fieldNumber: 11)
     }
+    try { if let v = self._builtInLimits {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 40)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -3061,6 +3114,7 @@ nonisolated extension ProtoSettings: SwiftProtobuf.Message, SwiftProtobuf._Messa
     if lhs.erasureProfile != rhs.erasureProfile {return false}
     if lhs.initialErasureCoding != rhs.initialErasureCoding {return false}
     if lhs.isErasureFixed != rhs.isErasureFixed {return false}
+    if lhs._builtInLimits != rhs._builtInLimits {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -3070,51 +3124,95 @@ nonisolated extension ProtoInitializeCluster: SwiftProtobuf.Message, SwiftProtob
   package static let protoMessageName: String = _protobuf_package + ".InitializeCluster"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}cluster\0\u{1}name\0\u{1}settings\0\u{1}ranges\0\u{1}coordinators\0")
 
+  fileprivate class _StorageClass {
+    var _cluster: Data = Data()
+    var _name: String = String()
+    var _settings: ProtoSettings? = nil
+    var _ranges: [ProtoRangeBounds] = []
+    var _coordinators: [ProtoNode] = []
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _cluster = source._cluster
+      _name = source._name
+      _settings = source._settings
+      _ranges = source._ranges
+      _coordinators = source._coordinators
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
+
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularBytesField(value: &self.cluster) }()
-      case 2: try { try decoder.decodeSingularStringField(value: &self.name) }()
-      case 3: try { try decoder.decodeSingularMessageField(value: &self._settings) }()
-      case 4: try { try decoder.decodeRepeatedMessageField(value: &self.ranges) }()
-      case 5: try { try decoder.decodeRepeatedMessageField(value: &self.coordinators) }()
-      default: break
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularBytesField(value: &_storage._cluster) }()
+        case 2: try { try decoder.decodeSingularStringField(value: &_storage._name) }()
+        case 3: try { try decoder.decodeSingularMessageField(value: &_storage._settings) }()
+        case 4: try { try decoder.decodeRepeatedMessageField(value: &_storage._ranges) }()
+        case 5: try { try decoder.decodeRepeatedMessageField(value: &_storage._coordinators) }()
+        default: break
+        }
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if !self.cluster.isEmpty {
-      try visitor.visitSingularBytesField(value: self.cluster, fieldNumber: 1)
-    }
-    if !self.name.isEmpty {
-      try visitor.visitSingularStringField(value: self.name, fieldNumber: 2)
-    }
-    try { if let v = self._settings {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
-    } }()
-    if !self.ranges.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.ranges, fieldNumber: 4)
-    }
-    if !self.coordinators.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.coordinators, fieldNumber: 5)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      if !_storage._cluster.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._cluster, fieldNumber: 1)
+      }
+      if !_storage._name.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._name, fieldNumber: 2)
+      }
+      try { if let v = _storage._settings {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+      } }()
+      if !_storage._ranges.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._ranges, fieldNumber: 4)
+      }
+      if !_storage._coordinators.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._coordinators, fieldNumber: 5)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoInitializeCluster, rhs: ProtoInitializeCluster) -> Bool {
-    if lhs.cluster != rhs.cluster {return false}
-    if lhs.name != rhs.name {return false}
-    if lhs._settings != rhs._settings {return false}
-    if lhs.ranges != rhs.ranges {return false}
-    if lhs.coordinators != rhs.coordinators {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._cluster != rhs_storage._cluster {return false}
+        if _storage._name != rhs_storage._name {return false}
+        if _storage._settings != rhs_storage._settings {return false}
+        if _storage._ranges != rhs_storage._ranges {return false}
+        if _storage._coordinators != rhs_storage._coordinators {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -4691,711 +4789,688 @@ nonisolated extension ProtoRaiseDiskMarks: SwiftProtobuf.Message, SwiftProtobuf.
 
 nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SystemCommand"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{1}initialize\0\u{3}put_node\0\u{3}set_membership\0\u{3}create_bucket\0\u{3}delete_bucket\0\u{3}put_access_key\0\u{3}set_access_key_enabled\0\u{3}delete_access_key\0\u{3}change_partitions\0\u{3}put_join_token\0\u{3}revoke_join_token\0\u{3}raise_rules\0\u{3}set_hold\0\u{3}release_hold\0\u{3}begin_timeline\0\u{3}begin_backup\0\u{3}change_backup\0\u{3}end_backup_schedule\0\u{3}request_census\0\u{3}set_repair_delay\0\u{4}\u{2}raise_disk_marks\0\u{3}digest_span\0\u{3}put_key_ring\0\u{3}set_access_key_expiry\0\u{3}record_access_key_uses\0\u{3}create_user\0\u{3}set_user_enabled\0\u{3}delete_user\0\u{3}create_access_key\0\u{3}change_bucket_documents\0\u{3}set_public_access_blocked\0\u{3}set_default_ownership\0\u{3}raise_replication\0\u{3}finish_replication\0\u{3}set_erasure_coding\0\u{3}change_iam\0\u{4}\u{b}control_conversion\0\u{c}\u{17}\u{1}")
-
-  fileprivate class _StorageClass {
-    var _id: Data = Data()
-    var _timeMs: Int64 = 0
-    var _kind: ProtoSystemCommand.OneOf_Kind?
-
-      // This property is used as the initial default value for new instances of the type.
-      // The type itself is protecting the reference to its storage via CoW semantics.
-      // This will force a copy to be made of this reference when the first mutation occurs;
-      // hence, it is safe to mark this as `nonisolated(unsafe)`.
-      static nonisolated(unsafe) let defaultInstance = _StorageClass()
-
-    private init() {}
-
-    init(copying source: _StorageClass) {
-      _id = source._id
-      _timeMs = source._timeMs
-      _kind = source._kind
-    }
-  }
-
-  fileprivate mutating func _uniqueStorage() -> _StorageClass {
-    if !isKnownUniquelyReferenced(&_storage) {
-      _storage = _StorageClass(copying: _storage)
-    }
-    return _storage
-  }
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{1}initialize\0\u{3}put_node\0\u{3}set_membership\0\u{3}create_bucket\0\u{3}delete_bucket\0\u{3}put_access_key\0\u{3}set_access_key_enabled\0\u{3}delete_access_key\0\u{3}change_partitions\0\u{3}put_join_token\0\u{3}revoke_join_token\0\u{3}raise_rules\0\u{3}set_hold\0\u{3}release_hold\0\u{3}begin_timeline\0\u{3}begin_backup\0\u{3}change_backup\0\u{3}end_backup_schedule\0\u{3}request_census\0\u{3}set_repair_delay\0\u{4}\u{2}raise_disk_marks\0\u{3}digest_span\0\u{3}put_key_ring\0\u{3}set_access_key_expiry\0\u{3}record_access_key_uses\0\u{3}create_user\0\u{3}set_user_enabled\0\u{3}delete_user\0\u{3}create_access_key\0\u{3}change_bucket_documents\0\u{3}set_public_access_blocked\0\u{3}set_default_ownership\0\u{3}raise_replication\0\u{3}finish_replication\0\u{3}set_erasure_coding\0\u{3}change_iam\0\u{3}set_account_limits\0\u{4}\u{a}control_conversion\0\u{c}\u{17}\u{1}")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    _ = _uniqueStorage()
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      while let fieldNumber = try decoder.nextFieldNumber() {
-        // The use of inline closures is to circumvent an issue where the compiler
-        // allocates stack space for every case branch when no optimizations are
-        // enabled. https://github.com/apple/swift-protobuf/issues/1034
-        switch fieldNumber {
-        case 1: try { try decoder.decodeSingularBytesField(value: &_storage._id) }()
-        case 2: try { try decoder.decodeSingularInt64Field(value: &_storage._timeMs) }()
-        case 3: try {
-          var v: ProtoInitializeCluster?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .initialize(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .initialize(v)
-          }
-        }()
-        case 4: try {
-          var v: ProtoPutNode?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .putNode(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .putNode(v)
-          }
-        }()
-        case 5: try {
-          var v: ProtoSetMembership?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .setMembership(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .setMembership(v)
-          }
-        }()
-        case 6: try {
-          var v: ProtoCreateBucket?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .createBucket(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .createBucket(v)
-          }
-        }()
-        case 7: try {
-          var v: ProtoDeleteBucket?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .deleteBucket(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .deleteBucket(v)
-          }
-        }()
-        case 8: try {
-          var v: ProtoPutAccessKey?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .putAccessKey(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .putAccessKey(v)
-          }
-        }()
-        case 9: try {
-          var v: ProtoSetAccessKeyEnabled?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .setAccessKeyEnabled(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .setAccessKeyEnabled(v)
-          }
-        }()
-        case 10: try {
-          var v: ProtoDeleteAccessKey?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .deleteAccessKey(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .deleteAccessKey(v)
-          }
-        }()
-        case 11: try {
-          var v: ProtoChangePartitions?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .changePartitions(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .changePartitions(v)
-          }
-        }()
-        case 12: try {
-          var v: ProtoPutJoinToken?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .putJoinToken(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .putJoinToken(v)
-          }
-        }()
-        case 13: try {
-          var v: ProtoRevokeJoinToken?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .revokeJoinToken(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .revokeJoinToken(v)
-          }
-        }()
-        case 14: try {
-          var v: ProtoRaiseRules?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .raiseRules(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .raiseRules(v)
-          }
-        }()
-        case 15: try {
-          var v: ProtoSetHold?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .setHold(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .setHold(v)
-          }
-        }()
-        case 16: try {
-          var v: ProtoReleaseHold?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .releaseHold(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .releaseHold(v)
-          }
-        }()
-        case 17: try {
-          var v: ProtoBeginTimeline?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .beginTimeline(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .beginTimeline(v)
-          }
-        }()
-        case 18: try {
-          var v: ProtoBeginBackup?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .beginBackup(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .beginBackup(v)
-          }
-        }()
-        case 19: try {
-          var v: ProtoChangeBackup?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .changeBackup(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .changeBackup(v)
-          }
-        }()
-        case 20: try {
-          var v: ProtoEndBackupSchedule?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .endBackupSchedule(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .endBackupSchedule(v)
-          }
-        }()
-        case 21: try {
-          var v: ProtoRequestCensus?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .requestCensus(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .requestCensus(v)
-          }
-        }()
-        case 22: try {
-          var v: ProtoSetRepairDelay?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .setRepairDelay(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .setRepairDelay(v)
-          }
-        }()
-        case 24: try {
-          var v: ProtoRaiseDiskMarks?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .raiseDiskMarks(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .raiseDiskMarks(v)
-          }
-        }()
-        case 25: try {
-          var v: ProtoDigestSpan?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .digestSpan(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .digestSpan(v)
-          }
-        }()
-        case 26: try {
-          var v: ProtoKeyRing?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .putKeyRing(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .putKeyRing(v)
-          }
-        }()
-        case 27: try {
-          var v: ProtoSetAccessKeyExpiry?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .setAccessKeyExpiry(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .setAccessKeyExpiry(v)
-          }
-        }()
-        case 28: try {
-          var v: ProtoAccessKeyUses?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .recordAccessKeyUses(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .recordAccessKeyUses(v)
-          }
-        }()
-        case 29: try {
-          var v: ProtoCreateUser?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .createUser(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .createUser(v)
-          }
-        }()
-        case 30: try {
-          var v: ProtoSetUserEnabled?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .setUserEnabled(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .setUserEnabled(v)
-          }
-        }()
-        case 31: try {
-          var v: ProtoDeleteUser?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .deleteUser(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .deleteUser(v)
-          }
-        }()
-        case 32: try {
-          var v: ProtoCreateAccessKey?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .createAccessKey(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .createAccessKey(v)
-          }
-        }()
-        case 33: try {
-          var v: ProtoChangeBucketDocuments?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .changeBucketDocuments(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .changeBucketDocuments(v)
-          }
-        }()
-        case 34: try {
-          var v: ProtoSetPublicAccessBlocked?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .setPublicAccessBlocked(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .setPublicAccessBlocked(v)
-          }
-        }()
-        case 35: try {
-          var v: ProtoSetDefaultOwnership?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .setDefaultOwnership(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .setDefaultOwnership(v)
-          }
-        }()
-        case 36: try {
-          var v: ProtoRaiseReplication?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .raiseReplication(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .raiseReplication(v)
-          }
-        }()
-        case 37: try {
-          var v: ProtoFinishReplication?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .finishReplication(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .finishReplication(v)
-          }
-        }()
-        case 38: try {
-          var v: ProtoSetErasureCoding?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .setErasureCoding(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .setErasureCoding(v)
-          }
-        }()
-        case 39: try {
-          var v: ProtoChangeIAM?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .changeIam(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .changeIam(v)
-          }
-        }()
-        case 50: try {
-          var v: ProtoControlConversion?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .controlConversion(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .controlConversion(v)
-          }
-        }()
-        default: break
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularBytesField(value: &self.id) }()
+      case 2: try { try decoder.decodeSingularInt64Field(value: &self.timeMs) }()
+      case 3: try {
+        var v: ProtoInitializeCluster?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .initialize(let m) = current {v = m}
         }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .initialize(v)
+        }
+      }()
+      case 4: try {
+        var v: ProtoPutNode?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .putNode(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .putNode(v)
+        }
+      }()
+      case 5: try {
+        var v: ProtoSetMembership?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .setMembership(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .setMembership(v)
+        }
+      }()
+      case 6: try {
+        var v: ProtoCreateBucket?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .createBucket(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .createBucket(v)
+        }
+      }()
+      case 7: try {
+        var v: ProtoDeleteBucket?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .deleteBucket(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .deleteBucket(v)
+        }
+      }()
+      case 8: try {
+        var v: ProtoPutAccessKey?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .putAccessKey(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .putAccessKey(v)
+        }
+      }()
+      case 9: try {
+        var v: ProtoSetAccessKeyEnabled?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .setAccessKeyEnabled(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .setAccessKeyEnabled(v)
+        }
+      }()
+      case 10: try {
+        var v: ProtoDeleteAccessKey?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .deleteAccessKey(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .deleteAccessKey(v)
+        }
+      }()
+      case 11: try {
+        var v: ProtoChangePartitions?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .changePartitions(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .changePartitions(v)
+        }
+      }()
+      case 12: try {
+        var v: ProtoPutJoinToken?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .putJoinToken(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .putJoinToken(v)
+        }
+      }()
+      case 13: try {
+        var v: ProtoRevokeJoinToken?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .revokeJoinToken(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .revokeJoinToken(v)
+        }
+      }()
+      case 14: try {
+        var v: ProtoRaiseRules?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .raiseRules(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .raiseRules(v)
+        }
+      }()
+      case 15: try {
+        var v: ProtoSetHold?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .setHold(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .setHold(v)
+        }
+      }()
+      case 16: try {
+        var v: ProtoReleaseHold?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .releaseHold(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .releaseHold(v)
+        }
+      }()
+      case 17: try {
+        var v: ProtoBeginTimeline?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .beginTimeline(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .beginTimeline(v)
+        }
+      }()
+      case 18: try {
+        var v: ProtoBeginBackup?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .beginBackup(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .beginBackup(v)
+        }
+      }()
+      case 19: try {
+        var v: ProtoChangeBackup?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .changeBackup(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .changeBackup(v)
+        }
+      }()
+      case 20: try {
+        var v: ProtoEndBackupSchedule?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .endBackupSchedule(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .endBackupSchedule(v)
+        }
+      }()
+      case 21: try {
+        var v: ProtoRequestCensus?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .requestCensus(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .requestCensus(v)
+        }
+      }()
+      case 22: try {
+        var v: ProtoSetRepairDelay?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .setRepairDelay(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .setRepairDelay(v)
+        }
+      }()
+      case 24: try {
+        var v: ProtoRaiseDiskMarks?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .raiseDiskMarks(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .raiseDiskMarks(v)
+        }
+      }()
+      case 25: try {
+        var v: ProtoDigestSpan?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .digestSpan(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .digestSpan(v)
+        }
+      }()
+      case 26: try {
+        var v: ProtoKeyRing?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .putKeyRing(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .putKeyRing(v)
+        }
+      }()
+      case 27: try {
+        var v: ProtoSetAccessKeyExpiry?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .setAccessKeyExpiry(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .setAccessKeyExpiry(v)
+        }
+      }()
+      case 28: try {
+        var v: ProtoAccessKeyUses?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .recordAccessKeyUses(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .recordAccessKeyUses(v)
+        }
+      }()
+      case 29: try {
+        var v: ProtoCreateUser?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .createUser(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .createUser(v)
+        }
+      }()
+      case 30: try {
+        var v: ProtoSetUserEnabled?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .setUserEnabled(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .setUserEnabled(v)
+        }
+      }()
+      case 31: try {
+        var v: ProtoDeleteUser?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .deleteUser(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .deleteUser(v)
+        }
+      }()
+      case 32: try {
+        var v: ProtoCreateAccessKey?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .createAccessKey(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .createAccessKey(v)
+        }
+      }()
+      case 33: try {
+        var v: ProtoChangeBucketDocuments?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .changeBucketDocuments(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .changeBucketDocuments(v)
+        }
+      }()
+      case 34: try {
+        var v: ProtoSetPublicAccessBlocked?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .setPublicAccessBlocked(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .setPublicAccessBlocked(v)
+        }
+      }()
+      case 35: try {
+        var v: ProtoSetDefaultOwnership?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .setDefaultOwnership(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .setDefaultOwnership(v)
+        }
+      }()
+      case 36: try {
+        var v: ProtoRaiseReplication?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .raiseReplication(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .raiseReplication(v)
+        }
+      }()
+      case 37: try {
+        var v: ProtoFinishReplication?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .finishReplication(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .finishReplication(v)
+        }
+      }()
+      case 38: try {
+        var v: ProtoSetErasureCoding?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .setErasureCoding(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .setErasureCoding(v)
+        }
+      }()
+      case 39: try {
+        var v: ProtoChangeIAM?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .changeIam(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .changeIam(v)
+        }
+      }()
+      case 40: try {
+        var v: ProtoSetAccountLimits?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .setAccountLimits(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .setAccountLimits(v)
+        }
+      }()
+      case 50: try {
+        var v: ProtoControlConversion?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .controlConversion(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .controlConversion(v)
+        }
+      }()
+      default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every if/case branch local when no optimizations
-      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-      // https://github.com/apple/swift-protobuf/issues/1182
-      if !_storage._id.isEmpty {
-        try visitor.visitSingularBytesField(value: _storage._id, fieldNumber: 1)
-      }
-      if _storage._timeMs != 0 {
-        try visitor.visitSingularInt64Field(value: _storage._timeMs, fieldNumber: 2)
-      }
-      switch _storage._kind {
-      case .initialize?: try {
-        guard case .initialize(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
-      }()
-      case .putNode?: try {
-        guard case .putNode(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
-      }()
-      case .setMembership?: try {
-        guard case .setMembership(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
-      }()
-      case .createBucket?: try {
-        guard case .createBucket(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
-      }()
-      case .deleteBucket?: try {
-        guard case .deleteBucket(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
-      }()
-      case .putAccessKey?: try {
-        guard case .putAccessKey(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
-      }()
-      case .setAccessKeyEnabled?: try {
-        guard case .setAccessKeyEnabled(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 9)
-      }()
-      case .deleteAccessKey?: try {
-        guard case .deleteAccessKey(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 10)
-      }()
-      case .changePartitions?: try {
-        guard case .changePartitions(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
-      }()
-      case .putJoinToken?: try {
-        guard case .putJoinToken(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 12)
-      }()
-      case .revokeJoinToken?: try {
-        guard case .revokeJoinToken(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
-      }()
-      case .raiseRules?: try {
-        guard case .raiseRules(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 14)
-      }()
-      case .setHold?: try {
-        guard case .setHold(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 15)
-      }()
-      case .releaseHold?: try {
-        guard case .releaseHold(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 16)
-      }()
-      case .beginTimeline?: try {
-        guard case .beginTimeline(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 17)
-      }()
-      case .beginBackup?: try {
-        guard case .beginBackup(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 18)
-      }()
-      case .changeBackup?: try {
-        guard case .changeBackup(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 19)
-      }()
-      case .endBackupSchedule?: try {
-        guard case .endBackupSchedule(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 20)
-      }()
-      case .requestCensus?: try {
-        guard case .requestCensus(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 21)
-      }()
-      case .setRepairDelay?: try {
-        guard case .setRepairDelay(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 22)
-      }()
-      case .raiseDiskMarks?: try {
-        guard case .raiseDiskMarks(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 24)
-      }()
-      case .digestSpan?: try {
-        guard case .digestSpan(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 25)
-      }()
-      case .putKeyRing?: try {
-        guard case .putKeyRing(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 26)
-      }()
-      case .setAccessKeyExpiry?: try {
-        guard case .setAccessKeyExpiry(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 27)
-      }()
-      case .recordAccessKeyUses?: try {
-        guard case .recordAccessKeyUses(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 28)
-      }()
-      case .createUser?: try {
-        guard case .createUser(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 29)
-      }()
-      case .setUserEnabled?: try {
-        guard case .setUserEnabled(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 30)
-      }()
-      case .deleteUser?: try {
-        guard case .deleteUser(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 31)
-      }()
-      case .createAccessKey?: try {
-        guard case .createAccessKey(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 32)
-      }()
-      case .changeBucketDocuments?: try {
-        guard case .changeBucketDocuments(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 33)
-      }()
-      case .setPublicAccessBlocked?: try {
-        guard case .setPublicAccessBlocked(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 34)
-      }()
-      case .setDefaultOwnership?: try {
-        guard case .setDefaultOwnership(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 35)
-      }()
-      case .raiseReplication?: try {
-        guard case .raiseReplication(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 36)
-      }()
-      case .finishReplication?: try {
-        guard case .finishReplication(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 37)
-      }()
-      case .setErasureCoding?: try {
-        guard case .setErasureCoding(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 38)
-      }()
-      case .changeIam?: try {
-        guard case .changeIam(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 39)
-      }()
-      case .controlConversion?: try {
-        guard case .controlConversion(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 50)
-      }()
-      case nil: break
-      }
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if !self.id.isEmpty {
+      try visitor.visitSingularBytesField(value: self.id, fieldNumber: 1)
+    }
+    if self.timeMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.timeMs, fieldNumber: 2)
+    }
+    switch self.kind {
+    case .initialize?: try {
+      guard case .initialize(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+    }()
+    case .putNode?: try {
+      guard case .putNode(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
+    }()
+    case .setMembership?: try {
+      guard case .setMembership(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
+    }()
+    case .createBucket?: try {
+      guard case .createBucket(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
+    }()
+    case .deleteBucket?: try {
+      guard case .deleteBucket(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
+    }()
+    case .putAccessKey?: try {
+      guard case .putAccessKey(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
+    }()
+    case .setAccessKeyEnabled?: try {
+      guard case .setAccessKeyEnabled(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 9)
+    }()
+    case .deleteAccessKey?: try {
+      guard case .deleteAccessKey(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 10)
+    }()
+    case .changePartitions?: try {
+      guard case .changePartitions(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
+    }()
+    case .putJoinToken?: try {
+      guard case .putJoinToken(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 12)
+    }()
+    case .revokeJoinToken?: try {
+      guard case .revokeJoinToken(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
+    }()
+    case .raiseRules?: try {
+      guard case .raiseRules(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 14)
+    }()
+    case .setHold?: try {
+      guard case .setHold(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 15)
+    }()
+    case .releaseHold?: try {
+      guard case .releaseHold(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 16)
+    }()
+    case .beginTimeline?: try {
+      guard case .beginTimeline(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 17)
+    }()
+    case .beginBackup?: try {
+      guard case .beginBackup(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 18)
+    }()
+    case .changeBackup?: try {
+      guard case .changeBackup(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 19)
+    }()
+    case .endBackupSchedule?: try {
+      guard case .endBackupSchedule(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 20)
+    }()
+    case .requestCensus?: try {
+      guard case .requestCensus(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 21)
+    }()
+    case .setRepairDelay?: try {
+      guard case .setRepairDelay(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 22)
+    }()
+    case .raiseDiskMarks?: try {
+      guard case .raiseDiskMarks(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 24)
+    }()
+    case .digestSpan?: try {
+      guard case .digestSpan(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 25)
+    }()
+    case .putKeyRing?: try {
+      guard case .putKeyRing(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 26)
+    }()
+    case .setAccessKeyExpiry?: try {
+      guard case .setAccessKeyExpiry(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 27)
+    }()
+    case .recordAccessKeyUses?: try {
+      guard case .recordAccessKeyUses(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 28)
+    }()
+    case .createUser?: try {
+      guard case .createUser(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 29)
+    }()
+    case .setUserEnabled?: try {
+      guard case .setUserEnabled(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 30)
+    }()
+    case .deleteUser?: try {
+      guard case .deleteUser(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 31)
+    }()
+    case .createAccessKey?: try {
+      guard case .createAccessKey(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 32)
+    }()
+    case .changeBucketDocuments?: try {
+      guard case .changeBucketDocuments(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 33)
+    }()
+    case .setPublicAccessBlocked?: try {
+      guard case .setPublicAccessBlocked(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 34)
+    }()
+    case .setDefaultOwnership?: try {
+      guard case .setDefaultOwnership(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 35)
+    }()
+    case .raiseReplication?: try {
+      guard case .raiseReplication(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 36)
+    }()
+    case .finishReplication?: try {
+      guard case .finishReplication(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 37)
+    }()
+    case .setErasureCoding?: try {
+      guard case .setErasureCoding(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 38)
+    }()
+    case .changeIam?: try {
+      guard case .changeIam(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 39)
+    }()
+    case .setAccountLimits?: try {
+      guard case .setAccountLimits(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 40)
+    }()
+    case .controlConversion?: try {
+      guard case .controlConversion(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 50)
+    }()
+    case nil: break
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoSystemCommand, rhs: ProtoSystemCommand) -> Bool {
-    if lhs._storage !== rhs._storage {
-      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
-        let _storage = _args.0
-        let rhs_storage = _args.1
-        if _storage._id != rhs_storage._id {return false}
-        if _storage._timeMs != rhs_storage._timeMs {return false}
-        if _storage._kind != rhs_storage._kind {return false}
-        return true
-      }
-      if !storagesAreEqual {return false}
-    }
+    if lhs.id != rhs.id {return false}
+    if lhs.timeMs != rhs.timeMs {return false}
+    if lhs.kind != rhs.kind {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
