@@ -143,17 +143,19 @@ struct PolicyParsingTests {
         #expect(try admission(["Principal": principal, "Effect": #""Allow""#]) == "accepted")
     }
 
-    @Test func `a Deny of services, of roles or of all but everyone is refused`() throws {
+    @Test func `a Deny of services, of unknown roles or of all but everyone is refused`() throws {
         for principal in [#""*""#, #"{"AWS": ["alice", "*"]}"#] {
             #expect(
                 try admission(["Principal": "", "NotPrincipal": principal]).contains("no caller"))
         }
         for principal in [
-            #"{"Service": "s3.amazonaws.com"}"#, #"{"AWS": "arn:aws:iam::1:role/r"}"#,
+            #"{"Service": "s3.amazonaws.com"}"#, #"{"Federated": "accounts.google.com"}"#,
         ] {
             let text = document(["Effect": #""Deny""#, "Principal": principal])
             #expect(refusal(text).contains("no caller"))
         }
+        let role = #"{"AWS": "arn:aws:iam::1:role/r"}"#
+        #expect(try admission(["Principal": role]).contains("no caller"))
     }
 
     @Test(arguments: [

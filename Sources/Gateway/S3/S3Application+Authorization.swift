@@ -370,7 +370,7 @@ extension S3Application {
         var question = Question(action, on: request.target.key ?? [], in: bucket, own)
         let requester = grant.authorizer.requester
         if request.user == bucket.owner, try bucket.policy == nil, requester.keyPolicy == nil,
-            requester.sessionPolicy == nil
+            requester.sessionPolicy == nil, requester.identityPolicies == nil
         {
             return try grant.require(question)
         }

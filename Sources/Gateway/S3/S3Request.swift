@@ -101,7 +101,10 @@ struct S3Request {
     /// - Parameter action: For the audit log.
     func checkExpectedOwners(for action: PolicyAction) throws(S3Error) {
         let owner = authorizedBucket?.owner ?? user
-        func isMet(_ name: String, by owner: String?) -> Bool { headers[name] ?? owner == owner }
+        func isMet(_ name: String, by owner: String?) -> Bool {
+            guard let expected = headers[name] else { return true }
+            return owner.map { AccountID.matches(expected, account: $0) } ?? false
+        }
         guard isMet("x-amz-expected-bucket-owner", by: owner),
             isMet("x-amz-source-expected-bucket-owner", by: source?.bucket.owner ?? owner)
         else {

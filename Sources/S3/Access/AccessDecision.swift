@@ -5,9 +5,16 @@ package enum AccessDecision: Equatable, Sendable, CustomStringConvertible {
         case bucketPolicy = "the bucket policy"
         case keyPolicy = "the access key's policy"
         case sessionPolicy = "the session policy"
+        case identityPolicies = "the caller's identity policies"
+        case trustPolicy = "the role's trust policy"
     }
 
-    case rootRepair
+    case rootRepair, administratorRepair
+    /// An action of another service, for a key that needs no policy for it.
+    case rootKey, accountKey
+    /// With the policy's source, as in ``IdentityPolicies``.
+    case allowedByIdentity(String, StatementLabel)
+    case allowedByTrust(StatementLabel)
     /// Listing one's own buckets, or creating one.
     case anyUser
     case bucketOwner, objectOwner, uploadInitiator
@@ -16,7 +23,8 @@ package enum AccessDecision: Equatable, Sendable, CustomStringConvertible {
     case allowedByObjectACL(ACL.Grant)
 
     case denied(by: Source, StatementLabel)
-    /// A key or session policy has no `Allow` for it.
+    case deniedByIdentity(String, StatementLabel)
+    /// A policy that must allow it has no `Allow` for it.
     case notAllowed(by: Source)
     case anonymousAccessBlocked
     /// An `Allow` or a grant would apply, but public access is blocked.
@@ -29,15 +37,22 @@ package enum AccessDecision: Equatable, Sendable, CustomStringConvertible {
     case notAWriter
     case unexpectedOwner
     case noGrant
+    /// An account key without ``Requester/managesAccount``.
+    case notAccountManager
+    /// No policy can give this caller an admin action.
+    case noClusterRights
+    case otherAccount
 
     package var isAllowed: Bool {
         switch self {
         case .rootRepair, .anyUser, .bucketOwner, .objectOwner, .uploadInitiator, .allowedByPolicy,
-            .allowedByBucketACL, .allowedByObjectACL:
+            .allowedByBucketACL, .allowedByObjectACL, .administratorRepair, .rootKey, .accountKey,
+            .allowedByIdentity, .allowedByTrust:
             true
         case .denied, .notAllowed, .anonymousAccessBlocked, .publicPolicyIgnored,
             .publicGrantIgnored, .ownedByAnother, .initiatedByAnother, .notAWriter,
-            .unexpectedOwner, .noGrant:
+            .unexpectedOwner, .noGrant, .deniedByIdentity, .notAccountManager, .noClusterRights,
+            .otherAccount:
             false
         }
     }
@@ -45,6 +60,12 @@ package enum AccessDecision: Equatable, Sendable, CustomStringConvertible {
     package var description: String {
         switch self {
         case .rootRepair: "allowed: the root key may repair the access settings of any bucket"
+        case .administratorRepair:
+            "allowed: an administrator may repair the access settings of any bucket"
+        case .rootKey: "allowed for the root key"
+        case .accountKey: "allowed for a key of the account"
+        case .allowedByIdentity(let source, let statement): "allowed by \(statement) of \(source)"
+        case .allowedByTrust(let statement): "allowed by \(statement) of the role's trust policy"
         case .anyUser: "allowed for every user"
         case .bucketOwner: "allowed for the bucket's owner"
         case .objectOwner: "allowed for the object's owner"
@@ -65,16 +86,27 @@ package enum AccessDecision: Equatable, Sendable, CustomStringConvertible {
         case .initiatedByAnother(let user): "denied: the upload was initiated by \(user)"
         case .notAWriter: "denied: rights from an upload need s3:PutObject on the key"
         case .unexpectedOwner: "denied: the bucket's owner is not the expected one"
+        case .deniedByIdentity(let source, let statement): "denied by \(statement) of \(source)"
+        case .notAccountManager:
+            "denied: an account key must be long-term, without a policy or an expiry, and in the "
+                + "built-in account it must be the root key"
+        case .noClusterRights:
+            "denied: only the root key and IAM principals of the built-in account have admin rights"
+        case .otherAccount: "denied: only an administrator may act in another account"
         case .noGrant: "denied: no policy or ACL allows it"
         }
     }
 
     /// The response to a denied request. It gives the reason only if that lies in the client's own
     /// credentials: a bucket's settings are not for every client to see.
-    package func error(for action: PolicyAction) -> S3Error {
+    package func error(for action: PolicyAction) -> S3Error { error(forAction: action.name) }
+
+    package func error(forAction name: String) -> S3Error {
         switch self {
-        case .notAllowed, .denied(.keyPolicy, _), .denied(.sessionPolicy, _):
-            S3Error(.accessDenied, "\(action.name) is \(self).")
+        case .notAllowed(.trustPolicy): S3Error(.accessDenied)
+        case .notAllowed, .denied(.keyPolicy, _), .denied(.sessionPolicy, _), .deniedByIdentity,
+            .notAccountManager, .noClusterRights, .otherAccount:
+            S3Error(.accessDenied, "\(name) is \(self).")
         default: S3Error(.accessDenied)
         }
     }

@@ -1,9 +1,13 @@
-/// The sender of a request, with the policies that narrow its user's rights.
+/// The sender of a request, with the policies that give and narrow its rights.
 package struct Requester: Sendable {
-    /// `nil`: anonymous.
+    /// The account, also for an IAM principal. `nil`: anonymous.
     package var user: String?
     /// The root key itself, not temporary credentials derived from it.
     package var isRoot = false
+    /// An account key that may call IAM, and assume the roles that trust its account.
+    package var managesAccount = false
+    /// `nil` unless it is an IAM principal.
+    package var identityPolicies: IdentityPolicies?
     package var keyPolicy: Policy?
     package var sessionPolicy: Policy?
 
@@ -49,6 +53,7 @@ package struct Authorizer: Sendable {
     /// The decisions that need none of the bucket's settings, which may be unreadable.
     package func overridingDecision(for action: PolicyAction) -> AccessDecision? {
         if requester.isRoot, action.repairsAccess { return .rootRepair }
+        if action.repairsAccess, isAdministrator { return .administratorRepair }
         if requester.user == nil, blocksPublicAccess { return .anonymousAccessBlocked }
         return nil
     }
@@ -81,6 +86,56 @@ package struct Authorizer: Sendable {
         {
             return denial
         }
+        guard let policies = identityPolicies else {
+            return decideForAccount(action, on: resource, in: bucket, object: object)
+        }
+        let own = permission(by: policies, action, on: resource, in: bucket)
+        guard own.isAllowed else { return own }
+        switch decideForAccount(action, on: resource, in: bucket, object: object) {
+        case .bucketOwner, .anyUser: return own
+        case let decision: return decision
+        }
+    }
+
+    /// An IAM principal never has its account's rights, even if its policies were left out.
+    var identityPolicies: IdentityPolicies? {
+        if let policies = requester.identityPolicies { return policies }
+        if case .iam = context.principal { return .empty }
+        return nil
+    }
+
+    /// Whether an IAM principal's own account lets it act: by an identity policy, or by the policy
+    /// of one of the account's buckets.
+    private func permission(
+        by policies: IdentityPolicies, _ action: PolicyAction, on resource: PolicyResource,
+        in bucket: BucketRules?
+    ) -> AccessDecision {
+        if let plain = plainAction(of: action),
+            let decision = policies.decide(plain, on: resource, in: context), !decision.isAllowed
+        {
+            return decision
+        }
+        if let decision = policies.decide(action, on: resource, in: context) { return decision }
+        guard let bucket, bucket.owner == requester.user, let policy = bucket.policy else {
+            return .notAllowed(by: .identityPolicies)
+        }
+        var budget = MatchBudget()
+        switch policy.evaluate(
+            action, on: resource, in: context, naming: .everyone, budget: &budget)
+        {
+        case .allow(let statement):
+            return ignoresAllows(of: policy, in: bucket)
+                ? .publicPolicyIgnored(statement) : .allowedByPolicy(statement)
+        case .deny(let statement): return .denied(by: .bucketPolicy, statement)
+        case .noMatch: return .notAllowed(by: .identityPolicies)
+        }
+    }
+
+    /// The bucket's side: its ownership, its policy and the ACLs.
+    private func decideForAccount(
+        _ action: PolicyAction, on resource: PolicyResource, in bucket: BucketRules?,
+        object: ObjectFacts
+    ) -> AccessDecision? {
         guard let bucket else { return requester.user == nil ? .noGrant : .anyUser }
         var standing: AccessDecision = requester.user == bucket.owner ? .bucketOwner : .noGrant
         if let policy = bucket.policy {
@@ -125,9 +180,11 @@ package struct Authorizer: Sendable {
 
     /// Whether a condition of any policy that applies in the bucket names the key.
     package func usesCondition(_ key: ConditionKey, in bucket: BucketRules) -> Bool {
-        anyPolicy(in: bucket) { $0.conditionKeys.contains(key) }
+        requester.identityPolicies?.conditionKeys.contains(key) == true
+            || anyPolicy(in: bucket) { $0.conditionKeys.contains(key) }
     }
 
+    /// Apart from the identity policies.
     private func anyPolicy(in bucket: BucketRules?, _ test: (Policy) -> Bool) -> Bool {
         requester.keyPolicy.map(test) == true || requester.sessionPolicy.map(test) == true
             || bucket?.policy.map(test) == true
@@ -136,12 +193,19 @@ package struct Authorizer: Sendable {
     private func dependsOnTags(
         _ action: PolicyAction, on resource: PolicyResource, in bucket: BucketRules?
     ) -> Bool {
-        anyPolicy(in: bucket) { policy in
+        func depends(_ policy: Policy) -> Bool {
             policy.dependsOnTags(action, on: resource, in: context)
                 || plainAction(of: action).map {
                     policy.dependsOnTags($0, on: resource, in: context)
                 } == true
         }
+        if let policies = requester.identityPolicies,
+            policies.conditionKeys.contains(.existingObjectTag),
+            policies.entries.contains(where: { depends($0.policy) })
+        {
+            return true
+        }
+        return anyPolicy(in: bucket, depends)
     }
 
     /// The version `null` of an unversioned object is the object, so naming it evades no `Deny`.

@@ -64,7 +64,8 @@ package enum ConditionKey: String, CaseIterable, Sendable {
     case storageClass = "s3:x-amz-storage-class"
     case websiteRedirectLocation = "s3:x-amz-website-redirect-location"
 
-    /// Stands for every key of AWS or MinIO that no request has here, such as `aws:SourceVpc`.
+    /// Stands for every key that is looked up by its name: the caller's tags and claims, keys of
+    /// other services, and those that no request has here, such as `aws:SourceVpc`.
     case foreign
 
     static let named = allCases.filter { $0 != .foreign }
@@ -137,6 +138,16 @@ package enum ConditionKey: String, CaseIterable, Sendable {
     /// Its value identifies the caller.
     package var namesCaller: Bool {
         [.principalAccount, .principalARN, .userID, .userName].contains(self)
+    }
+
+    /// A request may have more than one name for its value, such as an account's name and id.
+    var hasAliases: Bool {
+        switch self {
+        case .principalAccount, .principalARN, .principalType, .userID, .userName, .resourceAccount,
+            .s3ResourceAccount:
+            true
+        default: false
+        }
     }
 
     /// Whether the text is a value that a request could have for this key.

@@ -46,10 +46,15 @@ enum ForeignNames {
         return ["role/", "federated-user/", "user/CloudFront "].contains { parts[5].hasPrefix($0) }
     }
 
-    /// Whether it is a condition key that no request has here.
+    /// Whether it is a ``ConditionKey/foreign``.
     static func isConditionKey(_ name: String) -> Bool {
         let name = name.lowercased()
-        return isOfAnotherService(name)
+        // The provider in `PROVIDER:CLAIM` may have a path, or be an IPv6 address.
+        let host = String(name.prefix { $0 != "/" && $0 != ":" })
+        let isClaim =
+            name.dropLast().contains(":")
+            && (isAnotherService(host) || host.hasPrefix("[") || host.contains("."))
+        return isClaim
             || lowercaseKeys.contains {
                 $0.hasSuffix("/") ? name.hasPrefix($0) && name != $0 : name == $0
             }

@@ -5,6 +5,8 @@ package enum PolicyLimits {
     /// As in AWS.
     package static let bucketBytesMax = 20 << 10
     package static let keyBytesMax = 20 << 10
+    /// Also of a trust policy.
+    package static let identityBytesMax = 20 << 10
     /// As in AWS. It travels in the session token of every request.
     package static let sessionBytesMax = 2048
     /// Nested JSON objects and arrays. The grammar needs six.
@@ -14,17 +16,29 @@ package enum PolicyLimits {
     package static let matchStepsMax = 1 << 20
 }
 
-/// A bucket, key or session policy in AWS's policy language, compiled for evaluation.
+/// A policy in AWS's policy language, compiled for evaluation.
 package struct Policy: Sendable {
     package enum Kind: Equatable, Sendable {
         /// Of the bucket with that name. Its statements name principals.
         case bucket(String)
         case key, session
+        /// Of an IAM user, a group or a role.
+        case identity
+        /// Of a role. Its statements name the principals that may assume it, and no resources.
+        case trust
+
+        var hasPrincipals: Bool {
+            switch self {
+            case .bucket, .trust: true
+            case .key, .session, .identity: false
+            }
+        }
 
         package var bytesMax: Int {
             switch self {
             case .bucket: PolicyLimits.bucketBytesMax
             case .key: PolicyLimits.keyBytesMax
+            case .identity, .trust: PolicyLimits.identityBytesMax
             case .session: PolicyLimits.sessionBytesMax
             }
         }
@@ -32,6 +46,11 @@ package struct Policy: Sendable {
 
     private let statements: [PolicyStatement]
     private let deniedCallers: [(caller: DeniedCaller, place: PolicyPlace)]
+    /// Account ids, which feature version 3 takes for names.
+    private let accountIDs: Set<String>
+    /// The S3 actions that any `Allow`, or any `Deny`, names.
+    private(set) var allowedActions = PolicyActionSet()
+    private(set) var deniedActions = PolicyActionSet()
     /// The first element that a gateway of feature version 3 cannot parse, for messages.
     package let firstVersion4Element: String?
     /// Some `Allow` statement is for everyone, and no condition limits it to named users or a
@@ -56,23 +75,57 @@ package struct Policy: Sendable {
         } catch {
             throw parser.place(of: error.offset).error(error.reason)
         }
+        accountIDs = parser.accountIDs
         deniedCallers = parser.deniedCallers
         firstVersion4Element = parser.firstVersion4Element
-        isPublic = kind != .key && kind != .session && statements.contains(where: \.isPublic)
+        isPublic = kind.hasPrincipals && statements.contains(where: \.isPublic)
         conditionKeys = Set(statements.flatMap { $0.conditions.map(\.key) })
         memoryBytes = 256 + 2 * document.count + 128 * parser.valueCount + 512 * deniedCallers.count
+        for statement in statements {
+            if statement.isDeny {
+                deniedActions.formUnion(statement.actions)
+            } else {
+                allowedActions.formUnion(statement.actions)
+            }
+        }
     }
+
+    /// ``firstVersion4Element``, or an element that feature version 3 would decide differently.
+    package func version4Element(among directory: @autoclosure () -> CallerDirectory) -> String? {
+        guard firstVersion4Element == nil, !accountIDs.isEmpty else { return firstVersion4Element }
+        let directory = directory()
+        return accountIDs.filter { directory.account($0) ?? $0 != $0 }.min()
+            .map { "the account id \($0)" }
+    }
+
+    /// Whether some `Allow` of an identity policy grants an admin action, whatever its conditions.
+    package var allowsAdminActions: Bool {
+        statements.contains { !$0.isDeny && !$0.services.adminActions.isEmpty }
+    }
+
+    /// Its keys and variables that are ``ConditionKey/foreign``.
+    var namedKeys: [String] {
+        statements.flatMap {
+            ($0.resources + ($0.services.resources ?? [])).flatMap(\.namedKeys)
+                + $0.conditions.flatMap(\.namedKeys)
+        }
+    }
+
+    /// Whether ``checkDenies(against:owner:)`` has anything to look up.
+    package var namesCallers: Bool { !deniedCallers.isEmpty }
 
     /// For a policy that is about to be stored: a misspelled name would leave a `Deny` without
     /// effect. An `Allow` may name a user that does not exist yet.
     ///
+    /// - Parameter owner: The account of the bucket or the role.
     /// - Throws: `MalformedPolicy`.
-    package func checkDenies(against directory: @autoclosure () -> CallerDirectory) throws(S3Error)
-    {
+    package func checkDenies(
+        against directory: @autoclosure () -> CallerDirectory, owner: String? = nil
+    ) throws(S3Error) {
         guard !deniedCallers.isEmpty else { return }
         let directory = directory()
         for (caller, place) in deniedCallers {
-            guard let fault = caller.fault(in: directory) else { continue }
+            guard let fault = caller.fault(in: directory, owner: owner) else { continue }
             throw place.error(fault)
         }
     }
@@ -83,13 +136,39 @@ package struct Policy: Sendable {
         _ action: PolicyAction, on resource: PolicyResource, in context: PolicyContext
     ) -> PolicyVerdict {
         var budget = MatchBudget()
+        return evaluate(action, on: resource, in: context, budget: &budget)
+    }
+
+    /// - Parameter naming: How closely an `Allow` must name the caller.
+    func evaluate(
+        _ action: PolicyAction, on resource: PolicyResource, in context: PolicyContext,
+        naming: PrincipalPattern.Match = .account, budget: inout MatchBudget
+    ) -> PolicyVerdict {
+        verdict(budget: &budget) { index, budget in
+            statements[index].actions.contains(action)
+                && statements[index].mismatch(
+                    action, on: resource, in: context, naming: naming, budget: &budget) == nil
+        }
+    }
+
+    func evaluate(
+        _ request: ServiceRequest, in context: PolicyContext,
+        naming: PrincipalPattern.Match = .account, budget: inout MatchBudget
+    ) -> PolicyVerdict {
+        verdict(budget: &budget) { index, budget in
+            statements[index].mismatch(request, in: context, naming: naming, budget: &budget) == nil
+        }
+    }
+
+    @inline(__always)
+    private func verdict(budget: inout MatchBudget, test: (Int, inout MatchBudget) -> Bool)
+        -> PolicyVerdict
+    {
         var allowing: Int?
-        for index in statements.indices where statements[index].actions.contains(action) {
+        for index in statements.indices {
             let isDeny = statements[index].isDeny
             guard isDeny || allowing == nil else { continue }
-            let applies =
-                statements[index].mismatch(action, on: resource, in: context, budget: &budget)
-                == nil
+            let applies = test(index, &budget)
             if budget.isExhausted || applies && isDeny { return .deny(statements[index].label) }
             if applies { allowing = index }
         }
@@ -115,7 +194,7 @@ package struct Policy: Sendable {
     package func mayAllow(_ action: PolicyAction, to principal: PolicyPrincipal) -> Bool {
         statements.contains {
             !$0.isDeny && $0.actions.contains(action)
-                && $0.principals.contains { $0.matches(principal) }
+                && $0.selects(principal, owner: nil, naming: .account)
         }
     }
 
@@ -123,9 +202,23 @@ package struct Policy: Sendable {
     package func explain(
         _ action: PolicyAction, on resource: PolicyResource, in context: PolicyContext
     ) -> [StatementOutcome] {
+        outcomes(for: action, in: context) {
+            $0.mismatch(action, on: resource, in: context, budget: &$1)
+        }
+    }
+
+    package func explain(_ request: ServiceRequest, in context: PolicyContext) -> [StatementOutcome]
+    {
+        outcomes(for: nil, in: context) { $0.mismatch(request, in: context, budget: &$1) }
+    }
+
+    private func outcomes(
+        for action: PolicyAction?, in context: PolicyContext,
+        test: (PolicyStatement, inout MatchBudget) -> PolicyStatement.Mismatch?
+    ) -> [StatementOutcome] {
         var budget = MatchBudget()
         return statements.map { statement in
-            let mismatch = statement.mismatch(action, on: resource, in: context, budget: &budget)
+            let mismatch = test(statement, &budget)
             let reason: String?
             switch mismatch {
             case .action: reason = "the action does not match"
@@ -133,11 +226,7 @@ package struct Policy: Sendable {
             case _ where budget.isExhausted: reason = "matching exceeds the work limit"
             case .resource: reason = "the resource does not match"
             case .condition(let index):
-                let condition = statement.conditions[index]
-                let value = context.value(of: condition.key, tag: condition.tag, for: action)
-                reason =
-                    "the condition \(condition.test.name) is false: \(condition.keyName) is "
-                    + (value?.excerpt ?? "absent")
+                reason = statement.conditions[index].failure(for: action, in: context)
             case nil: reason = nil
             }
             return StatementOutcome(

@@ -15,11 +15,19 @@ struct PolicyCondition: Sendable {
     let key: ConditionKey
     /// The tag that the key names; for ``ConditionKey/foreign``, the name of the key.
     let tag: String?
+    private let isInResourcePolicy: Bool
+    /// A value that matches gives the caller access, or exempts it from a `Deny`.
+    private let favorsMatch: Bool
     private var operands: [Operand] = []
     /// Feature version 3 cannot parse its key or one of its values.
     private(set) var needsVersion4: Bool
 
-    init(_ test: ConditionOperator, _ key: ConditionKey, tag: String? = nil) {
+    init(
+        _ test: ConditionOperator, _ key: ConditionKey, tag: String?, isDeny: Bool,
+        kind: Policy.Kind
+    ) {
+        isInResourcePolicy = kind.hasPrincipals
+        favorsMatch = isDeny == test.isNegated
         self.test = test
         self.key = key
         self.tag = tag
@@ -32,6 +40,13 @@ struct PolicyCondition: Sendable {
         return key == .foreign ? tag : key.rawValue + "/" + tag
     }
 
+    /// Its key and its variables, as far as they are ``ConditionKey/foreign``.
+    var namedKeys: [String] {
+        var names = key == .foreign ? [tag ?? ""] : []
+        for case .pattern(let pattern) in operands { names += pattern.namedKeys }
+        return names
+    }
+
     /// Adds one of the policy's values.
     mutating func add(_ text: String, offset: Int, hasVariables: Bool) throws(JSONError) {
         let operand: Operand?
@@ -40,7 +55,8 @@ struct PolicyCondition: Sendable {
         case .string, .stringIgnoringCase, .stringLike, .arn:
             let syntax = PolicyPattern.Syntax(
                 wildcards: test.family == .stringLike || test.family == .arn,
-                variables: hasVariables, ignoresCase: test.family == .stringIgnoringCase)
+                variables: hasVariables, ignoresCase: test.family == .stringIgnoringCase,
+                isInResourcePolicy: isInResourcePolicy)
             // A copy source may be written with or without its leading slash.
             let pattern =
                 key == .copySource && text.hasPrefix("/") ? String(text.dropFirst()) : text
@@ -73,29 +89,64 @@ struct PolicyCondition: Sendable {
         return number(text) != nil || text.wholeMatch(of: profile) != nil
     }
 
-    func holds(for action: PolicyAction, in context: PolicyContext, budget: inout MatchBudget)
+    func holds(for action: PolicyAction?, in context: PolicyContext, budget: inout MatchBudget)
         -> Bool
     {
         if test.family == .address, key == .sourceIP {
             guard let address = context.sourceAddress else { return test.holdsIfAbsent }
             return matches(address) != test.isNegated
         }
-        if key.hasSeveralValues, test.family != .null {
-            guard let tags = context.requestTags(seenBy: key, for: action)?.tags, !tags.isEmpty
-            else {
-                return test.holdsIfAbsent
-            }
-            let count = tags.count { holds(of: $0.key, for: action, in: context, budget: &budget) }
-            return test.isForAllValues ? count == tags.count : count > 0
+        if let values = list(for: action, in: context) {
+            if test.family == .null { return matches(values.isEmpty) }
+            guard !values.isEmpty else { return test.holdsIfAbsent }
+            let count = values.count { holds(of: $0, for: action, in: context, budget: &budget) }
+            return test.isForAllValues ? count == values.count : count > 0
         }
-        let value = context.value(of: key, tag: tag, for: action)
+        let value = context.value(
+            of: key, tag: tag, for: action, inResourcePolicy: isInResourcePolicy)
         if test.family == .null { return matches(value == nil) }
+        if key.hasAliases {
+            let isMatch = context.names(
+                of: key, inResourcePolicy: isInResourcePolicy, favors: favorsMatch
+            ).contains {
+                matches($0.text, anchor: $0.anchor, for: action, in: context, budget: &budget)
+            }
+            guard isMatch || value != nil else { return test.holdsIfAbsent }
+            return budget.spend(value?.utf8.count ?? 0) && isMatch != test.isNegated
+        }
         guard let value else { return test.holdsIfAbsent }
         return holds(of: value, for: action, in: context, budget: &budget)
     }
 
+    /// The request's values of a key that can have several; `nil` for any other key.
+    private func list(for action: PolicyAction?, in context: PolicyContext) -> [String]? {
+        if key == .foreign {
+            // With `Null` or `IfExists`, having the key at all can favor the caller.
+            let canOnlyHarm =
+                !favorsMatch && test.family != .null && test.isNegated == test.holdsIfAbsent
+            return context.values(
+                named: tag ?? "", hidesForeign: isInResourcePolicy && !canOnlyHarm)
+        }
+        if action == nil, key == .requestTag || key == .tagKeys {
+            let name = key.rawValue + (tag.map { "/" + $0 } ?? "")
+            return context.values(named: name, hidesForeign: false)
+        }
+        guard key.hasSeveralValues else { return nil }
+        return context.requestTags(seenBy: key, for: action)?.tags.map(\.key) ?? []
+    }
+
+    /// Why it does not hold, for `policy explain`.
+    func failure(for action: PolicyAction?, in context: PolicyContext) -> String {
+        var value = context.value(
+            of: key, tag: tag, for: action, inResourcePolicy: isInResourcePolicy)
+        if let values = list(for: action, in: context) {
+            value = values.isEmpty ? nil : values.joined(separator: ", ")
+        }
+        return "the condition \(test.name) is false: \(keyName) is \(value?.excerpt ?? "absent")"
+    }
+
     private func holds(
-        of value: String, for action: PolicyAction, in context: PolicyContext,
+        of value: String, for action: PolicyAction?, in context: PolicyContext,
         budget: inout MatchBudget
     ) -> Bool {
         guard budget.spend(value.utf8.count) else { return false }
@@ -104,10 +155,7 @@ struct PolicyCondition: Sendable {
         case .numeric: isMatch = Self.number(value).map { matches($0) } ?? false
         case .date: isMatch = Self.seconds(value).map { matches($0) } ?? false
         case .bool: isMatch = matches(value == "true")
-        case _ where key == .principalARN:
-            isMatch = context.principal.arns.contains {
-                matches($0, for: action, in: context, budget: &budget)
-            }
+        case .address: isMatch = IPAddress(value).map { matches($0) } ?? false
         default: isMatch = matches(value, for: action, in: context, budget: &budget)
         }
         return isMatch != test.isNegated
@@ -132,14 +180,15 @@ struct PolicyCondition: Sendable {
     }
 
     private func matches(
-        _ value: String, for action: PolicyAction, in context: PolicyContext,
+        _ value: String, anchor: String = "", for action: PolicyAction?, in context: PolicyContext,
         budget: inout MatchBudget
     ) -> Bool {
         let text = Array((test.family == .stringIgnoringCase ? value.lowercased() : value).utf8)
         return operands.contains {
             switch $0 {
             case .pattern(let pattern):
-                pattern.matches(text, for: action, in: context, budget: &budget) == true
+                (anchor.isEmpty || pattern.starts(withLiteral: anchor))
+                    && pattern.matches(text, for: action, in: context, budget: &budget) == true
             case .bytes(let bytes): bytes == text
             default: false
             }

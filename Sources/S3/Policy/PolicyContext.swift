@@ -1,25 +1,5 @@
 import Core
 
-/// The sender of a request.
-package enum PolicyPrincipal: Equatable, Sendable {
-    case anonymous
-    /// With temporary credentials, the key is their parent.
-    case user(name: String, accessKeyID: String)
-
-    var userName: String? {
-        if case .user(let name, _) = self { name } else { nil }
-    }
-
-    /// Every ARN by which a policy can name the sender.
-    var arns: [String] {
-        guard case .user(let name, let key) = self else { return [] }
-        return [
-            "arn:aws:iam::\(name):root", "arn:aws:iam:::user/\(name)",
-            "arn:aws:iam::\(name):user/\(key)",
-        ]
-    }
-}
-
 /// The bucket or object that an action is performed on.
 package struct PolicyResource: Equatable, Sendable, CustomStringConvertible {
     /// The ARN after `arn:aws:s3:::`.
@@ -77,7 +57,7 @@ package struct PolicyContext: Sendable {
     package var signature: Signature?
     /// Of temporary credentials.
     package var tokenIssueTime: WallTime?
-    /// The bucket's owner.
+    /// The account of the bucket or the role.
     package var resourceOwner: String?
     package var region: String?
     /// From the body of CreateBucket.
@@ -92,6 +72,8 @@ package struct PolicyContext: Sendable {
     package var existingTags: TagSet?
     /// Values that replace the derived ones.
     package var overrides: [ConditionKey: String] = [:]
+    /// The keys of a request to another service, by name, such as `sts:ExternalId`.
+    package var serviceKeys: [String: [String]] = [:]
     /// Keys whose values for `s3:PutObject` are not known. A condition on one of them is assumed to
     /// hold in an `Allow` and to fail in a `Deny`, so this must never authorize a write.
     package var unknownKeys: Set<ConditionKey> = []
@@ -101,19 +83,29 @@ package struct PolicyContext: Sendable {
         requestTime = now
     }
 
+    /// - Parameter action: `nil` for one of another service.
     /// - Returns: `nil` if the request does not have the key.
-    func value(of key: ConditionKey, tag: String? = nil, for action: PolicyAction) -> String? {
+    func value(
+        of key: ConditionKey, tag: String? = nil, for action: PolicyAction?,
+        inResourcePolicy: Bool = false
+    ) -> String? {
         if !overrides.isEmpty, let value = overrides[key] { return value }
         switch key {
-        case .foreign: return nil
+        case .foreign:
+            // For a variable. An empty value would make `${jwt:team}*` match everything.
+            let values = values(named: tag ?? "", hidesForeign: inResourcePolicy)
+            return values.count == 1 && !values[0].isEmpty ? values[0] : nil
         case .requestedRegion: return region
         case .currentTime: return ISODate.format(requestTime)
         case .epochTime: return String(requestTime.milliseconds / 1000)
         case .tokenIssueTime: return tokenIssueTime.map(ISODate.format)
-        case .userName: return principal.userName
-        case .userID, .principalAccount: return principal.userName ?? "anonymous"
-        case .principalARN: return principal.arns.first
-        case .principalType: return principal == .anonymous ? "Anonymous" : "User"
+        case .userName: return userName(inResourcePolicy: inResourcePolicy)
+        case .userID: return principal.iamPrincipal?.userID ?? principal.account ?? "anonymous"
+        case .principalAccount: return principal.account ?? "anonymous"
+        case .principalARN:
+            return principal.iamPrincipal.map { $0.entityARN(in: AccountID.of($0.account)) }
+                ?? principal.account.map { "arn:aws:iam::\($0):root" }
+        case .principalType: return principal.typeName
         case .principalIsAWSService, .viaAWSService: return principal == .anonymous ? nil : "false"
         case .resourceAccount, .s3ResourceAccount: return resourceOwner
         case .sourceIP: return sourceIP?.description
@@ -131,7 +123,7 @@ package struct PolicyContext: Sendable {
             // It belongs to one object of the request, so it comes with each decision.
             return nil
         case .existingObjectTag:
-            return action.seesExistingTags ? Self.value(ofTag: tag, in: existingTags) : nil
+            return action?.seesExistingTags == true ? Self.value(ofTag: tag, in: existingTags) : nil
         case .requestObjectTag, .requestTag:
             return Self.value(ofTag: tag, in: requestTags(seenBy: key, for: action))
         case .requestObjectTagKeys, .tagKeys:
@@ -168,8 +160,8 @@ package struct PolicyContext: Sendable {
     }
 
     /// The `aws:` keys see the tags of a bucket, and the `s3:` keys those of an object.
-    func requestTags(seenBy key: ConditionKey, for action: PolicyAction) -> TagSet? {
-        (key == .requestTag || key == .tagKeys) == (action.scope == .bucket) ? requestTags : nil
+    func requestTags(seenBy key: ConditionKey, for action: PolicyAction?) -> TagSet? {
+        (key == .requestTag || key == .tagKeys) == (action?.scope == .bucket) ? requestTags : nil
     }
 
     /// `aws:SourceIp`, without the detour through text.
@@ -189,7 +181,7 @@ package struct PolicyContext: Sendable {
         String(decoding: key.rawValue.utf8.dropFirst("s3:".utf8.count), as: UTF8.self)
     }
 
-    private func listParameter(_ name: String, for action: PolicyAction) -> String? {
+    private func listParameter(_ name: String, for action: PolicyAction?) -> String? {
         switch action {
         case .listBucket, .listBucketVersions, .listBucketMultipartUploads: query?[name]
         default: nil

@@ -1,15 +1,18 @@
+import Core
+
 /// Compiles a policy document (IAM User Guide, "Grammar of the IAM JSON policy language"). It
 /// rejects every element that evaluation would not honour. ``ForeignNames`` match no request.
 struct PolicyParser {
-    private typealias Scalar = (text: String, offset: Int)
+    typealias Scalar = (text: String, offset: Int)
 
     private let document: [UInt8]
-    private let kind: Policy.Kind
+    let kind: Policy.Kind
     private var hasVariables = false
     /// The element being read, for errors: `Statement[0]`, `Action`.
     private var path: [String] = []
     private(set) var valueCount = 0
-    private(set) var deniedCallers: [(caller: DeniedCaller, place: PolicyPlace)] = []
+    var accountIDs: Set<String> = []
+    var deniedCallers: [(caller: DeniedCaller, place: PolicyPlace)] = []
     private(set) var firstVersion4Element: String?
 
     init(document: [UInt8], kind: Policy.Kind) {
@@ -25,7 +28,7 @@ struct PolicyParser {
         if case .bucket(let name) = kind { name } else { nil }
     }
 
-    private mutating func noteVersion4(_ element: String) {
+    mutating func noteVersion4(_ element: String) {
         if firstVersion4Element == nil { firstVersion4Element = element }
     }
 
@@ -47,7 +50,14 @@ struct PolicyParser {
         var statements: [PolicyStatement] = []
         for (index, value) in try elements(of: list).enumerated() {
             path = ["Statement[\(index)]"]
-            statements.append(try statement(value, index: index))
+            let statement = try statement(value, index: index)
+            if kind == .identity, let sid = statement.label.sid,
+                statements.contains(where: { $0.label.sid == sid })
+            {
+                path = [path[0]]
+                throw JSONError(offset: value.offset, reason: "the Sid \(sid.excerpt) is repeated")
+            }
+            statements.append(statement)
         }
         return statements
     }
@@ -70,22 +80,28 @@ struct PolicyParser {
         var statement = PolicyStatement(
             label: StatementLabel(index: index, sid: sid == "" ? nil : sid),
             isDeny: effect.text == "Deny")
-        if bucket != nil {
+        if kind.hasPrincipals {
             try readPrincipals(try enter("Principal", in: fields, of: value), into: &statement)
         } else if let principal = fields["Principal"] ?? fields["NotPrincipal"] {
             throw JSONError(
                 offset: principal.offset,
-                reason: "only a bucket policy may have \(principal.name)")
+                reason: "only a bucket policy or a trust policy may have \(principal.name)")
         }
         var scopes: Set<PolicyAction.Scope> = []
-        if omitsResources(fields) {
+        if kind == .trust {
+            if let field = fields["Resource"] ?? fields["NotResource"] {
+                path = [path[0]]
+                throw JSONError(offset: field.offset, reason: "a trust policy has no \(field.name)")
+            }
+        } else if omitsResources(fields) {
             noteVersion4("a statement without a resource")
         } else {
             scopes = try readResources(
                 try enter("Resource", in: fields, of: value), into: &statement)
         }
-        try readActions(
-            try enter("Action", in: fields, of: value), scopes: scopes, into: &statement)
+        let actions = try enter("Action", in: fields, of: value)
+        try readActions(actions, scopes: scopes, into: &statement)
+        if bucket == nil { try readServiceActions(actions, into: &statement) }
         if let block = fields["Condition"] { try readConditions(block.value, into: &statement) }
         return statement
     }
@@ -103,60 +119,7 @@ struct PolicyParser {
         return actions.allSatisfy {
             guard case .string(let name) = $0.content else { return false }
             return ForeignNames.isOfAnotherService(name)
-        }
-    }
-
-    private mutating func readPrincipals(
-        _ field: JSONValue.Member, into statement: inout PolicyStatement
-    ) throws(JSONError) {
-        statement.isNotPrincipal = field.name == "NotPrincipal"
-        guard statement.isDeny || !statement.isNotPrincipal else {
-            throw JSONError(offset: field.offset, reason: "NotPrincipal requires the Effect Deny")
-        }
-        if case .string("*") = field.value.content {
-            if statement.isNotPrincipal {
-                deniedCallers.append((.noCaller, place(of: field.offset)))
-            }
-            return
-        }
-        guard case .object(let types) = field.value.content, !types.isEmpty else {
-            throw JSONError(
-                offset: field.value.offset, reason: #"expected "*" or {"AWS": [USER, ...]}"#)
-        }
-        statement.principals = []
-        for type in types {
-            let isService = type.name == "Service" || type.name == "Federated"
-            guard isService || type.name == "AWS" || type.name == "CanonicalUser" else {
-                throw JSONError(
-                    offset: type.offset,
-                    reason: "the principal type \(type.name.excerpt) is not supported")
-            }
-            for (text, offset) in try scalars(of: type.value) {
-                if isService || ForeignNames.isPrincipal(text) {
-                    // Exempting a role would deny the very people that it stands for.
-                    guard !statement.isDeny || isService && statement.isNotPrincipal else {
-                        throw JSONError(
-                            offset: offset,
-                            reason: "invalid principal \(text.excerpt) in a Deny: it matches no "
-                                + "caller, because there are only users and access keys")
-                    }
-                    noteVersion4("the principal \(text.excerpt)")
-                    continue
-                }
-                guard let principal = PrincipalPattern(text) else {
-                    throw JSONError(
-                        offset: offset,
-                        reason: "invalid principal \(text.excerpt): expected *, a user's name, "
-                            + "arn:aws:iam::USER:root or arn:aws:iam::USER:user/ACCESSKEYID")
-                }
-                statement.principals.append(principal)
-                guard statement.isDeny, principal != .everyone || statement.isNotPrincipal else {
-                    continue
-                }
-                let caller: DeniedCaller =
-                    principal == .everyone ? .noCaller : .principal(principal)
-                deniedCallers.append((caller, place(of: offset)))
-            }
+                && !(kind == .identity && name.lowercased().hasPrefix("iam:"))
         }
     }
 
@@ -166,7 +129,14 @@ struct PolicyParser {
     ) throws(JSONError) -> Set<PolicyAction.Scope> {
         statement.isNotResource = field.name == "NotResource"
         var scopes: Set<PolicyAction.Scope> = statement.isNotResource ? [.bucket, .object] : []
+        let syntax = PolicyPattern.Syntax(
+            wildcards: true, variables: hasVariables, isInResourcePolicy: kind.hasPrincipals)
+        statement.services.resources = []
         for (text, offset) in try scalars(of: field.value) {
+            if bucket == nil, !text.hasPrefix("arn:aws:s3:") {
+                statement.services.resources?.append(
+                    try PolicyPattern(text, syntax: syntax, offset: offset))
+            }
             guard let path = resourcePath(text) else {
                 noteVersion4("the resource \(text.excerpt)")
                 if ForeignNames.isResource(text) { continue }
@@ -175,8 +145,7 @@ struct PolicyParser {
                     reason: "invalid resource \(text.excerpt): expected arn:aws:s3:::BUCKET or "
                         + "arn:aws:s3:::BUCKET/KEY")
             }
-            let pattern = try PolicyPattern(
-                path, syntax: .init(wildcards: true, variables: hasVariables), offset: offset)
+            let pattern = try PolicyPattern(path, syntax: syntax, offset: offset)
             statement.resources.append(pattern)
             if pattern.needsVersion4 { noteVersion4("the resource \(text.excerpt)") }
             guard let bucket else { continue }
@@ -197,9 +166,7 @@ struct PolicyParser {
     /// The part of an ARN after `arn:aws:s3:::`. The parts before it may be `*`.
     private mutating func resourcePath(_ arn: String) -> String? {
         if arn == "*" { return arn }
-        var parts = arn.utf8.split(
-            separator: UInt8(ascii: ":"), maxSplits: 5, omittingEmptySubsequences: false
-        ).map { String(decoding: $0, as: UTF8.self) }
+        var parts = ServiceRequest.fields(of: arn)
         if parts.count == 6, parts[1] == "aws-cn" || parts[1] == "aws-us-gov" {
             noteVersion4("the resource \(arn.excerpt)")
             parts[1] = "aws"
@@ -305,14 +272,22 @@ struct PolicyParser {
                 offset: field.offset,
                 reason: "\(key.rawValue) does not apply to any action in the statement")
         }
-        let selectsCallers = statement.isDeny && (key.namesCaller || key == .principalType)
-        var condition = PolicyCondition(test, key, tag: key == .foreign ? field.name : known?.tag)
+        let selectsCallers =
+            statement.isDeny && kind != .identity && (key.namesCaller || key == .principalType)
+        let empty = PolicyCondition(
+            test, key, tag: key == .foreign ? field.name : known?.tag, isDeny: statement.isDeny,
+            kind: kind)
+        var condition = empty
         for (text, offset) in try scalars(of: field.value, stringsOnly: false) {
             try condition.add(text, offset: offset, hasVariables: hasVariables)
+            if key.hasAliases {
+                let numbers = text.split { !$0.isNumber }.map(String.init)
+                accountIDs.formUnion(numbers.filter(AccountID.isWellFormed))
+            }
             guard selectsCallers, test.family != .null, test.family != .binary,
                 !(hasVariables && text.contains("${"))
             else { continue }
-            var single = PolicyCondition(test, key)
+            var single = empty
             try single.add(text, offset: offset, hasVariables: false)
             deniedCallers.append((.condition(single, text), place(of: offset)))
         }
@@ -382,7 +357,7 @@ struct PolicyParser {
         return elements
     }
 
-    private mutating func scalars(of value: JSONValue, stringsOnly: Bool = true) throws(JSONError)
+    mutating func scalars(of value: JSONValue, stringsOnly: Bool = true) throws(JSONError)
         -> [Scalar]
     {
         var scalars: [Scalar] = []

@@ -7,10 +7,13 @@ struct PolicyPattern: Sendable {
         var variables: Bool
         /// The pattern is lowercased; the caller lowercases the text.
         var ignoresCase = false
+        /// It is part of a bucket policy or a trust policy.
+        var isInResourcePolicy = false
     }
 
     private struct Variable {
         let key: ConditionKey
+        let name: String
         let defaultValue: String?
         /// Up to the next variable.
         var following = Wildcard()
@@ -20,10 +23,12 @@ struct PolicyPattern: Sendable {
     private var start = Wildcard()
     private var variables: [Variable] = []
     private let ignoresCase: Bool
+    private let isInResourcePolicy: Bool
 
     /// - Parameter offset: Of the string in its document, for errors.
     init(_ text: String, syntax: Syntax, offset: Int) throws(JSONError) {
         ignoresCase = syntax.ignoresCase
+        isInResourcePolicy = syntax.isInResourcePolicy
         var rest = Array(text.utf8)[...]
         while syntax.variables,
             let open = rest.indices.first(where: { rest[$0...].starts(with: "${".utf8) })
@@ -61,7 +66,7 @@ struct PolicyPattern: Sendable {
                 reason: "the policy variable \(name.excerpt) is not supported"
                     + (isKey ? "" : ForeignNames.suggestion(forConditionKey: name)))
         }
-        guard parts.count == 2 else { return Variable(key: key, defaultValue: nil) }
+        guard parts.count == 2 else { return Variable(key: key, name: name, defaultValue: nil) }
         let quoted = parts[1].utf8
         guard quoted.count >= 2, quoted.first == UInt8(ascii: "'"), quoted.last == quoted.first
         else {
@@ -69,7 +74,7 @@ struct PolicyPattern: Sendable {
                 offset: offset, reason: "the default of a policy variable needs single quotes")
         }
         let value = String(decoding: quoted.dropFirst().dropLast(), as: UTF8.self)
-        return Variable(key: key, defaultValue: value)
+        return Variable(key: key, name: name, defaultValue: value)
     }
 
     private mutating func append(_ bytes: ArraySlice<UInt8>, hasWildcards: Bool) {
@@ -86,6 +91,13 @@ struct PolicyPattern: Sendable {
     private func folded(_ text: String) -> String { ignoresCase ? text.lowercased() : text }
 
     var needsVersion4: Bool { variables.contains { $0.key.needsVersion4 } }
+
+    /// Its variables that are ``ConditionKey/foreign``.
+    var namedKeys: [String] { variables.filter { $0.key == .foreign }.map(\.name) }
+
+    func starts(withLiteral text: String) -> Bool { start.starts(withLiteral: folded(text)) }
+
+    var matchesEverything: Bool { variables.isEmpty && start.matchesEverything }
 
     /// It matches one text only, whatever the request.
     var isFixed: Bool { variables.isEmpty && !start.hasWildcards }
@@ -104,14 +116,16 @@ struct PolicyPattern: Sendable {
     ///
     /// - Returns: `nil` if a variable has no value.
     func matches(
-        _ text: [UInt8], for action: PolicyAction, in context: PolicyContext,
+        _ text: [UInt8], for action: PolicyAction?, in context: PolicyContext,
         budget: inout MatchBudget
     ) -> Bool? {
         if variables.isEmpty { return start.matches(text, budget: &budget) }
         var wildcard = start
         for variable in variables {
-            guard let value = context.value(of: variable.key, for: action) ?? variable.defaultValue
-            else { return nil }
+            let found = context.value(
+                of: variable.key, tag: variable.name, for: action,
+                inResourcePolicy: isInResourcePolicy)
+            guard let value = found ?? variable.defaultValue else { return nil }
             guard budget.spend(value.utf8.count + variable.following.count) else { return false }
             wildcard.append(literal: folded(value).utf8)
             wildcard.append(variable.following)

@@ -1,50 +1,3 @@
-/// One value of `Principal` or `NotPrincipal`.
-enum PrincipalPattern: Equatable, Sendable {
-    /// Including anonymous clients.
-    case everyone
-    case user(String)
-    case key(user: String, id: String)
-
-    /// `*`, `NAME`, `arn:aws:iam::NAME:root`, `arn:aws:iam:::user/NAME` or
-    /// `arn:aws:iam::NAME:user/ACCESSKEYID`.
-    init?(_ text: String) {
-        if text == "*" || Self.isName(text) {
-            self = text == "*" ? .everyone : .user(text)
-            return
-        }
-        let parts = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
-        guard parts.count == 6, parts.starts(with: ["arn", "aws", "iam", ""]) else { return nil }
-        let account = parts[4]
-        let member = parts[5].hasPrefix("user/") ? String(parts[5].dropFirst("user/".count)) : ""
-        if Self.isName(account) && parts[5] == "root" {
-            self = .user(account)
-        } else if account.isEmpty && Self.isName(member) {
-            self = .user(member)
-        } else if Self.isName(account) && Self.isName(member) {
-            self = .key(user: account, id: member)
-        } else {
-            return nil
-        }
-    }
-
-    /// The characters of IAM names. They exclude wildcards, which principals do not support.
-    private static func isName(_ text: String) -> Bool {
-        (1...128).contains(text.utf8.count)
-            && text.allSatisfy {
-                $0.isASCII && ($0.isLetter || $0.isNumber || "+=,.@_-".contains($0))
-            }
-    }
-
-    func matches(_ principal: PolicyPrincipal) -> Bool {
-        switch (self, principal) {
-        case (.everyone, _): true
-        case (_, .anonymous): false
-        case (.user(let wanted), .user(let name, _)): wanted == name
-        case (.key(let user, let id), .user(let name, let key)): user == name && id == key
-        }
-    }
-}
-
 /// One statement, compiled.
 struct PolicyStatement: Sendable {
     /// The first element that does not match a request.
@@ -62,24 +15,67 @@ struct PolicyStatement: Sendable {
     var resources: [PolicyPattern] = []
     var isNotResource = false
     var conditions: [PolicyCondition] = []
+    var services = ServiceScope()
 
     /// Checks the cheapest elements first.
     ///
+    /// - Parameter naming: How closely an `Allow` must name the caller.
     /// - Returns: `nil` if the statement applies.
     func mismatch(
         _ action: PolicyAction, on resource: PolicyResource, in context: PolicyContext,
-        budget: inout MatchBudget
+        naming: PrincipalPattern.Match = .account, budget: inout MatchBudget
     ) -> Mismatch? {
         guard actions.contains(action) else { return .action }
-        guard principals.contains(where: { $0.matches(context.principal) }) != isNotPrincipal
-        else { return .principal }
-        // A resource whose variable has no value matches nothing. In `Allow` with `NotResource`
-        // that would grant everything, so there the statement does not apply.
-        let ifUnresolved = isNotResource && !isDeny
+        guard selects(context.principal, owner: context.resourceOwner, naming: naming) else {
+            return .principal
+        }
         let isListed = resources.contains {
-            $0.matches(resource.path, for: action, in: context, budget: &budget) ?? ifUnresolved
+            $0.matches(resource.path, for: action, in: context, budget: &budget) ?? listsUnresolved
         }
         guard isListed != isNotResource else { return .resource }
+        return failingCondition(for: action, in: context, budget: &budget)
+    }
+
+    func mismatch(
+        _ request: ServiceRequest, in context: PolicyContext,
+        naming: PrincipalPattern.Match = .account, budget: inout MatchBudget
+    ) -> Mismatch? {
+        switch request {
+        case .admin(let action):
+            guard services.adminActions.contains(action) else { return .action }
+        case .other(let action, let arns):
+            let isNamed = services.actions.contains { $0.matches(action, budget: &budget) }
+            guard isNamed != services.isNotAction else { return .action }
+            let isListed = services.resources?.contains { pattern in
+                arns.contains {
+                    pattern.matches($0, for: nil, in: context, budget: &budget) ?? listsUnresolved
+                }
+            }
+            guard isListed != isNotResource else { return .resource }
+        }
+        guard selects(context.principal, owner: context.resourceOwner, naming: naming) else {
+            return .principal
+        }
+        return failingCondition(for: nil, in: context, budget: &budget)
+    }
+
+    /// A resource whose variable has no value matches nothing. In `Allow` with `NotResource` that
+    /// would grant everything, so there the statement does not apply.
+    private var listsUnresolved: Bool { isNotResource && !isDeny }
+
+    func selects(_ caller: PolicyPrincipal, owner: String?, naming: PrincipalPattern.Match) -> Bool
+    {
+        var needed = isDeny ? .account : naming
+        // As in AWS, exempting an account does not exempt its IAM principals.
+        if isNotPrincipal, case .iam = caller { needed = .everyone }
+        let favors = isDeny == isNotPrincipal
+        return principals.contains { $0.match(caller, owner: owner, favors: favors) >= needed }
+            != isNotPrincipal
+    }
+
+    private func failingCondition(
+        for action: PolicyAction?, in context: PolicyContext, budget: inout MatchBudget
+    ) -> Mismatch? {
         let failing = conditions.firstIndex {
             if action == .putObject, context.unknownKeys.contains($0.key) { return isDeny }
             return !$0.holds(for: action, in: context, budget: &budget)

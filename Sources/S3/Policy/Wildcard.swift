@@ -81,6 +81,19 @@ struct Wildcard: Sendable {
         return tokens[token..<tokenEnd].allSatisfy { $0 == Self.anyText }
     }
 
+    /// For a short name from a table.
+    func matches(lowercased name: String) -> Bool {
+        var budget = MatchBudget()
+        return matches(Array(name.lowercased().utf8), budget: &budget)
+    }
+
+    var matchesEverything: Bool { tokens == [Self.anyText] }
+
+    /// Whether it begins with the text, before any wildcard.
+    func starts(withLiteral text: String) -> Bool {
+        tokens.starts(with: text.utf8) { $0 == UInt16($1) }
+    }
+
     /// Whether it matches some text that starts with the ASCII prefix.
     func canMatch(startingWith prefix: [UInt8]) -> Bool {
         for (token, byte) in zip(tokens, prefix) {
