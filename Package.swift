@@ -102,6 +102,7 @@ let argumentParser = product("ArgumentParser", "swift-argument-parser")
 let configuration = product("Configuration", "swift-configuration")
 let yams = product("Yams", "Yams")
 let histogram = product("Histogram", "hdrhistogram-swift")
+let jwtKit = product("JWTKit", "jwt-kit")
 
 /// SwiftPM warns about a pinned package that no target names. The condition never holds.
 let pinnedOnly: [Target.Dependency] = [
@@ -138,6 +139,7 @@ let package = Package(
             url: "https://github.com/apple/swift-configuration", exact: "1.4.0", traits: []),
         .package(url: "https://github.com/jpsim/Yams", exact: "6.2.2"),
         .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift", exact: "0.2.0"),
+        .package(url: "https://github.com/vapor/jwt-kit", exact: "5.7.1"),
 
         // Dependencies of the above, named only to pin them.
         .package(url: "https://github.com/apple/swift-algorithms.git", exact: "1.2.1"),
@@ -191,6 +193,9 @@ let package = Package(
         module("Cloud", ["Core", "S3Base", asyncHTTPClient, nioCore, nioPosix, nioSSL, nioHTTP1]),
         module("S3Client", ["Core", "S3Base", "Cloud", nioCore, nioSSL]),
         module("Vault", ["Core", "Cloud", "S3Client", nioSSL, logging]),
+        module(
+            "OIDC",
+            ["Core", "S3Base", "Cloud", "S3Client", asyncHTTPClient, nioSSL, logging, jwtKit]),
         module("Discovery", ["Core", "Cloud", nioCore, nioPosix, logging]),
 
         // 2: what is on disk.

@@ -1,0 +1,43 @@
+import Cloud
+
+/// The parts of `/.well-known/openid-configuration` that are used.
+struct DiscoveryDocument: Decodable, Sendable {
+    let issuer: String
+    let keysURL: String
+    let authorizationURL: String?
+    let tokenURL: String?
+    let userInfoURL: String?
+    let authenticationMethods: [String]?
+
+    private enum CodingKeys: String, CodingKey {
+        case issuer
+        case keysURL = "jwks_uri"
+        case authorizationURL = "authorization_endpoint"
+        case tokenURL = "token_endpoint"
+        case userInfoURL = "userinfo_endpoint"
+        case authenticationMethods = "token_endpoint_auth_methods_supported"
+    }
+
+    /// HTTP Basic is the default, and is preferred.
+    var wantsSecretInBody: Bool {
+        let methods = authenticationMethods ?? []
+        return methods.contains("client_secret_post") && !methods.contains("client_secret_basic")
+    }
+
+    /// Only a plain-HTTP issuer may name plain-HTTP endpoints, and only on its own host.
+    func check(for expected: Issuer) throws(OIDCError) {
+        guard expected.isNamed(issuer) else {
+            throw expected.unavailable(
+                "its discovery document names the issuer \(OIDCError.quoted(issuer))")
+        }
+        let own = CloudEndpoint.split(expected.url)?.0
+        for case let url? in [keysURL, authorizationURL, tokenURL, userInfoURL] {
+            guard let (endpoint, _) = CloudEndpoint.split(url),
+                endpoint.isSecure || own?.isSecure == false && endpoint.host == own?.host
+            else {
+                throw expected.unavailable(
+                    "its discovery document names \(OIDCError.quoted(url)), not an https URL")
+            }
+        }
+    }
+}

@@ -1,0 +1,103 @@
+import AsyncHTTPClient
+import Cloud
+import NIOSSL
+import S3Client
+
+/// HTTP requests to one provider, limited in time and size. Redirects are not followed.
+struct ProviderClient: Sendable {
+    /// Key fetches do not queue behind sign-ins.
+    private static let sockets: HTTPTransport = {
+        var configuration = HTTPClient.Configuration(
+            redirectConfiguration: .disallow, timeout: .init(connect: .init(OIDCLimits.requestTime))
+        )
+        configuration.httpVersion = .http1Only
+        configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit =
+            2 * OIDCLimits.redemptionsMax
+        configuration.connectionPool.retryConnectionEstablishment = false
+        return HTTPTransport(configuration)
+    }()
+
+    let issuer: Issuer
+    /// `nil` if the issuer's CA certificates cannot be read.
+    let transport: (any CloudTransport)?
+
+    static func transport(for issuer: Issuer) -> (any CloudTransport)? {
+        var tls = ClientTLS()
+        if !issuer.caCertificates.isEmpty {
+            guard let roots = try? NIOSSLCertificate.fromPEMBytes(Array(issuer.caCertificates.utf8))
+            else { return nil }
+            tls.privateCAs = roots
+        }
+        var transport = sockets
+        transport.tls = tls.configuration
+        return transport
+    }
+
+    func metadata() async throws(OIDCError) -> ProviderMetadata {
+        var discovery: DiscoveryDocument?
+        var keysURL = issuer.keysURL
+        if keysURL.isEmpty || issuer.offersSignIn {
+            let document: DiscoveryDocument = try decode(
+                "discovery document", try await send(to: issuer.discoveryURL))
+            try document.check(for: issuer)
+            discovery = document
+            if keysURL.isEmpty { keysURL = document.keysURL }
+        }
+        let set: KeySet = try decode("key set", try await send(to: keysURL))
+        guard set.keys.count <= OIDCLimits.keysMax else {
+            throw issuer.unavailable(
+                "it has \(set.keys.count) signing keys, and the limit is \(OIDCLimits.keysMax)")
+        }
+        return ProviderMetadata(keys: set, discovery: discovery)
+    }
+
+    func decode<Value: Decodable>(_ name: String, _ reply: CloudReply) throws(OIDCError) -> Value {
+        guard reply.isFine else {
+            throw issuer.unavailable("the request for its \(name) got status \(reply.status)")
+        }
+        guard let value = Value.decoded(json: reply.body) else {
+            throw issuer.unavailable("its \(name) is not the expected JSON")
+        }
+        return value
+    }
+
+    /// A POST with `form`, or else a GET.
+    func send(
+        to url: String, form: String? = nil, authorization: String? = nil
+    ) async throws(OIDCError) -> CloudReply {
+        guard let transport else { throw issuer.unavailable("its CA certificates are not PEM") }
+        guard let (endpoint, rest) = CloudEndpoint.split(url) else {
+            throw issuer.unavailable("\(OIDCError.quoted(url)) is not a URL")
+        }
+        // Requests are rare, and a code cannot be sent again if an idle connection turns out dead.
+        var headers = [
+            ("accept", "application/json, application/jwk-set+json"), ("user-agent", "dstorage"),
+            ("connection", "close"),
+        ]
+        if form != nil { headers.append(("content-type", "application/x-www-form-urlencoded")) }
+        if let authorization { headers.append(("authorization", authorization)) }
+        let request = CloudRequest(
+            form == nil ? "GET" : "POST", endpoint, rest.hasPrefix("/") ? rest : "/" + rest,
+            headers: headers, body: Array((form ?? "").utf8),
+            replyBytesMax: OIDCLimits.responseBytesMax)
+        do {
+            // The transport's own limit ends with the head of the response.
+            return try await withThrowingTaskGroup(of: CloudReply?.self) { group in
+                group.addTask { try await transport.send(request, within: OIDCLimits.requestTime) }
+                group.addTask {
+                    try await Task.sleep(for: OIDCLimits.requestTime)
+                    return nil
+                }
+                defer { group.cancelAll() }
+                guard case let reply?? = try await group.next() else {
+                    throw CloudError.late(request.name)
+                }
+                return reply
+            }
+        } catch CloudError.unreachable(let host, let reason) {
+            throw issuer.unavailable("cannot reach \(host) (\(reason))")
+        } catch {
+            throw issuer.unavailable("\(error)")
+        }
+    }
+}
