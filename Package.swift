@@ -221,7 +221,7 @@ let package = Package(
         module(
             "Access",
             [
-                "Core", "Messages", "S3", "S3Lifecycle", "ClusterView", "ObjectStore",
+                "Core", "Messages", "S3", "S3Lifecycle", "IAM", "ClusterView", "ObjectStore",
                 "ClusterClient", logging,
             ]),
         module(
@@ -312,7 +312,7 @@ let package = Package(
         tests("Discovery", ["Discovery", "Cloud", "Core", nioCore, nioPosix, logging]),
         tests("RaftLog", ["RaftLog", "Simulation"]),
         tests("ChunkStore", ["ChunkStore", "Simulation", grdb]),
-        tests("Catalogue", ["Catalogue", "Simulation"]),
+        tests("Catalogue", ["Catalogue", "IAM", "Simulation"]),
         tests("Jobs", ["Jobs", "AdminAPI", "ClusterView", "Core", "Messages", "ObjectStore"]),
         tests("Backup", ["Backup", "Jobs", "S3Client", "Cloud", "Core", nioCore]),
         tests("ClusterView", ["ClusterView"]),

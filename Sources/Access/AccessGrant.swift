@@ -186,9 +186,12 @@ package final class AccessGrant: Sendable {
     /// Decides again what was allowed, if the settings that allowed it have changed.
     package func check() async throws(S3Error) {
         if let identity { try gate.authenticator.checkStillValid(identity) }
+        let hasNewRights = try await refreshRights()
         let blocks = gate.access.blocksPublicAccess
         let (allowed, didBlock) = state.withLock { ($0.allowed, $0.authorizer.blocksPublicAccess) }
-        guard blocks != didBlock || allowed.contains(where: isOutdated) else { return }
+        guard hasNewRights || blocks != didBlock || allowed.contains(where: isOutdated) else {
+            return
+        }
         var renewed: [Question] = []
         for var question in allowed {
             if isOutdated(question), let known = question.bucket,
@@ -204,6 +207,18 @@ package final class AccessGrant: Sendable {
             $0.allowed = renewed
         }
         for question in renewed { try confirm(question) }
+    }
+
+    /// - Returns: Whether the policies of the IAM principal may have changed.
+    private func refreshRights() async throws(S3Error) -> Bool {
+        guard let identity, let subject = identity.subject else { return false }
+        let rights = try await gate.access.rights(of: subject)
+        return state.withLock { state in
+            if state.authorizer.requester.identityPolicies === rights.policies { return false }
+            state.authorizer.requester.identityPolicies = rights.policies
+            state.authorizer.context.principal = identity.principal(with: rights)
+            return true
+        }
     }
 
     /// Before a write takes effect. A gateway without contact may have missed a revocation, but

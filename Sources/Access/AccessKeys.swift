@@ -22,6 +22,8 @@ package final class AccessKeys: Sendable {
         /// Temporary credentials work only while this is what it was at their issue. It changes
         /// when the key or its user is disabled, so that enabling them again revives none.
         var sessionGeneration: UInt64 = 0
+        /// The id of the IAM user that has the key; `nil` for an account key.
+        package var iamUser: String?
     }
 
     /// When this gateway last authenticated a request with a key, in milliseconds since 1970.
@@ -42,7 +44,7 @@ package final class AccessKeys: Sendable {
     }
 
     private let root: (id: String, entry: Entry)?
-    private let sealKeys: @Sendable () -> [[UInt8]]
+    let sealKeys: @Sendable () -> [[UInt8]]
     private let state = Mutex(State())
 
     /// - Parameters:
@@ -64,6 +66,14 @@ package final class AccessKeys: Sendable {
         // What did not open when it came may open by now, by keys that came later.
         let state = state.withLock { $0 }
         return state.sealed[id].flatMap { unsealed($0, in: state) }
+    }
+
+    /// It rises when the account is disabled; `nil` while that is disabled or deleted.
+    func sessionGeneration(ofAccount name: String) -> UInt32? {
+        if name == UserName.builtIn { return 0 }
+        return state.withLock {
+            $0.users[name].flatMap { $0.isEnabled ? $0.sessionGeneration : nil }
+        }
     }
 
     /// For the status: enabled keys whose secrets this gateway cannot decrypt.
@@ -112,7 +122,8 @@ package final class AccessKeys: Sendable {
                 expiresMilliseconds: key.expiresMs, lastUse: state.uses[key.id],
                 user: UserName.user(ofOwner: key.user), policyRevision: key.policyRevision,
                 isUserDisabled: !isUserEnabled,
-                sessionGeneration: UInt64(userGeneration) << 32 | UInt64(key.sessionGeneration))
+                sessionGeneration: UInt64(userGeneration) << 32 | UInt64(key.sessionGeneration),
+                iamUser: key.iamUser.isEmpty ? nil : key.iamUser)
         }
     }
 

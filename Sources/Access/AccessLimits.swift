@@ -15,4 +15,16 @@ enum AccessLimits {
     /// Decrypted session tokens with their policies, and what one takes besides these.
     static let sessionCacheBytes = 8 << 20
     static let sessionEntryBytes = 512
+    /// A role session's token, which shares a request's 16 KiB of headers.
+    static let roleTokenBytesMax = 8 << 10
+    /// Pages of IAM changes in one fetch: three times the largest directory.
+    static let iamPagesMax = 256
+    /// Compiled identity policies; the principals that refer to them, and what each reference takes.
+    static let identityPolicyCacheBytes = 32 << 20
+    static let rightsCacheBytes = 16 << 20
+    static let policyReferenceBytes = 256
+    /// IAM changes of one account that wait for their turn on one gateway.
+    static let iamChangesWaitingMax = 128
+    /// An IAM change starts no attempt later than this after its arrival.
+    static let iamChangeMilliseconds: UInt64 = 20_000
 }

@@ -21,11 +21,15 @@ package final class AccessStore: Sendable {
         var defaultOwnership: ObjectOwnership?
         var buckets: [String: ProtoBucket] = [:]
         var users: [String: ProtoUser] = [:]
+        var accountsByID = [AccountID.of(UserName.builtIn): UserName.builtIn]
         var usersByEmail: [String: String] = [:]
     }
 
-    private let loader: DocumentLoader
-    private let waitUntil: Wait
+    let loader: DocumentLoader
+    let waitUntil: Wait
+    let iam: IAMReplica
+    let rightsCache: RightsCache
+    let accountLocks = AccountLocks()
     private let barrier: @Sendable (UInt64) async throws -> Void
     private let view = Mutex(View())
     private let buckets: DocumentCache<UInt64, BucketAccess>
@@ -40,6 +44,8 @@ package final class AccessStore: Sendable {
         let loader = DocumentLoader(
             system: AdminCatalogue(catalogue: catalogue, clocks: clocks), logger: logger)
         self.loader = loader
+        iam = IAMReplica(loader: loader)
+        rightsCache = RightsCache(loader: loader)
         self.waitUntil = waitUntil
         self.barrier = barrier
         buckets = DocumentCache(bytesMax: AccessLimits.bucketDocumentCacheBytes) {
@@ -66,6 +72,9 @@ package final class AccessStore: Sendable {
             new.usersByEmail = Dictionary(
                 cluster.users.values.lazy.filter { !$0.email.isEmpty }.map { ($0.email, $0.name) },
                 uniquingKeysWith: min)
+            new.accountsByID = Dictionary(
+                ([UserName.builtIn] + cluster.users.keys).map { (AccountID.of($0), $0) },
+                uniquingKeysWith: min)
         }
         new.users = cluster.users
         new.featureVersion = cluster.featureVersion
@@ -74,6 +83,7 @@ package final class AccessStore: Sendable {
         new.defaultOwnership = ObjectOwnership(rawValue: cluster.defaultObjectOwnership)
         new.buckets = cluster.bucketsByName
         view.withLock { [new] in $0 = new }
+        iam.watch(DocumentVersion(timeline: cluster.timeline, revision: cluster.iamRevision))
     }
 
     package var unreadableDocuments: UnreadableDocuments { loader.unreadableDocuments }
@@ -121,6 +131,15 @@ package final class AccessStore: Sendable {
 
     package func userExists(_ name: String) -> Bool {
         name == UserName.builtIn || view.withLock { $0.users[name] != nil }
+    }
+
+    /// The name of the account; `nil` if there is none.
+    package func account(nameOrID text: String) -> String? {
+        userExists(text) ? text : view.withLock { $0.accountsByID[text] }
+    }
+
+    package func isEnabled(account name: String) -> Bool {
+        name == UserName.builtIn || view.withLock { $0.users[name]?.isEnabled == true }
     }
 
     package func callers(with keys: AccessKeys) -> CallerDirectory {

@@ -1,4 +1,6 @@
 import Core
+import IAM
+import Messages
 import S3
 
 /// Finds out who sent a request. Nothing is done for a request before this has said who.
@@ -24,30 +26,61 @@ package struct Authenticator: Sendable {
             let expires: WallTime
             /// See ``AccessKeys/Entry/sessionGeneration``.
             let generation: UInt64
+            /// Of a role or a federated user, whose rights are not those of a parent key.
+            var subject: IAMSubject?
+
+            package var role: ProtoRoleSession? {
+                if case .session(let session) = subject { session } else { nil }
+            }
         }
 
         package let proof: SigV4Proof
-        /// The long-term key: the one that signed, or the parent of temporary credentials.
+        /// The long-term key: the one that signed, or the parent of temporary credentials. Empty for
+        /// a web identity.
         package let keyID: String
+        /// The account.
         package let user: String
+        /// `nil` for an account key and its temporary credentials.
+        package let subject: IAMSubject?
         /// Of the key's policy; 0 if it has none.
         package let policyRevision: UInt64
         package let signature: PolicyContext.Signature
         package let session: Session?
         /// The root key itself, not temporary credentials derived from it.
         package let isRoot: Bool
+        /// A long-term key with neither a policy nor an expiry, which a new key could not escape.
+        package let isUnrestrictedKey: Bool
+
+        /// Whether this account key may use IAM. In the built-in account, whose IAM principals can
+        /// have cluster rights, only the root key may.
+        package var managesAccount: Bool {
+            isRoot || isUnrestrictedKey && subject == nil && user != UserName.builtIn
+        }
 
         init(
-            proof: SigV4Proof, keyID: String, entry: AccessKeys.Entry,
+            proof: SigV4Proof, keyID: String, entry: AccessKeys.Entry?,
             signature: PolicyContext.Signature, session: Session? = nil
         ) {
             self.proof = proof
             self.keyID = keyID
             self.signature = signature
             self.session = session
+            if let role = session?.subject {
+                (user, subject, policyRevision) = (role.account, role, 0)
+                (isRoot, isUnrestrictedKey) = (false, false)
+                return
+            }
+            guard let entry else { preconditionFailure("only a web identity has no key") }
             user = entry.user
+            subject = entry.iamUser.map { .user(account: entry.user, id: $0) }
+            isUnrestrictedKey =
+                session == nil && entry.policyRevision == 0 && entry.expiresMilliseconds == 0
             policyRevision = entry.policyRevision
             isRoot = entry.isRoot && session == nil
+        }
+
+        package func principal(with rights: IAMRights) -> PolicyPrincipal {
+            .iam(rights.principal, accessKeyID: session?.subject == nil ? keyID : proof.accessKey)
         }
 
         /// The signature of such a URL covers little: good for single objects only.
@@ -91,7 +124,7 @@ package struct Authenticator: Sendable {
 
     /// For a request in flight. Like a presigned URL, a session need only be current at its start.
     func checkStillValid(_ identity: Identity) throws(S3Error) {
-        try check(try entry(identity.keyID), identity.session)
+        try check(identity.keyID.isEmpty ? nil : try entry(identity.keyID), identity.session)
     }
 
     /// Temporary credentials for a long-term key, which they do not outlast.
@@ -118,7 +151,7 @@ package struct Authenticator: Sendable {
         let secret: String
         /// The long-term key, and its entry.
         let keyID: String
-        let entry: AccessKeys.Entry
+        let entry: AccessKeys.Entry?
         var session: Identity.Session?
     }
 
@@ -150,13 +183,13 @@ package struct Authenticator: Sendable {
         if let session = signer.session, now >= session.expires.milliseconds {
             throw S3Error(.expiredToken)
         }
-        signer.entry.lastUse?.milliseconds.store(now, ordering: .relaxed)
+        signer.entry?.lastUse?.milliseconds.store(now, ordering: .relaxed)
         return Identity(
             proof: proof, keyID: signer.keyID, entry: signer.entry, signature: signature,
             session: signer.session)
     }
 
-    private func entry(_ accessKey: String) throws(S3Error) -> AccessKeys.Entry {
+    func entry(_ accessKey: String) throws(S3Error) -> AccessKeys.Entry {
         guard let entry = keys.entry(accessKey) else {
             throw S3Error(.invalidAccessKeyID, details: [("AWSAccessKeyId", accessKey)])
         }
@@ -164,7 +197,9 @@ package struct Authenticator: Sendable {
     }
 
     /// Only who has the secret learns that the key is disabled.
-    private func check(_ entry: AccessKeys.Entry, _ session: Identity.Session?) throws(S3Error) {
+    private func check(_ entry: AccessKeys.Entry?, _ session: Identity.Session?) throws(S3Error) {
+        if let role = session?.role { try checkAccounts(of: role) }
+        guard let entry else { return }
         guard entry.isEnabled else {
             let subject = entry.isUserDisabled ? "The user of this access key" : "This access key"
             throw S3Error(

@@ -66,9 +66,7 @@ final class DocumentCache<Subject: Hashable & Sendable, Value: Sendable>: Sendab
                 if loaded.version >= version { return loaded.value }
             }
         }
-        throw S3Error(
-            .serviceUnavailable,
-            "The catalogue is older than this gateway's view of it. Retry the request.")
+        throw .catalogueBehind
     }
 
     /// Of whichever version is there.
@@ -117,4 +115,10 @@ final class DocumentCache<Subject: Hashable & Sendable, Value: Sendable>: Sendab
             state.bytes -= entry.loaded.bytes
         }
     }
+}
+
+extension S3Error {
+    static let catalogueBehind = S3Error(
+        .serviceUnavailable,
+        "The catalogue is older than this gateway's view of it. Retry the request.")
 }

@@ -1,5 +1,6 @@
 import ClusterClient
 import Core
+import IAM
 import Logging
 import Messages
 import S3
@@ -58,8 +59,29 @@ struct DocumentLoader: Sendable {
         }
     }
 
+    /// `base` with all later changes.
+    func directory(after base: IAMDirectory) async throws(S3Error) -> IAMDirectory {
+        var update = IAMDirectoryUpdate(from: base)
+        for _ in 0..<AccessLimits.iamPagesMax {
+            let query = ProtoGetIAMChanges.with { $0.since = update.since }
+            guard let page = try await ask(.getIamChanges(query), absence: nil)?.iamChanges else {
+                break
+            }
+            if let directory = update.add(page) { return directory }
+        }
+        throw S3Error(
+            .serviceUnavailable,
+            "IAM entities change faster than the gateway can load them. Retry the request.")
+    }
+
+    func identityPolicy(_ text: String, of account: String) throws(S3Error) -> Policy {
+        do { return try Policy(Array(text.utf8), kind: .identity) } catch {
+            throw unreadable(.policy, of: "an IAM entity of \(account)", error)
+        }
+    }
+
     private func ask(
-        _ query: ProtoSystemQuery.OneOf_Kind, absence: ProtoCatalogueFailure
+        _ query: ProtoSystemQuery.OneOf_Kind, absence: ProtoCatalogueFailure?
     ) async throws(S3Error) -> ProtoSystemAnswer? {
         let reason: String
         do {

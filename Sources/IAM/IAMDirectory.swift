@@ -3,12 +3,12 @@ import Messages
 
 /// The entities of all accounts, at one revision of the catalogue.
 package struct IAMDirectory: Sendable {
-    package internal(set) var timeline: UInt64 = 0
+    package internal(set) var timeline: UInt64
     package internal(set) var revision: UInt64 = 0
     /// By name; only those that have entities.
     package private(set) var accounts: [String: IAMAccount] = [:]
 
-    package init() {}
+    package init(timeline: UInt64 = 0) { self.timeline = timeline }
 
     package subscript(account name: String) -> IAMAccount {
         accounts[name] ?? IAMAccount(name: name)

@@ -151,7 +151,14 @@ extension S3Application {
                 requester.keyPolicy = try await access.policy(
                     ofKey: identity.keyID, revision: identity.policyRevision)?.policy
             }
-            context.principal = .user(name: identity.user, accessKeyID: identity.keyID)
+            requester.managesAccount = identity.managesAccount
+            if let subject = identity.subject {
+                let rights = try await access.rights(of: subject)
+                requester.identityPolicies = rights.policies
+                context.principal = identity.principal(with: rights)
+            } else {
+                context.principal = .user(name: identity.user, accessKeyID: identity.keyID)
+            }
             context.signature = identity.signature
             context.tokenIssueTime = identity.session?.issued
         }

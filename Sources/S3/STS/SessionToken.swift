@@ -32,13 +32,10 @@ package struct SessionContent: Equatable, Sendable {
 package struct SessionToken: Sendable {
     package static let saltBytes = 24
     private static let format: UInt8 = 1
-    /// Each token has an encryption key of its own.
-    private static let nonce = [UInt8](repeating: 0, count: BlockCipher.nonceBytes)
-    private static let digits = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZ234567".utf8)
 
     /// Not to be trusted before ``open(parentSecret:)`` has succeeded.
     package let parentKey: String
-    private let header: [UInt8]
+    private let keys: SessionKeys
     private let ciphertext: [UInt8]
 
     /// - Parameter salt: ``saltBytes`` random bytes.
@@ -51,10 +48,9 @@ package struct SessionToken: Sendable {
             UInt64(bitPattern: content.expires.milliseconds), content.generation,
         ]
         let plain = numbers.flatMap { withUnsafeBytes(of: $0.bigEndian) { Array($0) } }
-        var cipher = BlockCipher(key: Self.derive("key", header, parentSecret))
-        ciphertext = cipher.seal(plain + content.policy, nonce: Self.nonce, authenticating: header)
+        keys = SessionKeys(header: header)
+        ciphertext = keys.encrypt(plain + content.policy, under: Array(parentSecret.utf8))
         self.parentKey = parentKey
-        self.header = header
     }
 
     /// `nil` for what is no token.
@@ -66,7 +62,7 @@ package struct SessionToken: Sendable {
             bytes.count > end + 1 + BlockCipher.tagBytes
         else { return nil }
         self.parentKey = parentKey
-        header = Array(bytes[...end])
+        keys = SessionKeys(header: Array(bytes[...end]))
         ciphertext = Array(bytes[(end + 1)...])
     }
 
@@ -78,22 +74,17 @@ package struct SessionToken: Sendable {
         return text?.isEmpty == false ? text : nil
     }
 
-    package var text: String { Base64.encode(header + ciphertext) }
+    package var text: String { Base64.encode(keys.header + ciphertext) }
 
-    /// The temporary access key id, in AWS's form.
-    package var accessKey: String {
-        "ASIA" + String(decoding: header[1...16].map { Self.digits[Int($0 & 31)] }, as: UTF8.self)
-    }
+    package var accessKey: String { keys.accessKey }
 
-    /// The temporary secret: 40 characters.
     package func secret(parentSecret: String) -> String {
-        Base64.encode(Array(Self.derive("secret", header, parentSecret).prefix(30)))
+        keys.secret(under: Array(parentSecret.utf8))
     }
 
     /// - Returns: `nil` if the token was altered, or issued under another secret.
     package func open(parentSecret: String) -> SessionContent? {
-        var cipher = BlockCipher(key: Self.derive("key", header, parentSecret))
-        guard let plain = cipher.open(ciphertext, nonce: Self.nonce, authenticating: header),
+        guard let plain = keys.decrypt(ciphertext, under: Array(parentSecret.utf8)),
             plain.count >= 24
         else { return nil }
         func number(at offset: Int) -> UInt64 {
@@ -106,9 +97,5 @@ package struct SessionToken: Sendable {
             issued: WallTime(milliseconds: Int64(issued)),
             expires: WallTime(milliseconds: Int64(expires)), generation: number(at: 16),
             policy: Array(plain[24...]))
-    }
-
-    private static func derive(_ purpose: String, _ header: [UInt8], _ secret: String) -> [UInt8] {
-        HMACSHA256.of(Array("dstorage session \(purpose)\0".utf8) + header, key: Array(secret.utf8))
     }
 }

@@ -1,0 +1,67 @@
+import ClusterClient
+import Core
+import IAM
+import Messages
+import S3
+
+extension AccessStore {
+    /// All IAM entities, with every change that has been acknowledged.
+    package func directory() async throws(S3Error) -> IAMDirectory { try await iam.directory() }
+
+    /// Without I/O; `nil` while this gateway's copy is behind the watch.
+    package var loadedDirectory: IAMDirectory? { iam.current }
+
+    /// - Throws: `AccessDenied` if the principal no longer exists.
+    package func rights(of subject: IAMSubject) async throws(S3Error) -> IAMRights {
+        try rightsCache.rights(of: subject, in: try await iam.directory())
+    }
+
+    /// Without I/O, for a gateway that has lost contact. It may have missed a revocation.
+    package func lastKnownRights(of subject: IAMSubject) throws(S3Error) -> IAMRights {
+        guard let directory = iam.current else { throw .noContact }
+        return try rightsCache.rights(of: subject, in: directory)
+    }
+
+    /// Commits what `plan` returns, on the very revision that it saw, and returns when every
+    /// gateway enforces it. After a concurrent change, `plan` is called again with the new state.
+    package func changeIAM(
+        of account: String, plan: (IAMDirectory) async throws -> IAMChange
+    ) async throws {
+        try await require("IAM", version: FeatureVersion.interoperability)
+        let clocks = loader.system.clocks
+        let deadline = clocks.monotonic.milliseconds + AccessLimits.iamChangeMilliseconds
+        let revision = try await accountLocks.withLock(of: account) {
+            for attempt in 0..<AccessLimits.documentChangeAttemptsMax {
+                guard clocks.monotonic.milliseconds < deadline else { break }
+                let directory = try await iam.directory()
+                let change = try await plan(directory)
+                // Another request may have made the same change and still wait for its barrier.
+                if change.isEmpty { return directory.revision }
+                if let revision = try await commit(change, of: account, on: directory) {
+                    return revision
+                }
+                let pause = attempt * AccessLimits.documentChangePauseMilliseconds
+                try await clocks.sleep(for: .milliseconds(Int.random(in: 0...pause)))
+            }
+            throw AccountLocks.contended
+        }
+        if revision != 0 { try await waitForGateways(toApply: revision) }
+    }
+
+    /// - Returns: `nil` after a conflict.
+    private func commit(
+        _ change: IAMChange, of account: String, on directory: IAMDirectory
+    ) async throws -> UInt64? {
+        let command = ProtoChangeIAM.with {
+            ($0.account, $0.put, $0.delete) = (account, change.put, change.delete)
+            ($0.timeline, $0.ifRevision) = (directory.timeline, directory.revision)
+        }
+        let result = try await loader.system.result(of: .changeIam(command))
+        let isConflict = result.failure == .preconditionFailed
+        if !isConflict { try AdminCatalogue.check(result.failure, result.detail) }
+        // The next plan must see this state, with its access keys.
+        let isSeen = await waitUntil { $0.revision >= result.revision }
+        guard isSeen || !isConflict else { throw S3Error.noContact }
+        return isConflict ? nil : result.revision
+    }
+}

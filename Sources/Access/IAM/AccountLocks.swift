@@ -1,0 +1,43 @@
+import S3
+import Synchronization
+
+/// Runs one gateway's IAM changes to an account one at a time. Each commits only on the revision
+/// that it read, so of many concurrent ones all but one would have to be repeated.
+final class AccountLocks: Sendable {
+    /// An account has an entry while its lock is held.
+    private let waiters = Mutex<[String: [CheckedContinuation<Bool, Never>]]>([:])
+
+    /// - Parameter body: Must end within a deadline of its own.
+    /// - Throws: `SlowDown` if too many wait already.
+    func withLock<Value>(of account: String, _ body: () async throws -> Value) async throws -> Value
+    {
+        let isAcquired = await withCheckedContinuation { continuation in
+            waiters.withLock { waiters in
+                guard let count = waiters[account]?.count else {
+                    waiters[account] = []
+                    return continuation.resume(returning: true)
+                }
+                guard count < AccessLimits.iamChangesWaitingMax else {
+                    return continuation.resume(returning: false)
+                }
+                waiters[account]?.append(continuation)
+            }
+        }
+        guard isAcquired else { throw Self.contended }
+        defer { release(account) }
+        return try await body()
+    }
+
+    private func release(_ account: String) {
+        waiters.withLock { waiters in
+            if waiters[account]?.isEmpty == true {
+                waiters[account] = nil
+            } else {
+                waiters[account]?.removeFirst().resume(returning: true)
+            }
+        }
+    }
+
+    static let contended = S3Error(
+        .slowDown, "Too many IAM changes of this account are in progress. Retry the request.")
+}
