@@ -160,7 +160,7 @@ package final class AccessKeys: Sendable {
         return (resealed, unreadable.sorted())
     }
 
-    private static func secret(
+    static func secret(
         of key: ProtoAccessKey, by sealKeys: some Sequence<[UInt8]>
     ) -> String? {
         let bytes = Array(key.sealedSecret)

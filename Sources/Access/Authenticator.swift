@@ -122,8 +122,18 @@ package struct Authenticator: Sendable {
         return try authenticate(claim, head, query, region: nil)
     }
 
+    /// For any region, like ``authenticateSTS(_:query:body:)``.
+    package func authenticateIAM(
+        _ head: S3RequestHead, query: S3Query, body: [UInt8]
+    ) throws(S3Error) -> Identity {
+        guard let claim = try SigV4Claim.parse(head, query: query, service: .iam(body: body)) else {
+            throw S3Error(.missingAuthenticationToken)
+        }
+        return try authenticate(claim, head, query, region: nil)
+    }
+
     /// For a request in flight. Like a presigned URL, a session need only be current at its start.
-    func checkStillValid(_ identity: Identity) throws(S3Error) {
+    package func checkStillValid(_ identity: Identity) throws(S3Error) {
         try check(identity.keyID.isEmpty ? nil : try entry(identity.keyID), identity.session)
     }
 

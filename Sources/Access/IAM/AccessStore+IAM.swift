@@ -57,6 +57,12 @@ extension AccessStore {
             ($0.timeline, $0.ifRevision) = (directory.timeline, directory.revision)
         }
         let result = try await loader.system.result(of: .changeIam(command))
+        if result.failure == .tooMany {
+            throw S3Error(
+                .limitExceeded,
+                "There would be too many \(result.detail) (see docs/limits.md). Delete unused "
+                    + "policies and versions.")
+        }
         let isConflict = result.failure == .preconditionFailed
         if !isConflict { try AdminCatalogue.check(result.failure, result.detail) }
         // The next plan must see this state, with its access keys.
