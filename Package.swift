@@ -183,6 +183,7 @@ let package = Package(
         module("S3Lifecycle", ["Core", "S3Base"]),
         module("S3", ["Core", "S3Base", crypto]),
         module("IAM", ["Core", "Messages", "S3"]),
+        module("IAMAPI", ["Core", "Messages", "S3", "IAM"]),
         module("Provisioning", ["Core", "S3", "S3Lifecycle", "AdminAPI"]),
         module(
             "Wire",
@@ -249,6 +250,7 @@ let package = Package(
         module(
             "Gateway",
             [
+                "IAMAPI",
                 "CConsole", "Core", "Messages", "AdminAPI", "Placement", "S3", "S3Lifecycle",
                 "Provisioning", "Wire", "ClusterView", "ObjectStore", "ClusterClient", "Access",
                 "HTTPServer", "Audit", "Jobs", "AdminServer", httpTypes, nioCore, nioHTTP1, logging,

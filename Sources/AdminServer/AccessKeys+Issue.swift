@@ -7,7 +7,7 @@ import S3
 extension AccessKeys {
     /// A new key, for the catalogue and for its holder: twenty characters and forty, as AWS makes
     /// them, which are about 80 and 236 bits.
-    func issue(
+    package func issue(
         _ wish: NewAccessKey, now: WallTime
     ) throws(S3Error) -> (stored: ProtoAccessKey, created: CreatedAccessKey) {
         try AdminLabel.check(wish.label)

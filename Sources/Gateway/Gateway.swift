@@ -185,7 +185,8 @@ package final class Gateway: Service {
                 keys: keys, region: configuration.region, clocks: base.clocks),
             access: access, admin: admin, metrics: RequestMetrics(factory: base.metrics),
             logger: base.logger, clocks: base.clocks,
-            isFresh: { follower.isFresh }, keyRefusal: { keyCheck.refusal })
+            isFresh: { follower.isFresh }, keyRefusal: { keyCheck.refusal },
+            iam: IAMService(context: context, access: access, keys: keys))
         service = HTTPService(
             endpoints: Self.endpoints(status, base),
             application: application, options: configuration.http, logger: base.logger,

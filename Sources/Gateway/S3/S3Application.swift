@@ -44,6 +44,7 @@ final class S3Application: HTTPApplication {
     /// Requests whose body is being read to authenticate them.
     let unauthenticatedReads = Atomic<Int>(0)
     private let admin: AdminApplication?
+    private let iam: IAMService?
     /// Why this gateway's encryption key keeps it from serving.
     private let keyRefusal: @Sendable () -> String?
     private let metrics: RequestMetrics
@@ -54,12 +55,13 @@ final class S3Application: HTTPApplication {
         configuration: Configuration, objects: ObjectService, authenticator: Authenticator,
         access: AccessStore, admin: AdminApplication?, metrics: RequestMetrics, logger: Logger,
         clocks: any Clocks, isFresh: @escaping @Sendable () -> Bool,
-        keyRefusal: @escaping @Sendable () -> String? = { nil }
+        keyRefusal: @escaping @Sendable () -> String? = { nil }, iam: IAMService? = nil
     ) {
         self.configuration = configuration
         self.objects = objects
         gate = AccessGate(authenticator: authenticator, access: access, isFresh: isFresh)
         self.admin = admin
+        self.iam = iam
         self.metrics = metrics
         self.logger = logger
         self.clocks = clocks
@@ -188,6 +190,10 @@ final class S3Application: HTTPApplication {
                 try await postObject(exchange, bucket: bucket, audit: audit)
             }
         case (.securityToken, _):
+            if let iam, SigV4Claim.isForIAM(head, query: query) {
+                operation = "IAM"
+                return try await offEventLoop { try await answerIAM(iam, exchange, query, audit) }
+            }
             return try await securityToken(exchange, query: query, audit: audit)
         default: return nil
         }

@@ -1,0 +1,74 @@
+import Access
+import Audit
+import HTTPServer
+import HTTPTypes
+import IAM
+import IAMAPI
+import NIOCore
+import S3
+
+/// The HTTP side of the IAM API.
+extension S3Application {
+    func answerIAM(
+        _ service: IAMService, _ exchange: Exchange, _ query: S3Query, _ audit: RequestAudit?
+    ) async throws -> Reply {
+        audit?.names(operation: "IAM", bucket: nil, key: nil)
+        do {
+            var reply = Reply.xml(200, try await performIAM(service, exchange, query, audit))
+            reply.fields.append(HTTPField(name: .cacheControl, value: "no-store"))
+            return reply
+        } catch let failure as S3Error {
+            let error = failure.inIAM
+            audit?.failed(with: error)
+            var reply = Reply.xml(error.status, error.iamDocument(requestID: exchange.id))
+            reply.code = error.code.rawValue
+            return reply
+        }
+    }
+
+    private func performIAM(
+        _ service: IAMService, _ exchange: Exchange, _ query: S3Query, _ audit: RequestAudit?
+    ) async throws -> [UInt8] {
+        let body = try await beforeAuthentication(exchange) {
+            var body: [UInt8] = []
+            while let piece = try await exchange.nextPiece() {
+                guard body.count + piece.readableBytes <= IAMAPILimits.bodyBytesMax else {
+                    throw S3Error(
+                        .validationError,
+                        "The request is larger than \(IAMAPILimits.bodyBytesMax) bytes.")
+                }
+                body += piece.readableBytesView
+            }
+            return body
+        }
+        let identity: Authenticator.Identity
+        do throws(S3Error) {
+            identity = try authenticator.authenticateIAM(exchange.head, query: query, body: body)
+        } catch {
+            audit?.denied()
+            throw error
+        }
+        audit?.authenticated(as: identity)
+        let request = try IAMRequest(query: query, body: body)
+        audit?.names(operation: request.action.name, bucket: nil, key: nil)
+        if request.action.isRead { audit?.onlyReads() } else { audit?.issuesCredentials() }
+        let result = try await service.perform(request, from: identity.user, audit: audit) {
+            try await caller(identity, exchange)
+        }
+        return request.action.response(result, requestID: exchange.id)
+    }
+
+    /// With the rights that it has now.
+    private func caller(_ identity: Authenticator.Identity, _ exchange: Exchange) async throws
+        -> IAMCaller
+    {
+        guard gate.isFresh() else { throw S3Error.noContact }
+        try authenticator.checkStillValid(identity)
+        var user: String?
+        if case .user(_, let id) = identity.subject { user = id }
+        return IAMCaller(
+            account: identity.user, user: user, managesAccount: identity.managesAccount,
+            isUnrestrictedKey: identity.isUnrestrictedKey,
+            authorizer: try await authorizer(of: identity, exchange))
+    }
+}
