@@ -11,6 +11,7 @@ import Logging
 import Messages
 import Metrics
 import NIOCore
+import OIDC
 import ObjectStore
 import Placement
 import Provisioning
@@ -121,6 +122,7 @@ package final class Gateway: Service {
     private let jobs: BackgroundJobs
     let traffic: TrafficCounters
     private let keyRing: KeyRingController
+    private let providers: IdentityProviders
     private let keyUses: AccessKeyUseReporter
     private let provisioner: Provisioner
 
@@ -148,9 +150,10 @@ package final class Gateway: Service {
         let keys = AccessKeys(root: configuration.rootKey, sealKeys: configuration.sealKeys)
         let access = AccessStore(follower: follower, catalogue: catalogue, logger: base.logger)
         let startup = StartupProvisioning(configuration.provisioning, directory: base.directory)
+        providers = IdentityProviders(registeredIn: access, on: base)
         let refusals = RefusalReporter(
             follower: follower, keyCheck: keyCheck, keys: keys, access: access,
-            audit: configuration.audit, provisioning: startup)
+            audit: configuration.audit, provisioning: startup, identityProviders: providers)
         heartbeats = Self.heartbeats(configuration.node, base, follower, ring, keyRing, refusals)
         follower.observe { state in
             cluster.update(state)
@@ -183,7 +186,8 @@ package final class Gateway: Service {
             configuration: Self.settings(configuration, traffic, refusals), objects: objects,
             authenticator: Authenticator(
                 keys: keys, region: configuration.region, clocks: base.clocks),
-            access: access, admin: admin, metrics: RequestMetrics(factory: base.metrics),
+            access: access, identityProviders: providers, admin: admin,
+            metrics: RequestMetrics(factory: base.metrics),
             logger: base.logger, clocks: base.clocks,
             isFresh: { follower.isFresh }, keyRefusal: { keyCheck.refusal },
             iam: IAMService(context: context, access: access, keys: keys))
@@ -313,6 +317,7 @@ package final class Gateway: Service {
                 try await self.heartbeats.run()
             }
             group.addTask { try await self.keyRing.run() }
+            group.addTask { try await self.providers.run() }
             group.addTask { try await self.keyUses.run() }
             group.addTask {
                 try await self.status.provisioning.run(self.provisioner) { self.status.hasJoined }

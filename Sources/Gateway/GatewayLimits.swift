@@ -25,6 +25,8 @@ package enum GatewayLimits {
     /// has not arrived yet, and for so long.
     static let unauthenticatedShare = 4
     static let unauthenticatedReadTimeout = TimeAmount.seconds(30)
+    /// Accounts in which one single sign-on gets a session.
+    static let signInAccountsMax = 20
 
     /// Relations between limits. Run once at start-up and once in a test.
     package static func check() {

@@ -23,7 +23,8 @@ package final class IdentityProvider: Sendable {
     }
 
     var issuer: Issuer { client.issuer }
-    var failure: OIDCError? { state.withLock { $0.cache.failure } }
+    /// Of the last fetch of its keys.
+    package var failure: OIDCError? { state.withLock { $0.cache.failure } }
     private var cached: ProviderMetadata? {
         state.withLock { $0.cache.metadata(at: clocks.monotonic) }
     }

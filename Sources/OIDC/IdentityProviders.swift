@@ -6,9 +6,14 @@ import Synchronization
 package final class IdentityProviders: Sendable {
     private let clocks: any Clocks
     private let logger: Logger
+    private let registered: @Sendable () -> [Issuer]?
     private let providers = Mutex<[Issuer: IdentityProvider]>([:])
 
-    package init(clocks: any Clocks, logger: Logger) {
+    /// - Parameter registered: Returns `nil` while the registrations are unknown.
+    package init(
+        clocks: any Clocks, logger: Logger, registered: @escaping @Sendable () -> [Issuer]?
+    ) {
+        self.registered = registered
         self.clocks = clocks
         self.logger = logger
     }
@@ -33,13 +38,11 @@ package final class IdentityProviders: Sendable {
     }
 
     /// Refreshes keys, retries providers that are down, and drops those no longer registered.
-    ///
-    /// - Parameter registered: Returns `nil` while the registrations are unknown.
-    package func run(registered: () async -> [Issuer]?) async throws {
+    package func run() async throws {
         while true {
             try await clocks.tick(every: .seconds(1))
             let known = providers.withLock { $0 }
-            guard !known.isEmpty, let issuers = await registered() else { continue }
+            guard !known.isEmpty, let issuers = registered() else { continue }
             for (issuer, provider) in known {
                 if issuers.contains(issuer) {
                     provider.refreshIfDue()

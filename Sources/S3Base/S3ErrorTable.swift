@@ -92,6 +92,10 @@ extension S3ErrorCode {
         case .invalidAction: (400, "The requested action is not valid.")
         case .missingAction: (400, "The request has no Action parameter.")
         case .invalidParameterValue: (400, "The value of a parameter is not valid.")
+        case .expiredIdentityToken: (400, "The identity token has expired.")
+        case .invalidIdentityToken: (400, "The identity token is not valid.")
+        case .idpCommunicationError: (400, "The identity provider is unavailable.")
+        case .idpRejectedClaim: (403, "The identity provider refused the sign-in.")
         case .invalidClientTokenID: (403, "The security token included in the request is invalid.")
         case .missingAuthenticationToken: (403, "The request is not signed.")
         default: nil

@@ -71,7 +71,8 @@ final class GatewayWorld: Sendable {
             configuration: configuration, objects: objects,
             authenticator: Authenticator(
                 keys: keys, region: configuration.region, clocks: clocks),
-            access: access, admin: admin, metrics: RequestMetrics(), logger: logger, clocks: clocks,
+            access: access, identityProviders: .init(clocks: clocks, logger: logger) { [] },
+ admin: admin, metrics: RequestMetrics(), logger: logger, clocks: clocks,
             isFresh: { fresh.value.load(ordering: .relaxed) })
         self.fresh = fresh
         let service = HTTPService(

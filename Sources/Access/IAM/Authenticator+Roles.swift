@@ -3,20 +3,6 @@ import Foundation
 import Messages
 import S3
 
-package struct TemporaryCredentials: Sendable {
-    package let accessKey: String
-    package let secret: String
-    package let token: String
-    package let expires: WallTime
-
-    package init(accessKey: String, secret: String, token: String, expires: WallTime) {
-        self.accessKey = accessKey
-        self.secret = secret
-        self.token = token
-        self.expires = expires
-    }
-}
-
 /// Sessions of roles and of federated users.
 extension Authenticator {
     /// Credentials for a session that the caller has authorized.

@@ -6,6 +6,8 @@ enum RefusalCause: Hashable, Sendable {
     case quota(bucket: String)
     /// Storage nodes or coordinators did not serve this gateway.
     case peers
+    /// An identity provider serves its keys, but fails to complete sign-ins.
+    case signIn
 
     /// - Returns: `nil` for a client's own error, and for causes that the status derives from the
     ///   cluster's state.
@@ -33,7 +35,7 @@ enum RefusalCause: Hashable, Sendable {
         switch self {
         case .quota, .bucketLimit: nil
         case .clockAhead: 0
-        case .memory, .requestLimit, .chunkTooOld, .peers: 10_000
+        case .memory, .requestLimit, .chunkTooOld, .peers, .signIn: 10_000
         }
     }
 
@@ -45,6 +47,7 @@ enum RefusalCause: Hashable, Sendable {
             "Check NTP on this gateway and the coordinators. If their clocks ran ahead earlier, "
                 + "finish the upgrade: see `dstnode upgrade status`"
         case .chunkTooOld: "Check NTP on this gateway, upload in smaller parts, or raise SWEEP_AGE"
+        case .signIn: "Check the log of the provider, and the network from this gateway to it"
         case .bucketLimit: "Delete unused buckets"
         case .quota:
             "Raise it with `dstnode bucket quota`, or delete objects, versions and uploads"

@@ -4,6 +4,7 @@ import Access
 import AdminServer
 import ClusterView
 import Core
+import OIDC
 import Synchronization
 
 /// Puts the reasons why this gateway refuses requests into its heartbeats, so that `dstnode status`
@@ -18,19 +19,22 @@ final class RefusalReporter: Sendable {
     private let access: AccessStore
     private let audit: AuditLog?
     private let provisioning: StartupProvisioning
+    private let identityProviders: IdentityProviders
     private let history = Mutex(RefusalHistory())
     /// The first accepted heartbeat since ``blocker`` was last `nil`.
     private let blockedSince = Mutex<MonotonicTime?>(nil)
 
     init(
         follower: ClusterFollower, keyCheck: EncryptionKeyCheck, keys: AccessKeys,
-        access: AccessStore, audit: AuditLog?, provisioning: StartupProvisioning
+        access: AccessStore, audit: AuditLog?, provisioning: StartupProvisioning,
+        identityProviders: IdentityProviders
     ) {
         self.follower = follower
         self.keyCheck = keyCheck
         self.keys = keys
         self.access = access
         self.audit = audit
+        self.identityProviders = identityProviders
         self.provisioning = provisioning
     }
 
@@ -64,6 +68,7 @@ final class RefusalReporter: Sendable {
         }
         report.problems += [audit?.problem, keys.problem, provisioning.problem].compactMap { $0 }
         report.problems += recent.problems + access.unreadableDocuments.problems(in: state)
+        report.problems += identityProviders.problems
         report.notes += recent.notes
     }
 

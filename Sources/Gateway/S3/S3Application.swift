@@ -7,6 +7,7 @@ import Core
 import HTTPTypes
 import Logging
 import NIOCore
+import OIDC
 import ObjectStore
 import S3
 import Synchronization
@@ -41,6 +42,7 @@ final class S3Application: HTTPApplication {
     let configuration: Configuration
     let objects: ObjectService
     let gate: AccessGate
+    let identityProviders: IdentityProviders
     /// Requests whose body is being read to authenticate them.
     let unauthenticatedReads = Atomic<Int>(0)
     private let admin: AdminApplication?
@@ -53,13 +55,15 @@ final class S3Application: HTTPApplication {
 
     init(
         configuration: Configuration, objects: ObjectService, authenticator: Authenticator,
-        access: AccessStore, admin: AdminApplication?, metrics: RequestMetrics, logger: Logger,
+        access: AccessStore, identityProviders: IdentityProviders, admin: AdminApplication?,
+        metrics: RequestMetrics, logger: Logger,
         clocks: any Clocks, isFresh: @escaping @Sendable () -> Bool,
         keyRefusal: @escaping @Sendable () -> String? = { nil }, iam: IAMService? = nil
     ) {
         self.configuration = configuration
         self.objects = objects
         gate = AccessGate(authenticator: authenticator, access: access, isFresh: isFresh)
+        self.identityProviders = identityProviders
         self.admin = admin
         self.iam = iam
         self.metrics = metrics
@@ -143,6 +147,13 @@ final class S3Application: HTTPApplication {
             let bucketOfHost = S3Target.bucket(
                 inHost: head.headers["host"], domain: configuration.domain)
             // Below the host of a bucket, all paths are keys.
+            if bucketOfHost == nil, configuration.servesConsole,
+                head.path.utf8.starts(with: SignIn.prefix.utf8)
+            {
+                operation = "SignIn"
+                guard gate.isFresh() else { throw S3Error.noContact }
+                return try await offEventLoop { try await signIn(exchange, audit) }
+            }
             if let admin, bucketOfHost == nil, admin.serves(head.path) {
                 return try await answerAdmin(admin, exchange, query, &operation, audit)
             }

@@ -44,7 +44,7 @@ package struct Policy: Sendable {
         }
     }
 
-    private let statements: [PolicyStatement]
+    let statements: [PolicyStatement]
     private let deniedCallers: [(caller: DeniedCaller, place: PolicyPlace)]
     /// Account ids, which feature version 3 takes for names.
     private let accountIDs: Set<String>

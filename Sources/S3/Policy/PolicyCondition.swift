@@ -47,6 +47,12 @@ struct PolicyCondition: Sendable {
         return names
     }
 
+    var hasVariables: Bool {
+        operands.contains {
+            if case .pattern(let pattern) = $0 { pattern.hasVariables } else { false }
+        }
+    }
+
     /// Adds one of the policy's values.
     mutating func add(_ text: String, offset: Int, hasVariables: Bool) throws(JSONError) {
         let operand: Operand?
@@ -145,7 +151,7 @@ struct PolicyCondition: Sendable {
         return "the condition \(test.name) is false: \(keyName) is \(value?.excerpt ?? "absent")"
     }
 
-    private func holds(
+    func holds(
         of value: String, for action: PolicyAction?, in context: PolicyContext,
         budget: inout MatchBudget
     ) -> Bool {

@@ -97,6 +97,8 @@ struct PolicyPattern: Sendable {
 
     func starts(withLiteral text: String) -> Bool { start.starts(withLiteral: folded(text)) }
 
+    var hasVariables: Bool { !variables.isEmpty }
+
     var matchesEverything: Bool { variables.isEmpty && start.matchesEverything }
 
     /// It matches one text only, whatever the request.

@@ -1,33 +1,46 @@
 import Core
 
 extension STSRequest {
-    /// The response to AssumeRole or GetSessionToken.
+    /// The response to an action that issues credentials.
+    ///
+    /// - Parameter token: Of AssumeRoleWithWebIdentity.
     package func response(
-        issuing token: SessionToken, secret: String, expires: WallTime, user: String,
-        requestID: String
+        issuing credentials: TemporaryCredentials, arn: String, userID: String,
+        token: (issuer: String, subject: String, audience: String)? = nil, requestID: String
     ) -> [UInt8] {
         response(requestID: requestID) { xml in
             xml.open("Credentials")
-            xml.element("AccessKeyId", token.accessKey)
-            xml.element("SecretAccessKey", secret)
-            xml.element("SessionToken", token.text)
-            xml.element("Expiration", ISODate.format(expires))
+            xml.element("AccessKeyId", credentials.accessKey)
+            xml.element("SecretAccessKey", credentials.secret)
+            xml.element("SessionToken", credentials.token)
+            xml.element("Expiration", ISODate.format(credentials.expires))
             xml.close("Credentials")
-            guard action == .assumeRole else { return }
+            guard action != .getSessionToken else { return }
             xml.open("AssumedRoleUser")
-            xml.element(
-                "Arn", "arn:aws:sts::\(user):assumed-role/\(token.parentKey)/\(sessionName)")
-            xml.element("AssumedRoleId", "\(token.accessKey):\(sessionName)")
+            xml.element("Arn", arn)
+            xml.element("AssumedRoleId", userID)
             xml.close("AssumedRoleUser")
+            guard let token else { return }
+            xml.element("SubjectFromWebIdentityToken", token.subject)
+            xml.element("Provider", token.issuer)
+            xml.element("Audience", token.audience)
         }
     }
 
     /// The response to GetCallerIdentity: the principal that policies see.
-    package func response(identifying user: String, key: String, requestID: String) -> [UInt8] {
+    package func response(identifying principal: PolicyPrincipal, requestID: String) -> [UInt8] {
         response(requestID: requestID) { xml in
-            xml.element("Arn", "arn:aws:iam::\(user):user/\(key)")
-            xml.element("UserId", user)
-            xml.element("Account", user)
+            switch principal {
+            case .user(let account, let key):
+                xml.element("Arn", "arn:aws:iam::\(account):user/\(key)")
+                xml.element("UserId", account)
+                xml.element("Account", account)
+            case .iam(let caller, _):
+                xml.element("Arn", caller.arn)
+                xml.element("UserId", caller.userID)
+                xml.element("Account", AccountID.of(caller.account))
+            case .anonymous: break
+            }
         }
     }
 

@@ -2,6 +2,7 @@
 package struct STSRequest: Equatable, Sendable {
     package enum Action: String, Sendable {
         case assumeRole = "AssumeRole"
+        case assumeRoleWithWebIdentity = "AssumeRoleWithWebIdentity"
         case getSessionToken = "GetSessionToken"
         case getCallerIdentity = "GetCallerIdentity"
     }
@@ -13,7 +14,28 @@ package struct STSRequest: Equatable, Sendable {
     package let seconds: Int
     /// A valid session policy, or empty.
     package let policy: [UInt8]
-    let sessionName: String
+    package let sessionName: String
+    private let parameters: [String: String]
+
+    package var roleARN: String { parameters["RoleArn"] ?? "" }
+    package var externalID: String? { parameters["ExternalId"] }
+    package var webIdentityToken: String { parameters["WebIdentityToken"] ?? "" }
+
+    /// Session tags, not validated.
+    package var tags: [(key: String, value: String)] {
+        (1...STSLimits.tagsMax).compactMap { number in
+            parameters["Tags.member.\(number).Key"].map {
+                ($0, parameters["Tags.member.\(number).Value"] ?? "")
+            }
+        }
+    }
+
+    /// Whether it names the one action that needs no signature. The body may be cut short.
+    package static func isWebIdentity(query: S3Query, body: [UInt8]) -> Bool {
+        let name = Action.assumeRoleWithWebIdentity.rawValue
+        let fields = body.split(separator: UInt8(ascii: "&"), maxSplits: STSLimits.parametersMax)
+        return query["Action"] == name || fields.contains(ArraySlice("Action=\(name)".utf8))
+    }
 
     /// - Parameter body: `application/x-www-form-urlencoded`. A parameter may be in either place.
     package init(query: S3Query, body: [UInt8]) throws(S3Error) {
@@ -22,7 +44,8 @@ package struct STSRequest: Equatable, Sendable {
         guard let action = Action(rawValue: name) else {
             throw S3Error(
                 .invalidAction,
-                "The supported actions are AssumeRole, GetSessionToken and GetCallerIdentity.")
+                "The supported actions are AssumeRole, AssumeRoleWithWebIdentity, GetSessionToken "
+                    + "and GetCallerIdentity.")
         }
         guard parameters["Version"] == Self.version else {
             throw S3Error(.invalidAction, "Version must be \(Self.version).")
@@ -34,6 +57,7 @@ package struct STSRequest: Equatable, Sendable {
                 "\(name) does not support the parameter \(other.prefix(100)) here.")
         }
         self.action = action
+        self.parameters = parameters
         seconds = try Self.seconds(parameters["DurationSeconds"], action)
         policy = try parameters["Policy"].map(Self.policy) ?? []
         sessionName = try parameters["RoleSessionName"].map(Self.sessionName) ?? "session"
@@ -42,7 +66,8 @@ package struct STSRequest: Equatable, Sendable {
     private static func parameters(
         _ query: S3Query, _ body: [UInt8]
     ) throws(S3Error) -> [String: String] {
-        guard let text = String(validating: body, as: UTF8.self), let form = try? S3Query(text)
+        guard let text = String(validating: body, as: UTF8.self),
+            let form = try? S3Query(text, countMax: STSLimits.parametersMax)
         else { throw S3Error(.invalidParameterValue, "The body is not a URL-encoded form.") }
         var parameters: [String: String] = [:]
         for parameter in query.parameters + form.parameters
@@ -54,17 +79,17 @@ package struct STSRequest: Equatable, Sendable {
         return parameters
     }
 
-    /// There are no roles. `RoleArn` and `ExternalId` are accepted because SDKs send them. So are
-    /// session tags and `SourceIdentity`, which policies do not see: the caller chooses them.
+    /// `SourceIdentity` and `TransitiveTagKeys` have no effect, but clients send them.
     private static func takes(_ parameter: String, _ value: String, _ action: Action) -> Bool {
-        switch parameter {
+        let isRole = action == .assumeRole || action == .assumeRoleWithWebIdentity
+        return switch parameter {
         case "Action", "Version": true
         case "DurationSeconds": action != .getCallerIdentity
-        case "Policy", "RoleArn", "RoleSessionName", "ExternalId", "SourceIdentity":
-            action == .assumeRole
+        case "Policy", "RoleArn", "RoleSessionName": isRole
+        case "ExternalId", "SourceIdentity": action == .assumeRole
+        case "WebIdentityToken": action == .assumeRoleWithWebIdentity
         // An empty list is sent as its name without a value.
-        case "Tags", "TransitiveTagKeys", "PolicyArns", "ProvidedContexts":
-            action == .assumeRole && value.isEmpty
+        case "Tags", "TransitiveTagKeys", "PolicyArns", "ProvidedContexts": isRole && value.isEmpty
         default: action == .assumeRole && isTag(parameter)
         }
     }
@@ -81,11 +106,14 @@ package struct STSRequest: Equatable, Sendable {
 
     private static func seconds(_ text: String?, _ action: Action) throws(S3Error) -> Int {
         guard action != .getCallerIdentity else { return 0 }
-        let isRole = action == .assumeRole
+        let isRole = action != .getSessionToken
         guard let text else {
             return isRole ? STSLimits.roleSecondsDefault : STSLimits.sessionSecondsDefault
         }
-        let range = isRole ? STSLimits.roleSeconds : STSLimits.sessionSeconds
+        var range = isRole ? STSLimits.roleSeconds : STSLimits.sessionSeconds
+        if action == .assumeRoleWithWebIdentity {
+            range = range.lowerBound...STSLimits.roleSessionSecondsMax
+        }
         guard let seconds = Int(text), range.contains(seconds) else {
             throw S3Error(
                 .validationError,

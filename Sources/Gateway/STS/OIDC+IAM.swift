@@ -1,0 +1,66 @@
+import Access
+import Core
+import IAM
+import OIDC
+import S3
+
+extension IAMDirectory {
+    /// The providers of the built-in account: the only issuers that a gateway contacts.
+    var registrations: [IAMEntity] { self[account: UserName.builtIn].all(.provider) }
+
+    /// The account's own provider for a registered issuer.
+    func provider(for registration: IAMEntity, in account: String) -> IAMEntity? {
+        let found = self[account: account].entity(.provider, named: registration.name)
+        return found?.provider.url == registration.provider.url ? found : nil
+    }
+}
+
+extension Issuer {
+    init(_ registration: IAMEntity) {
+        let settings = registration.provider
+        self.init(
+            url: settings.url, keysURL: settings.jwksURL, caCertificates: settings.caCertificates,
+            offersSignIn: !settings.console.clientID.isEmpty)
+    }
+}
+
+extension IdentityProviders {
+    convenience init(registeredIn access: AccessStore, on base: Gateway.Foundation) {
+        self.init(clocks: base.clocks, logger: base.logger) {
+            access.loadedDirectory?.registrations.map { Issuer($0) }
+        }
+    }
+}
+
+extension WebIdentity {
+    /// In AWS's nested or flattened form.
+    func sessionTags() throws(OIDCError) -> [(key: String, value: String)] {
+        let prefixes = [".principal_tags.", "/principal_tags/"].map {
+            "https://aws.amazon.com/tags" + $0
+        }
+        var tags: [(key: String, value: String)] = []
+        for (name, values) in claims {
+            guard let prefix = prefixes.first(where: { name.hasPrefix($0) }) else { continue }
+            guard values.count == 1 else {
+                throw .invalidToken("the session tag \(OIDCError.quoted(name)) must have one value")
+            }
+            tags.append((String(name.dropFirst(prefix.count)), values[0]))
+        }
+        return tags
+    }
+}
+
+extension S3Error {
+    init(_ error: OIDCError) {
+        let code: S3ErrorCode =
+            switch error {
+            case .invalidToken: .invalidIdentityToken
+            case .expiredToken: .expiredIdentityToken
+            case .unavailable: .idpCommunicationError
+            case .rejected: .idpRejectedClaim
+            case .busy: .slowDown
+            }
+        let text = error.description
+        self.init(code, "\(text.prefix(1).uppercased())\(text.dropFirst()).")
+    }
+}
