@@ -254,7 +254,7 @@ let package = Package(
                 "CConsole", "Core", "Messages", "AdminAPI", "Placement", "S3", "S3Lifecycle",
                 "Provisioning", "Wire", "ClusterView", "ObjectStore", "ClusterClient", "Access",
                 "HTTPServer", "Audit", "Jobs", "AdminServer", httpTypes, nioCore, nioHTTP1, logging,
-                "Vault", metrics, lifecycle,
+                "Cloud", "OIDC", "IAM", "Vault", metrics, lifecycle,
             ]),
         module(
             "Coordinator",
@@ -311,6 +311,7 @@ let package = Package(
             ["Wire", "Core", "Messages", nioEmbedded, nioCore, nioPosix, nioSSL, nioTLS, logging]),
         tests("Cloud", ["Cloud", "Core", nioCore, nioPosix, nioHTTP1]),
         tests("S3Client", ["S3Client", "S3Base", "Cloud", nioCore, nioPosix, nioHTTP1]),
+        tests("OIDC", ["OIDC", "Cloud", "Core", crypto, logging]),
         tests("Discovery", ["Discovery", "Cloud", "Core", nioCore, nioPosix, logging]),
         tests("RaftLog", ["RaftLog", "Simulation"]),
         tests("ChunkStore", ["ChunkStore", "Simulation", grdb]),
