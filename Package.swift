@@ -184,7 +184,7 @@ let package = Package(
         module("S3", ["Core", "S3Base", crypto]),
         module("IAM", ["Core", "Messages", "S3"]),
         module("IAMAPI", ["Core", "Messages", "S3", "IAM"]),
-        module("Provisioning", ["Core", "S3", "S3Lifecycle", "AdminAPI"]),
+        module("Provisioning", ["Core", "Messages", "IAM", "S3", "S3Lifecycle", "AdminAPI"]),
         module(
             "Wire",
             [
@@ -231,7 +231,7 @@ let package = Package(
                 "Core", "S3", "Wire", "ObjectStore", "Access", hummingbirdCore, httpTypes, nioCore,
                 nioHTTP1, nioHTTPTypes, logging, metrics,
             ]),
-        module("Audit", ["Core", "AdminAPI", "S3", "Access", "HTTPServer", nioCore, logging]),
+        module("Audit", ["Core", "Messages", "IAM", "AdminAPI", "S3", "Access", "HTTPServer", nioCore, logging]),
         module(
             "Jobs",
             [
@@ -342,7 +342,7 @@ let package = Package(
         tests("Simulation", ["Simulation", "Core", "Messages", "Wire", grdb, nioCore]),
         tests("NodeConfiguration", ["NodeConfiguration", "Backup", "Core", "Wire", logging]),
         tests(
-            "Provisioning", ["Provisioning", "NodeConfiguration", "AdminAPI", "S3", "S3Lifecycle"]),
+            "Provisioning", ["Provisioning", "Core", "Messages", "IAM", "NodeConfiguration", "AdminAPI", "S3", "S3Lifecycle"]),
         tests("Tidy", []),
         tests(
             "Node",

@@ -15,6 +15,8 @@ package struct AccessKeyReport: Codable, Sendable, Equatable {
     package var user: String?
     package var isUserDisabled: Bool?
     package var hasPolicy: Bool?
+    /// The name of its IAM user; `nil` for an account key.
+    package var iamUser: String?
 
     package init(id: String, label: String, isEnabled: Bool, createdMilliseconds: Int64) {
         self.id = id
@@ -38,6 +40,8 @@ package struct NewAccessKey: Codable, Sendable, Equatable {
     package var expiresSeconds: Int64?
     /// JSON text that narrows the key; only for ``AdminPaths/keys(ofUser:)``.
     package var policy: String?
+    /// The name of an IAM user of the account; only for ``AdminPaths/keys(ofUser:)``.
+    package var iamUser: String?
 
     package init(label: String, expiresSeconds: Int64? = nil, policy: String? = nil) {
         self.policy = policy

@@ -1,5 +1,5 @@
-/// Where the admin API lives, on every gateway. All requests are signed (SigV4, service `s3`) with
-/// the root key; anything else is refused.
+/// Where the admin API lives, on every gateway. All requests are signed (SigV4, service `s3`) by
+/// the root key, or by an IAM principal with admin rights.
 ///
 /// | request | body | answer |
 /// |---|---|---|

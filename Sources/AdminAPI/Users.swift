@@ -29,6 +29,8 @@ package struct NewUser: Codable, Sendable, Equatable {
 package struct UserReport: Codable, Sendable, Equatable {
     package var name: String
     package var email: String?
+    /// The 12 digits in its ARNs; `nil` from release 0.2.0.
+    package var accountId: String?
     package var isEnabled: Bool
     /// Milliseconds since 1970, UTC; `nil` for the built-in user.
     package var createdMilliseconds: Int64?

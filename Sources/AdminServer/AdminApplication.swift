@@ -6,6 +6,7 @@ import ClusterView
 import Core
 import Foundation
 import HTTPTypes
+import IAM
 import Logging
 import Messages
 import NIOCore
@@ -13,7 +14,7 @@ import ObjectStore
 import Provisioning
 import S3
 
-/// The admin API: see ``AdminPaths``. Signed with the root key, or refused.
+/// The admin API: see ``AdminPaths``. The caller authorizes by ``AdminRights``.
 package final class AdminApplication: Sendable {
     private let catalogue: any CatalogueDoor
     private let keys: AccessKeys
@@ -25,6 +26,7 @@ package final class AdminApplication: Sendable {
     private let fingerprint: @Sendable () -> String?
     /// As this gateway knows it by the watch.
     private let cluster: @Sendable () -> ClusterState
+    private let directory: @Sendable () async throws -> IAMDirectory
     private let routes: [any AdminRoute]
     private let clocks: any Clocks
     private let logger: Logger
@@ -34,9 +36,12 @@ package final class AdminApplication: Sendable {
         cluster: @escaping @Sendable () -> ClusterState, waitUntil: @escaping AccessStore.Wait,
         barrier: @escaping @Sendable (UInt64) async throws -> Void,
         report: @escaping @Sendable () async -> ClusterReport,
-        fingerprint: @escaping @Sendable () -> String?, routes: [any AdminRoute] = []
+        fingerprint: @escaping @Sendable () -> String?,
+        directory: @escaping @Sendable () async throws -> IAMDirectory = { IAMDirectory() },
+        routes: [any AdminRoute] = []
     ) {
         self.routes = routes
+        self.directory = directory
         self.catalogue = catalogue
         self.keys = keys
         self.clocks = clocks
@@ -62,18 +67,18 @@ package final class AdminApplication: Sendable {
         }
     }
 
-    package func reply(
-        to exchange: Exchange, _ identity: Authenticator.Identity
-    ) async throws -> Reply {
-        guard identity.isRoot else {
-            throw S3Error(.accessDenied, "The admin API takes the root key only.")
-        }
-        let head = exchange.head
-        let isFile = head.path.hasPrefix(AdminPaths.provision)
-        let body = try await exchange.collect(
+    package static func body(
+        of exchange: Exchange, _ identity: Authenticator.Identity
+    ) async throws -> [UInt8] {
+        let isFile = exchange.head.path.hasPrefix(AdminPaths.provision)
+        return try await exchange.collect(
             identity.proof,
             bytesMax: isFile ? ProvisionSpec.jsonBytesMax : AdminLimits.adminBodyBytesMax,
             tooLarge: .entityTooLarge)
+    }
+
+    package func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply {
+        let head = exchange.head
         for route in routes {
             if let reply = try await route.reply(to: exchange, body: body) { return reply }
         }
@@ -110,6 +115,7 @@ package final class AdminApplication: Sendable {
             let recorded = try await door.ask(.listAccessKeyUses(.init())).accessKeyUses.uses
             uses.merge(recorded.map { ($0.id, $0.timeMs) }, uniquingKeysWith: max)
         }
+        let directory = try await directory()
         let sorted = state.accessKeys.values.sorted {
             ($0.createdMs, $0.id) < ($1.createdMs, $1.id)
         }
@@ -124,6 +130,10 @@ package final class AdminApplication: Sendable {
                 report.user = UserName.user(ofOwner: key.user)
                 report.isUserDisabled = state.users[key.user]?.isEnabled == false
                 report.hasPolicy = key.policyRevision != 0
+                if !key.iamUser.isEmpty {
+                    let account = directory[account: UserName.user(ofOwner: key.user)]
+                    report.iamUser = account[id: key.iamUser]?.name ?? key.iamUser
+                }
                 return report
             })
     }
@@ -133,7 +143,7 @@ package final class AdminApplication: Sendable {
             throw S3Error(.invalidRequest, "The body must be {\"label\": TEXT}.")
         }
         // Release 0.1.0 ignores these on this route, so no client may come to rely on it.
-        guard AdminBody.names(in: body).isDisjoint(with: ["user", "policy"]) else {
+        guard AdminBody.names(in: body).isDisjoint(with: ["user", "iamUser", "policy"]) else {
             throw S3Error(
                 .invalidRequest,
                 "Create a key with a user or a policy by POST \(AdminPaths.users)/NAME/keys.")

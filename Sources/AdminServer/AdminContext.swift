@@ -10,7 +10,7 @@ import ObjectStore
 import S3
 import Wire
 
-/// One group of admin operations. The caller has checked the signature of the root key.
+/// One group of admin operations. The caller has authorized the request by ``AdminRights``.
 protocol AdminRoute: Sendable {
     /// - Returns: `nil` if the request is not one of this group's.
     func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply?
@@ -85,6 +85,7 @@ extension AdminApplication {
                 return report
             },
             fingerprint: { context.pool.authorityFingerprint },
+            directory: { try await context.access.directory() },
             routes: [
                 AdminHold(context), AdminUpgrade(context),
                 AdminSalvage(context: context, salvage: jobs.salvage),

@@ -2,6 +2,8 @@ import Access
 import HTTPServer
 import Core
 import Foundation
+import IAM
+import Messages
 import NIOCore
 import S3
 
@@ -17,6 +19,7 @@ package final class RequestAudit {
     private let exchange: Exchange
     private let domain: String
     private let keys: AccessKeys
+    private let access: AccessStore
     private let time: WallTime
     private let clientAddress: String
     private var identity: Authenticator.Identity?
@@ -45,12 +48,14 @@ package final class RequestAudit {
     private lazy var record = makeRecord()
 
     package init(
-        log: AuditLog, exchange: Exchange, domain: String, keys: AccessKeys, time: WallTime
+        log: AuditLog, exchange: Exchange, domain: String, keys: AccessKeys, access: AccessStore,
+        time: WallTime
     ) {
         self.log = log
         self.exchange = exchange
         self.domain = domain
         self.keys = keys
+        self.access = access
         self.time = time
         clientAddress = exchange.clientAddress
         log.requestBegan()
@@ -118,6 +123,7 @@ package final class RequestAudit {
     /// - Throws: `SlowDown` if no space became free in time.
     package func admit() async throws(S3Error) {
         isAdmitted = false
+        if lacksPrincipal { await findPrincipal() }
         if needsReservation {
             log.release(reservedBytes)
             reservedBytes = 0
@@ -168,6 +174,8 @@ package final class RequestAudit {
     package func willSend(_ reply: Reply) async {
         isCancelled = isClientGone
         if reply.status == 403 { isDenied = true }
+        // After a server error the directory may be unavailable, and the response must not wait.
+        if lacksPrincipal, reply.status < 500 { await findPrincipal() }
         guard needsReservation, reservedBytes == 0 else { return }
         updateRecord()
         let bytes = record.bytesMax
@@ -211,15 +219,46 @@ package final class RequestAudit {
         return record
     }
 
+    private var lacksPrincipal: Bool { identity?.subject != nil && principal == nil && isRecorded }
+
+    /// Runs before the operation, which may rename or delete its own caller. After a failure the
+    /// record has ``lastKnownName(of:)``.
+    private func findPrincipal() async {
+        guard let subject = identity?.subject, let directory = try? await access.directory() else {
+            return
+        }
+        findWebIdentity(in: directory)
+        principal = try? await access.rights(of: subject).principal.arn
+    }
+
+    private func findWebIdentity(in directory: @autoclosure () -> IAMDirectory?) {
+        guard let session = identity?.session?.role, !session.provider.isEmpty else { return }
+        let account = session.providerAccount.isEmpty ? session.account : session.providerAccount
+        let provider = directory()?[account: account][id: session.provider]
+        webIdentity = (provider?.provider.url, session.subject, true)
+    }
+
+    /// The ARN, or the unique id of a principal that has been deleted.
+    private func lastKnownName(of subject: IAMSubject) -> String {
+        if let rights = try? access.lastKnownRights(of: subject) { return rights.principal.arn }
+        switch subject {
+        case .user(_, let id): return id
+        case .session(let session):
+            return "\(session.role.isEmpty ? session.provider : session.role):\(session.name)"
+        }
+    }
+
     /// Adds what has become known since the record was created.
     private func updateRecord() {
         if let identity {
             record.isAuthenticated = true
             record.accessKey = identity.proof.accessKey
             record.user = identity.user
-            record.parentKey = identity.session == nil ? nil : identity.keyID
+            record.parentKey =
+                identity.session == nil || identity.keyID.isEmpty ? nil : identity.keyID
         }
-        record.principal = principal
+        record.principal = principal ?? identity?.subject.map(lastKnownName)
+        if webIdentity == nil { findWebIdentity(in: access.loadedDirectory) }
         (record.entity, record.related) = (target?.entity, target?.related)
         if let webIdentity {
             (record.issuer, record.subject) = (webIdentity.issuer, webIdentity.subject)

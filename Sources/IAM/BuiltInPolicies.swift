@@ -1,4 +1,5 @@
 import Messages
+import S3
 
 /// The managed policies that every account can attach, as `arn:aws:iam::aws:policy/NAME`.
 package enum BuiltInPolicies {
@@ -15,9 +16,24 @@ package enum BuiltInPolicies {
         policy("AmazonS3FullAccess", "The same as readwrite.", ["s3:*"]),
         policy("IAMReadOnlyAccess", "Read the account's IAM entities.", ["iam:Get*", "iam:List*"]),
         policy("IAMFullAccess", "Manage the account's IAM entities.", ["iam:*"]),
+        policy("viewer", "See the state of the cluster, but no objects.", viewing.map(\.name)),
+        policy(
+            "operator", "Maintain the cluster, without access to objects or credentials.",
+            (viewing + operating).map(\.name)),
         policy(
             "administrator", "Administer the cluster, and do everything in the built-in account.",
             ["admin:*", "iam:*", "s3:*", "sts:*"]),
+    ]
+
+    private static let viewing: [AdminAction] = [
+        .getStatus, .getSettings, .getEncryption, .getAccountLimits, .listIdentities, .listBuckets,
+        .listBackups, .listJoinTokens,
+    ]
+
+    private static let operating: [AdminAction] = [
+        .explainPolicy, .runFsck, .startScrub, .startBackup, .drainNode, .removeNode, .setHold,
+        .releaseHold, .finalizeUpgrade, .setRedundancy, .controlConversion, .setBucketQuota,
+        .setAccountLimits, .revokeJoinToken,
     ]
 
     static let byID = Dictionary(uniqueKeysWithValues: all.map { ($0.id, $0) })

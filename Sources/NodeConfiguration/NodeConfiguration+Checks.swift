@@ -41,9 +41,10 @@ extension NodeConfiguration {
             } else if !hasRootKey {
                 reader.warn(
                     .rootAccessKey,
-                    "is not set, so this gateway has no root key: it refuses the admin API and "
-                        + "accepts only keys created through another gateway",
-                    "set ROOT_ACCESS_KEY and ROOT_SECRET_KEY")
+                    "is not set, so this gateway has no root key: only IAM users and roles with "
+                        + "admin rights can use its admin API",
+                    "unless the cluster has such an administrator, set ROOT_ACCESS_KEY and "
+                        + "ROOT_SECRET_KEY")
             }
         }
         if replicationFactor == 1, !isStandalone {

@@ -5,6 +5,7 @@ import AdminAPI
 import ClusterView
 import Core
 import Foundation
+import IAM
 import Logging
 import Messages
 import S3
@@ -58,6 +59,7 @@ struct AdminUsers: AdminRoute {
         var users = state.users.mapValues(Self.report)
         users[UserName.builtIn] = UserReport(
             name: UserName.builtIn, email: nil, isEnabled: true, createdMilliseconds: nil)
+        users[UserName.builtIn]?.accountId = AccountID.of(UserName.builtIn)
         for key in state.accessKeys.values {
             users[UserName.user(ofOwner: key.user)]?.keyCount += 1
         }
@@ -68,9 +70,11 @@ struct AdminUsers: AdminRoute {
     }
 
     private static func report(_ user: ProtoUser) -> UserReport {
-        UserReport(
+        var report = UserReport(
             name: user.name, email: user.email.isEmpty ? nil : user.email,
             isEnabled: user.isEnabled, createdMilliseconds: user.createdMs)
+        report.accountId = AccountID.of(user.name)
+        return report
     }
 
     private func create(_ body: [UInt8]) async throws -> UserReport {
@@ -136,12 +140,13 @@ struct AdminUsers: AdminRoute {
     private func createKey(_ user: String, _ body: [UInt8]) async throws -> CreatedAccessKey {
         try Self.check(user)
         let wish = try AdminBody.decode(
-            NewAccessKey.self, from: body, fields: ["label", "expiresSeconds", "policy"])
+            NewAccessKey.self, from: body, fields: ["label", "expiresSeconds", "policy", "iamUser"])
         if let policy = wish.policy {
             try await context.access.admit(try Policy(Array(policy.utf8), kind: .key), keys: keys)
         }
         try await context.require(FeatureVersion.recovery, for: "A key with a user or a policy")
-        let (key, created) = try keys.issue(wish, now: context.clocks.wall)
+        var (key, created) = try keys.issue(wish, now: context.clocks.wall)
+        if let name = wish.iamUser { key.iamUser = try await iamUser(name, of: user).id }
         let command = ProtoCreateAccessKey.with {
             $0.key = key
             $0.key.user = user == UserName.builtIn ? "" : user
@@ -152,6 +157,18 @@ struct AdminUsers: AdminRoute {
             "access key created", metadata: ["access.key": "\(key.id)", "user": "\(user)"])
         try await context.access.waitForGateways(toApply: revision)
         return created
+    }
+
+    private func iamUser(_ name: String, of account: String) async throws -> IAMEntity {
+        try await context.require(FeatureVersion.interoperability, for: "A key of an IAM user")
+        let entities = try await context.access.directory()[account: account]
+        guard let user = entities.entity(.user, named: name) else {
+            throw S3Error(
+                .noSuchUser,
+                "The account \(account) has no IAM user '\(name.prefix(64).printable)'. Create it "
+                    + "with `dstnode iam user create`.")
+        }
+        return user
     }
 
     private func policy(ofKey id: String) async throws -> AccessKeyPolicy {

@@ -88,7 +88,7 @@ final class S3Application: HTTPApplication {
         let audit = configuration.audit.map {
             RequestAudit(
                 log: $0, exchange: exchange, domain: configuration.domain,
-                keys: authenticator.keys, time: clocks.wall)
+                keys: authenticator.keys, access: access, time: clocks.wall)
         }
         var reply: Reply
         if count > inFlightMax(for: exchange.head) {
@@ -227,51 +227,19 @@ final class S3Application: HTTPApplication {
             audit: audit)
     }
 
-    /// Without a current view, only the root key, which is in this gateway's own settings, is
-    /// accepted, and only for a few routes.
-    private func answerAdmin(
-        _ admin: AdminApplication, _ exchange: Exchange, _ query: S3Query,
-        _ operation: inout String, _ audit: RequestAudit?
-    ) async throws -> Reply {
-        let head = exchange.head
-        let servesWhileStale = AdminApplication.servesWhileStale(head)
-        if !gate.isFresh() {
-            guard servesWhileStale,
-                let identity = try? authenticator.authenticate(
-                    head, query: query, bucketOfHost: nil),
-                identity.isRoot, !identity.isVersion2
-            else { throw S3Error.noContact }
-        }
-        guard let identity = try authenticate(head, query, bucketOfHost: nil, audit) else {
-            throw S3Error(.accessDenied)
-        }
-        operation = "Admin"
-        guard !identity.isVersion2 else {
-            audit?.denied()
-            throw SigV4Claim.unsupported
-        }
-        if !servesWhileStale, !AdminEncryption.serves(head.path) { try requireEncryptionKey() }
-        if head.method == "POST", head.path == PermissionQuery.path {
-            try await audit?.admit()
-            return try await offEventLoop { try await permissions(exchange, of: identity) }
-        }
-        if identity.isRoot { try await audit?.admit() }
-        return try await offEventLoop { try await admin.reply(to: exchange, identity) }
-    }
-
     /// Without a current view, any key or permission may have been revoked.
     private func requireReadiness() throws(S3Error) {
         guard gate.isFresh() else { throw .noContact }
         try requireEncryptionKey()
     }
 
-    private func requireEncryptionKey() throws(S3Error) {
+    func requireEncryptionKey() throws(S3Error) {
         guard let refusal = keyRefusal() else { return }
         throw S3Error(.serviceUnavailable, "The gateway is not ready: \(refusal).")
     }
 
     /// - Returns: `nil` for an anonymous request.
-    private func authenticate(
+    func authenticate(
         _ head: S3RequestHead, _ query: S3Query, bucketOfHost: String?, _ audit: RequestAudit?
     ) throws(S3Error) -> Authenticator.Identity? {
         do {

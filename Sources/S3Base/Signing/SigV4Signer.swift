@@ -8,7 +8,9 @@ package struct SigV4Signer: Sendable {
     package let accessKey: String
     package let secret: String
     package let region: String
-    package let service: String
+    package var service: String
+    /// Of temporary credentials.
+    package var sessionToken: String?
 
     /// - Parameter service: Others than `s3` encode the path twice ("Create a signed AWS API
     ///   request", step 1): good for them where the path needs no encoding, such as `/`.
@@ -36,6 +38,7 @@ package struct SigV4Signer: Sendable {
         let scope = scope(timestamp)
         head.headers.append("x-amz-date", timestamp)
         head.headers.append("x-amz-content-sha256", payload)
+        if let sessionToken { head.headers.append("x-amz-security-token", sessionToken) }
         let names = Set(head.headers.map(\.name)).sorted()
         let (key, signature) = sign(
             head, names: names, payload: payload, timestamp: timestamp, scope: scope)
@@ -52,12 +55,13 @@ package struct SigV4Signer: Sendable {
         let timestamp = ISODate.formatBasic(now)
         let scope = scope(timestamp)
         let names = Set(head.headers.map(\.name)).sorted()
-        let parameters = [
+        var parameters = [
             ("X-Amz-Algorithm", Self.algorithm),
             ("X-Amz-Credential", "\(accessKey)/\(scope.text)"), ("X-Amz-Date", timestamp),
             ("X-Amz-Expires", "\(seconds)"),
             ("X-Amz-SignedHeaders", names.joined(separator: ";")),
         ]
+        if let sessionToken { parameters.append(("X-Amz-Security-Token", sessionToken)) }
         for (name, value) in parameters {
             head.query += head.query.isEmpty ? "" : "&"
             head.query += "\(name)=\(PercentCoding.encoded(value))"

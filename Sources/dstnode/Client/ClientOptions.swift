@@ -2,6 +2,7 @@ import ArgumentParser
 import Core
 import Foundation
 import NodeConfiguration
+import S3Base
 import S3Client
 
 /// Which cluster a tool talks to, and as whom: flags, else a dev cluster's `client.env`, else the
@@ -13,6 +14,8 @@ struct ClientOptions: ParsableArguments {
     var accessKey: String?
     @Option(help: "File with the secret key. Default: AWS_SECRET_ACCESS_KEY.")
     var secretKeyFile: String?
+    @Option(help: "File with the token of temporary credentials. Default: AWS_SESSION_TOKEN.")
+    var sessionTokenFile: String?
     @Option(help: "Region to sign for. Default: AWS_REGION, else us-east-1.")
     var region: String?
     @Option(
@@ -61,8 +64,22 @@ struct ClientOptions: ParsableArguments {
         }
         var tls = try ClientTLS(for: url, caFile: caFile, environment: environment)
         if isLocal { tls = try tls?.forLocalGateway(environment) }
-        return try SignedClient(
-            endpoint: url, tls: tls, accessKey: access, secret: secret,
+        var signer = SigV4Signer(
+            accessKey: access, secret: secret,
             region: region?.trimmed ?? environment["AWS_REGION"] ?? "us-east-1")
+        signer.sessionToken = try sessionToken(of: access)
+        return try SignedClient(endpoint: url, tls: tls, signer: signer)
+    }
+
+    /// The variable belongs to the temporary key beside it. One that is left over from other
+    /// credentials must not make a long-term key fail.
+    private func sessionToken(of accessKey: String) throws -> String? {
+        let token =
+            try sessionTokenFile.map { try CommandFailure.reading($0.trimmed) }
+            ?? (accessKey.hasPrefix("ASIA") ? SettingText.environment["AWS_SESSION_TOKEN"] : nil)
+        guard token?.utf8.allSatisfy({ (0x21...0x7E).contains($0) }) != false else {
+            throw ValidationError("the session token must be one line of ASCII without spaces")
+        }
+        return token
     }
 }

@@ -16,9 +16,7 @@ struct SignedClient: Sendable {
     let signer: SigV4Signer
     var s3: S3Client
 
-    init(endpoint: String, tls: ClientTLS?, accessKey: String, secret: String, region: String)
-        throws
-    {
+    init(endpoint: String, tls: ClientTLS?, signer: SigV4Signer) throws {
         guard let components = URLComponents(string: endpoint), let name = components.host,
             !name.isEmpty, (1...65535).contains(components.port ?? 80),
             components.scheme == (tls == nil ? "http" : "https")
@@ -29,16 +27,14 @@ struct SignedClient: Sendable {
         let connection = EndpointConnection(host: name, port: components.port, tls: tls)
         self.endpoint = connection.endpoint
         self.tls = tls
-        signer = SigV4Signer(accessKey: accessKey, secret: secret, region: region)
+        self.signer = signer
         s3 = S3Client(.key(connection.address, signer), transport: connection)
     }
 
     /// The same credentials at another gateway.
     func at(_ address: HostPort, tls: ClientTLS?) throws -> SignedClient {
         try SignedClient(
-            endpoint: "\(tls == nil ? "http" : "https")://\(address)", tls: tls,
-            accessKey: signer.accessKey, secret: signer.secret,
-            region: signer.region)
+            endpoint: "\(tls == nil ? "http" : "https")://\(address)", tls: tls, signer: signer)
     }
 
     /// - Parameters:

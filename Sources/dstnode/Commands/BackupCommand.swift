@@ -23,7 +23,8 @@ struct BackupCommand: AsyncParsableCommand {
             https://ACCOUNT.blob.core.windows.net/CONTAINER/PREFIX use the instance's identity.
             """,
         subcommands: [
-            Create.self, List.self, Verify.self, Cancel.self, Delete.self, EndSchedule.self,
+            Create.self, Start.self, List.self, Verify.self, Cancel.self, Delete.self,
+            EndSchedule.self,
         ])
 
     /// The S3 settings and `ENCRYPTION_KEY`, from the environment or the file in `DST_CONFIG`.
@@ -120,6 +121,23 @@ struct BackupCommand: AsyncParsableCommand {
             } catch {
                 throw work.isCancelled ? BackupError.source("the backup was interrupted") : error
             }
+        }
+    }
+
+    struct Start: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Have the gateway write a backup to its BACKUP_TARGET now.",
+            discussion: "Unlike `create`, it needs no administrator, and does not wait.")
+
+        @Flag(help: "Print JSON.")
+        var json = false
+        @OptionGroup var options: ClientOptions
+
+        func run() async throws {
+            let record = try await options.client().jsonOfNewRoute(
+                "POST", AdminPaths.startBackup, as: BackupReport.self)
+            if json { return try Terminal.sayJSON(record) }
+            Terminal.say("backup \(record.id) started; `dstnode backup list` shows its state")
         }
     }
 

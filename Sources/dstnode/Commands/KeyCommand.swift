@@ -17,8 +17,12 @@ struct KeyCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Create an access key; its secret is shown only once.")
 
-        @Option(help: ArgumentHelp("Its user. Default: the built-in one.", valueName: "name"))
+        @Option(help: ArgumentHelp("Its account. Default: the built-in one.", valueName: "name"))
         var user: String?
+        @Option(
+            help: ArgumentHelp(
+                "An IAM user of that account, whose rights the key gets.", valueName: "name"))
+        var iamUser: String?
         @OptionGroup var restriction: KeyRestriction
         @Option(help: "A description, at most 64 characters.")
         var label = ""
@@ -33,11 +37,15 @@ struct KeyCommand: AsyncParsableCommand {
         func validate() throws { try user.map(UserCommand.check) }
 
         func run() async throws {
-            let wish = NewAccessKey(
+            var wish = NewAccessKey(
                 label: label,
                 expiresSeconds: try expires.map { try KeyCommand.seconds($0, of: "--expires") },
                 policy: try restriction.document())
-            let created = try await create(wish, by: try options.client())
+            wish.iamUser = iamUser
+            try Self.show(try await create(wish, by: try options.client()), json: json)
+        }
+
+        static func show(_ created: CreatedAccessKey, json: Bool) throws {
             if json {
                 try Terminal.sayJSON(created)
             } else {
@@ -49,8 +57,8 @@ struct KeyCommand: AsyncParsableCommand {
         private func create(
             _ wish: NewAccessKey, by client: SignedClient
         ) async throws -> CreatedAccessKey {
-            // On the old route, release 0.1.0 would ignore both and create an unrestricted key.
-            if user != nil || wish.policy != nil {
+            // On the old route, release 0.1.0 would ignore these and create an unrestricted key.
+            if user != nil || iamUser != nil || wish.policy != nil {
                 return try await client.jsonOfNewRoute(
                     "POST", AdminPaths.keys(ofUser: user ?? UserName.builtIn), body: wish,
                     as: CreatedAccessKey.self)
@@ -84,7 +92,9 @@ struct KeyCommand: AsyncParsableCommand {
     }
 
     struct List: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "List the access keys.")
+        static let configuration = CommandConfiguration(
+            abstract: "List the access keys.",
+            discussion: "USER is the account, or ACCOUNT/NAME for the key of an IAM user.")
 
         @Flag(help: "Print JSON.")
         var json = false
@@ -101,7 +111,8 @@ struct KeyCommand: AsyncParsableCommand {
                 table.append([
                     key.id, state(of: key), time(key.createdMilliseconds),
                     time(key.expiresMilliseconds), time(key.lastUsedMilliseconds),
-                    key.user ?? UserName.builtIn, key.hasPolicy == true ? "yes" : "-", key.label,
+                    (key.user ?? UserName.builtIn) + (key.iamUser.map { "/" + $0 } ?? ""),
+                    key.hasPolicy == true ? "yes" : "-", key.label,
                 ])
             }
             Terminal.say(table.text)
