@@ -60,6 +60,10 @@ def throughput(cluster, key, arguments):
     for _ in range(arguments.rounds):
         for bucket in random.sample(list(runs), len(runs)):
             runs[bucket].append(get_rate(cluster, key, bucket, arguments.seconds))
+    return summarize(runs)
+
+
+def summarize(runs):
     report = {}
     for name, results in runs.items():
         ratios = [rate / base for (rate, _), (base, _) in zip(results, runs["none"])]
