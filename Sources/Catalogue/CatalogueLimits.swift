@@ -30,6 +30,8 @@ package enum CatalogueLimits {
     package static let chunksPerGarbageAnswerMax = 8_192
     /// S3: 2 KiB of user metadata, 8 KiB of headers; stored form.
     package static let headBytesMax = 32 << 10
+    /// The key id, the encrypted key and the context of SSE-KMS, together.
+    static let kmsBytesMax = 4 << 10
     /// As in S3.
     static let grantsPerObjectMax = 100
     static let tagsPerObjectMax = 10

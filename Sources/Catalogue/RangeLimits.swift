@@ -10,6 +10,22 @@ enum RangeLimits {
         // feature version 3.
         broken(by: kind)
             ?? (rules >= FeatureVersion.recovery ? access(in: kind) ?? versions(in: kind) : nil)
+            ?? (rules >= FeatureVersion.interoperability ? kms(in: kind) : nil)
+    }
+
+    private static func kms(in kind: ProtoRangeCommand.OneOf_Kind) -> String? {
+        let head: ProtoObjectHead
+        switch kind {
+        case .putObject(let command): head = command.head
+        case .completeUpload(let command): head = command.head
+        case .createUpload(let command): head = command.upload.head
+        default: return nil
+        }
+        guard head.hasCustomerKey || head.hasKms else { return nil }
+        let key = head.customerKey.kms
+        let texts = [key.name, key.ciphertext, head.kms.keyID, head.kms.context]
+        return texts.reduce(0) { $0 + $1.utf8.count } <= CatalogueLimits.kmsBytesMax
+            ? nil : "the SSE-KMS parameters are too long"
     }
 
     private static func broken(by kind: ProtoRangeCommand.OneOf_Kind) -> String? {

@@ -53,6 +53,7 @@ extension RangeReader {
             var upload = try decode(ProtoUpload.self, row.bytes(2))
             upload.head.headers = []
             upload.head.userMetadata = []
+            upload.head.clearKms()
             upload.policyHeaders = []
             upload.clearTags()
             if upload.head.hasAccess { upload.head.access.grants = [] }

@@ -125,6 +125,7 @@ package final class Gateway: Service {
     private let providers: IdentityProviders
     private let keyUses: AccessKeyUseReporter
     private let provisioner: Provisioner
+    private let kms: KMSService?
 
     package init(_ configuration: Configuration, on base: Foundation) {
         GatewayLimits.check()
@@ -176,14 +177,15 @@ package final class Gateway: Service {
             backupSchedule: configuration.backupSchedule, keyCheck: keyCheck)
         traffic = TrafficCounters(node: configuration.node, clocks: base.clocks)
         keyUses = AccessKeyUseReporter(keys: keys, context: context)
+        kms = configuration.vault.map { KMSService(vault: $0, clocks: base.clocks) }
         provisioner = Provisioner(
-            context, keys: keys, rootAccessKey: configuration.rootKey?.id,
+            context, keys: keys, rootAccessKey: configuration.rootKey?.id, kmsRules: kms?.rules,
             audit: configuration.audit)
         let admin = AdminApplication(
             context, keys: keys, jobs: jobs, traffic: traffic,
             keyRing: keyRing, provisioner: provisioner)
         let application = S3Application(
-            configuration: Self.settings(configuration, traffic, refusals), objects: objects,
+            configuration: Self.settings(configuration, traffic, refusals, kms), objects: objects,
             authenticator: Authenticator(
                 keys: keys, region: configuration.region, clocks: base.clocks),
             access: access, identityProviders: providers, admin: admin,
@@ -211,12 +213,13 @@ package final class Gateway: Service {
     }
 
     private static func settings(
-        _ configuration: Configuration, _ traffic: TrafficCounters, _ refusals: RefusalReporter
+        _ configuration: Configuration, _ traffic: TrafficCounters, _ refusals: RefusalReporter,
+        _ kms: KMSService?
     ) -> S3Application.Configuration {
         S3Application.Configuration(
             region: configuration.region, domain: configuration.domain,
             websiteDomain: configuration.websiteDomain,
-            allowsCustomerKeysOverHTTP: configuration.allowsCustomerKeysOverHTTP,
+            allowsCustomerKeysOverHTTP: configuration.allowsCustomerKeysOverHTTP, kms: kms,
             requestsInFlightMax: configuration.requestsInFlightMax,
             accessLogLevel: configuration.accessLogLevel, audit: configuration.audit,
             servesConsole: configuration.servesConsole, traffic: traffic, refusals: refusals)
@@ -319,6 +322,7 @@ package final class Gateway: Service {
             group.addTask { try await self.keyRing.run() }
             group.addTask { try await self.providers.run() }
             group.addTask { try await self.keyUses.run() }
+            group.addTask { try await self.kms?.run() }
             group.addTask {
                 try await self.status.provisioning.run(self.provisioner) { self.status.hasJoined }
             }

@@ -53,6 +53,7 @@ extension S3Error {
         case .incompleteBody: self.init(.incompleteBody)
         case .invalidRequest(let text): self.init(.invalidRequest, text)
         case .invalidArgument(let text): self.init(.invalidArgument, text)
+        case .kms(let error): self = error
         case .slowDown(ObjectStoreError.clusterFull):
             self.init(.slowDown, ObjectStoreError.clusterFull)
         case .slowDown(ObjectStoreError.coordinatorsFull):

@@ -110,6 +110,12 @@ extension Setting {
             "PEM certificates to trust for Vault, besides the system's."
         case .vaultCheckInterval:
             "How often a gateway checks Vault, its token and the key ring's transit key; 1s to 1h."
+        case .kmsDefaultKey:
+            "The transit key for SSE-KMS where neither the request nor the bucket names one. "
+                + "Gateways. Default: none."
+        case .kmsCacheTTL:
+            "How long a gateway caches a key of SSE-KMS, and so how long a revoked key still "
+                + "works; 0s to 1h."
         case .s3Region:
             "Region that clients must sign for. Default: any region is accepted, and buckets "
                 + "report us-east-1."

@@ -47,6 +47,8 @@ package enum Setting: String, CaseIterable, Sendable {
     case vaultNamespace = "KMS_VAULT_NAMESPACE"
     case vaultCAFile = "KMS_VAULT_CA_FILE"
     case vaultCheckInterval = "KMS_VAULT_CHECK_INTERVAL"
+    case kmsDefaultKey = "SSE_KMS_DEFAULT_KEY"
+    case kmsCacheTTL = "SSE_KMS_CACHE_TTL"
     case s3Region = "S3_REGION"
     case s3Domain = "S3_DOMAIN"
     case websiteDomain = "WEBSITE_DOMAIN"
@@ -171,6 +173,7 @@ package enum Setting: String, CaseIterable, Sendable {
         case .clusterName: "dstorage"
         case .bootstrapExpect: "3"
         case .formCluster: "auto"
+        case .kmsCacheTTL: "1m"
         case .vaultMount: "transit"
         case .vaultCheckInterval: "10s"
         case .gatewayMemory: "192MiB"
@@ -207,6 +210,7 @@ package enum Setting: String, CaseIterable, Sendable {
             .tlsCAFile, .trustedProxies, .metricsToken, .auditToken, .backupS3Region, .launchHook,
             .vaultURL, .vaultRingKey, .vaultOldRingKey, .vaultToken, .vaultRoleID, .vaultSecretID,
             .vaultKubernetesRole, .vaultJWTFile, .vaultAuthMount, .vaultNamespace, .vaultCAFile,
+            .kmsDefaultKey,
             .defaultBuckets, .provisionFile, .consoleAddress, .dataPaths,
             .joinTokenSource, .storageTokenTarget, .gatewayTokenTarget, .websiteDomain:
             nil

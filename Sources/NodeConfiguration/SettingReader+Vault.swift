@@ -17,16 +17,24 @@ extension SettingReader {
         if ringKey != nil, ringKey == oldRingKey {
             refuse(.vaultOldRingKey, "is the same as KMS_VAULT_RING_KEY", "remove one of the two")
         }
-        if isUsed, ringKey ?? oldRingKey != nil {
+        let objectKey = transitKey(.kmsDefaultKey)
+        let lifetime = duration(.kmsCacheTTL, in: .zero...Duration.seconds(3600))
+        if objectKey != nil, [ringKey, oldRingKey].contains(objectKey) {
+            refuse(.kmsDefaultKey, "is a transit key of the key ring", "use another key")
+        }
+        if isUsed, ringKey ?? oldRingKey ?? objectKey != nil {
             miss(.vaultURL, "is not set, but a transit key is", "use https://host:port")
         } else if isUsed, authentication != nil, values[.vaultURL] == nil {
             warn(.vaultURL, "is not set, so Vault is not used", "set it, or remove the credentials")
         }
-        guard let endpoint, let authentication, let mount, let interval else { return nil }
+        guard let endpoint, let authentication, let mount, let interval, let lifetime else {
+            return nil
+        }
         var settings = VaultSettings(endpoint: endpoint, authentication: authentication)
         (settings.ringKey, settings.oldRingKey) = (ringKey, oldRingKey)
         (settings.mount, settings.namespace) = (mount, namespace)
         (settings.caCertificates, settings.checkInterval) = (certificates, interval)
+        (settings.defaultObjectKey, settings.cacheLifetime) = (objectKey, lifetime)
         return settings
     }
 

@@ -4,7 +4,7 @@ import Messages
 import S3
 
 /// How the bodies of one object or upload are encrypted: under the cluster's keys alone, or also
-/// under a customer's key (SSE-C). Pure.
+/// under a customer's key (SSE-C). With SSE-KMS, a key from Vault takes that key's place. Pure.
 ///
 /// With a customer's key, everything that depends on the plaintext depends on that key too. Each
 /// value is HKDF-SHA256 of the key, for a purpose of its own:
@@ -16,10 +16,12 @@ import S3
 /// | ETag             | the object's               | the MD5 of the bytes    |
 /// | checksum pad     | the object's               | the ETag, the algorithm |
 struct BodyEncryption: Sendable {
-    /// `nil` without SSE-C.
+    /// `nil` with SSE-S3.
     private var check: ProtoCustomerKeyCheck?
     /// It has passed `check`. `nil` also in the operations that may do without it.
     private var key: CustomerKey?
+    /// Of a new object or upload with SSE-KMS.
+    private var parameters: ProtoKMSParameters?
 
     static let standard = BodyEncryption()
     static let saltBytes = 16
@@ -36,6 +38,18 @@ struct BodyEncryption: Sendable {
         return BodyEncryption(check: check, key: key)
     }
 
+    static func new(_ key: KMSDataKey, _ options: KMSOptions, random: Randomness) -> BodyEncryption
+    {
+        var encryption = new(key.plaintext, random: random)
+        encryption.check?.kms = key.encrypted
+        encryption.parameters = .with {
+            if let id = options.keyID, id.name != nil, id.text != id.name { $0.keyID = id.text }
+            $0.context = options.context?.text ?? ""
+            $0.isBucketKeyEnabled = options.isBucketKeyEnabled
+        }
+        return encryption
+    }
+
     /// For bodies that are already encrypted with a key that is not at hand.
     static func withoutKey(_ check: ProtoCustomerKeyCheck) -> BodyEncryption {
         BodyEncryption(check: check)
@@ -45,27 +59,50 @@ struct BodyEncryption: Sendable {
     /// a wrong one is not taken for corruption.
     ///
     /// - Parameter needsKey: If `false`, a request without a key passes, and sees no checksums.
+    ///   That is always so with SSE-KMS.
     static func of(
         _ head: ProtoObjectHead, key: CustomerKey?, needsKey: Bool = true
     ) throws(ObjectStoreError) -> BodyEncryption {
-        guard head.hasCustomerKey else {
+        guard head.hasCustomerKey, !head.customerKey.hasKms else {
             guard key == nil else {
                 throw .invalidRequest(
                     "The encryption parameters are not applicable to this object.")
             }
-            return .standard
+            return head.hasCustomerKey ? withoutKey(head.customerKey) : .standard
         }
         let check = head.customerKey
         guard let key else {
             guard needsKey else { return withoutKey(check) }
             throw keyMissing
         }
-        guard isEqualInConstantTime(digest(of: key, salt: check.salt), Array(check.digest)) else {
+        guard passes(key, check) else {
             throw .invalidArgument(
                 "Requests specifying Server Side Encryption with Customer provided keys must "
                     + "provide the correct secret key.")
         }
         return BodyEncryption(check: check, key: key)
+    }
+
+    /// The same with SSE-KMS.
+    static func of(
+        _ head: ProtoObjectHead, decrypted key: KMSDataKey
+    ) throws(ObjectStoreError) -> BodyEncryption {
+        guard passes(key.plaintext, head.customerKey) else {
+            throw .kms(
+                S3Error(
+                    .kmsInvalidState,
+                    "Vault's key \(key.encrypted.name) is not the one that encrypted the object."))
+        }
+        return BodyEncryption(check: head.customerKey, key: key.plaintext)
+    }
+
+    private static func passes(_ key: CustomerKey, _ check: ProtoCustomerKeyCheck) -> Bool {
+        isEqualInConstantTime(digest(of: key, salt: check.salt), Array(check.digest))
+    }
+
+    /// Before plaintext is written.
+    func requireKey() throws(ObjectStoreError) {
+        if check != nil, key == nil { throw Self.keyMissing }
     }
 
     private static let keyMissing = ObjectStoreError.invalidRequest(
@@ -126,6 +163,7 @@ struct BodyEncryption: Sendable {
         guard let check else { return head }
         var head = decrypt(head)
         head.customerKey = check
+        if let parameters { head.kms = parameters }
         return head
     }
 

@@ -32,11 +32,14 @@ struct FoundVersion: Sendable {
         body = found.body
     }
 
-    /// Checks a request's key for SSE-C, or that it rightly has none. Needed before the body or a
-    /// checksum is read.
-    func unlocked(by key: CustomerKey?) throws(ObjectStoreError) -> FoundVersion {
+    /// Checks a request's key for SSE-C, or that it rightly has none, and fetches the key of
+    /// SSE-KMS. Needed before the body or a checksum is read.
+    func unlocked(by keys: RequestKeys, at address: ObjectAddress) async throws(ObjectStoreError)
+        -> FoundVersion
+    {
+        if !info.head.hasCustomerKey, keys.customer == nil { return self }
         var found = self
-        found.encryption = try .of(info.head, key: key)
+        found.encryption = try await keys.encryption(of: info.head, at: address)
         found.info = found.encryption.decrypt(info)
         return found
     }

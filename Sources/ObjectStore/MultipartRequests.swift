@@ -36,6 +36,9 @@ package struct CreateUploadRequest: Sendable {
     package var tags: [ProtoTag] = []
     package var protection = ObjectProtection()
     package var customerKey: CustomerKey?
+    /// SSE-KMS of the new object, in place of ``customerKey``. Since feature version 4.
+    package var kms: KMSOptions?
+    package var kmsKeys: (any KMSKeySource)?
     package init(_ address: ObjectAddress, owner: String) {
         self.address = address
         self.owner = owner
@@ -47,6 +50,7 @@ package struct CreateUploadResult: Sendable {
     package let initiated: WallTime
     package let checksum: ObjectChecksum.Algorithm?
     package let checksumType: ChecksumType?
+    package let kms: KMSInfo?
 }
 
 package struct PutPartRequest: Sendable {
@@ -59,6 +63,7 @@ package struct PutPartRequest: Sendable {
     package var checksum: ObjectChecksum.Algorithm?
     package var declaredChecksum: ObjectChecksum?
     package var customerKey: CustomerKey?
+    package var kmsKeys: (any KMSKeySource)?
     package init(_ address: UploadAddress, number: Int, length: Int?) {
         self.address = address
         self.number = number
@@ -78,6 +83,7 @@ package struct CopyPartRequest: Sendable {
     package var checkAccess: @Sendable () async throws -> Void = {}
     package var customerKey: CustomerKey?
     package var sourceKey: CustomerKey?
+    package var kmsKeys: (any KMSKeySource)?
     package init(_ address: UploadAddress, number: Int, source: ObjectAddress) {
         self.address = address
         self.number = number
@@ -96,6 +102,8 @@ package struct PartInfo: Hashable, Sendable {
     package var defaultChecksum: ObjectChecksum?
     /// The ``ObjectInfo/version`` that it has just been copied from.
     package var sourceVersion: VersionID?
+    /// Of its upload, if it has just been written.
+    package var kms: KMSInfo?
 }
 
 package struct CompleteUploadRequest: Sendable {
@@ -122,6 +130,7 @@ package struct CompleteUploadRequest: Sendable {
     package var declaredSize: Int?
     /// Needed only for checksums. Without it, an SSE-C object gets none.
     package var customerKey: CustomerKey?
+    package var kmsKeys: (any KMSKeySource)?
     /// An SSE-C upload is refused as ``ObjectStoreError/accessDenied``.
     package var blocksCustomerKeys = false
     package init(_ address: UploadAddress, parts: [Part]) {
@@ -137,6 +146,7 @@ package struct ListPartsRequest: Sendable {
     package var limit = 1000
     /// Needed only if the upload names a checksum algorithm.
     package var customerKey: CustomerKey?
+    package var kmsKeys: (any KMSKeySource)?
     package init(_ address: UploadAddress) { self.address = address }
 }
 

@@ -125,7 +125,9 @@ package struct ObjectInfo: Hashable, Sendable {
     package var partCount: Int { Int(head.partCount) }
     package var checksum: ObjectChecksum? { ObjectChecksum(head.checksum) }
     /// SSE-C. Its ``checksum`` is meaningful only in the result of a request that takes the key.
-    package var hasCustomerKey: Bool { head.hasCustomerKey }
+    package var hasCustomerKey: Bool { head.hasCustomerKey && !head.customerKey.hasKms }
+    /// SSE-KMS, of whose checksum the same holds.
+    package var kms: KMSInfo? { KMSInfo(head) }
     /// Owner and grants; `nil`: the bucket's owner alone.
     package var access: ProtoObjectAccess? { head.hasAccess ? head.access : nil }
     package var tagCount: Int { Int(head.tagCount) }

@@ -26,6 +26,9 @@ package struct PutRequest: Sendable {
     package var declaredChecksum: ObjectChecksum?
     /// SSE-C. Since feature version 3.
     package var customerKey: CustomerKey?
+    /// SSE-KMS of the new object, in place of ``customerKey``. Since feature version 4.
+    package var kms: KMSOptions?
+    package var kmsKeys: (any KMSKeySource)?
 
     package init(_ address: ObjectAddress, length: Int?) {
         self.address = address
@@ -43,6 +46,7 @@ package struct GetRequest: Sendable {
     package var withTags = false
     package var authorize: ObjectAuthorizer?
     package var customerKey: CustomerKey?
+    package var kmsKeys: (any KMSKeySource)?
     package init(_ address: ObjectAddress) { self.address = address }
 }
 
@@ -68,6 +72,8 @@ package struct HeadRequest: Sendable {
     package var withTags = false
     package var authorize: ObjectAuthorizer?
     package var customerKey: CustomerKey?
+    /// Needed only for the checksum of an SSE-KMS object.
+    package var kmsKeys: (any KMSKeySource)?
     package init(_ address: ObjectAddress) { self.address = address }
 }
 
@@ -114,6 +120,9 @@ package struct CopyRequest: Sendable {
     /// SSE-C, of the copy; never taken from the source.
     package var customerKey: CustomerKey?
     package var sourceKey: CustomerKey?
+    /// SSE-KMS of the new object, in place of ``customerKey``. Since feature version 4.
+    package var kms: KMSOptions?
+    package var kmsKeys: (any KMSKeySource)?
     package init(from source: ObjectAddress, to destination: ObjectAddress) {
         self.source = source
         self.destination = destination

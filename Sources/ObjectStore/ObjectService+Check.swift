@@ -7,7 +7,7 @@ import Synchronization
 
 extension ObjectService {
     /// Reads and decrypts every copy of the entries' chunks, and their inline bodies. Of a
-    /// body under a customer's key, only the nodes' checksums and the length can be verified.
+    /// body with SSE-C or SSE-KMS, only the nodes' checksums and the length can be verified.
     ///
     /// - Parameters:
     ///   - entries: Of a walk with bodies.

@@ -9,10 +9,11 @@ extension CompleteUploadRequest {
     /// - Parameter hasAlgorithm: Whether the upload is known to name a checksum algorithm.
     fileprivate func encryption(
         of head: ProtoObjectHead, hasAlgorithm: Bool
-    ) throws(ObjectStoreError) -> BodyEncryption {
+    ) async throws(ObjectStoreError) -> BodyEncryption {
         let hasChecksums =
             declaredChecksum != nil || declaredType != nil || parts.contains { $0.checksum != nil }
-        return try .of(head, key: customerKey, needsKey: hasAlgorithm || hasChecksums)
+        return try await RequestKeys(customer: customerKey, kms: kmsKeys).encryption(
+            of: head, at: address.object, needsKey: hasAlgorithm || hasChecksums, isWrite: true)
     }
 }
 
@@ -48,9 +49,12 @@ extension ObjectService {
         let limit = ObjectStoreLimits.partsPerPage
         var page = try await parts(of: address, bucket, after: 0, limit: limit)
         let upload = page.upload
-        if request.blocksCustomerKeys, upload.head.hasCustomerKey { throw .accessDenied }
+        if request.blocksCustomerKeys, ObjectInfo(upload.head).hasCustomerKey {
+            throw .accessDenied
+        }
         let algorithm = upload.head.checksum.algorithm
-        let encryption = try request.encryption(of: upload.head, hasAlgorithm: algorithm != .none)
+        let encryption = try await request.encryption(
+            of: upload.head, hasAlgorithm: algorithm != .none)
         var plan = try CompletionPlan(request.parts, upload: UploadInfo(upload))
         while true {
             try plan.add(page.parts.lazy.map { PartInfo($0, encryption) })
@@ -133,7 +137,7 @@ extension ObjectService {
                 body.upload == request.address.upload.data,
                 found.info.etag == etag
             else { return nil }
-            return try request.encryption(of: found.info.head, hasAlgorithm: false)
+            return try await request.encryption(of: found.info.head, hasAlgorithm: false)
                 .decrypt(found.info)
         } catch {
             guard error.isAbsence else { throw error }

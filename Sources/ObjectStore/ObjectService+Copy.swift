@@ -21,7 +21,7 @@ struct BodySource: ByteSource {
 }
 
 extension CopyRequest {
-    fileprivate var hasKey: Bool { customerKey != nil || sourceKey != nil }
+    fileprivate var hasKey: Bool { customerKey != nil || sourceKey != nil || kms != nil }
 
     fileprivate func attributes(ofCopyOf source: ObjectInfo) -> ObjectAttributes {
         var attributes =
@@ -68,7 +68,8 @@ extension ObjectService {
     ///   that came between.
     private func rewrite(_ request: CopyRequest, replacesSource: Bool) async throws -> ObjectInfo {
         let (info, body) = try await openSource(
-            request.source, request.sourceConditions, range: nil, key: request.sourceKey,
+            request.source, request.sourceConditions, range: nil,
+            keys: RequestKeys(customer: request.sourceKey, kms: request.kmsKeys),
             request.authorizeSource)
         defer { withExtendedLifetime(body) {} }
         try Self.checkSourceSize(info)
@@ -76,6 +77,7 @@ extension ObjectService {
         put.attributes = request.attributes(ofCopyOf: info)
         put.access = request.access
         put.customerKey = request.customerKey
+        (put.kms, put.kmsKeys) = (request.kms, request.kmsKeys)
         if !Mutation.isOn(.copyCommitsAnyway) { put.conditions = request.conditions }
         put.checksum =
             request.checksum ?? ObjectChecksum.Algorithm(info.head.checksum.algorithm) ?? .crc64nvme
@@ -123,8 +125,8 @@ extension ObjectService {
     /// Writes the head anew. It is read and replaced only if it is still the same then, so that the
     /// conditions hold in the moment of the change.
     ///
-    /// - Returns: `nil` where the bytes are needed after all: for another checksum, or for a new
-    ///   version.
+    /// - Returns: `nil` where the bytes are needed after all: for another checksum, for a new
+    ///   version, or to leave SSE-KMS.
     private func replaceAttributes(_ request: CopyRequest) async throws -> ObjectInfo? {
         try await untilUnchanged {
             try await withBucket(request.destination.reference) { bucket throws(ObjectStoreError) in
@@ -152,8 +154,10 @@ extension ObjectService {
         let key = request.source.key
         let info = try await findSource(
             request.source, bucket, withBody: false, request.authorizeSource
-        ).unlocked(by: nil).info
-        guard info.version == nil, !request.protection.needsLock else { return nil }
+        ).unlocked(by: RequestKeys(), at: request.source).info
+        guard info.version == nil, info.kms == nil, !request.protection.needsLock else {
+            return nil
+        }
         var head = info.head
         try request.sourceConditions.checkSource(info)
         try Self.checkSourceSize(info)
@@ -214,11 +218,11 @@ extension ObjectService {
     /// - Parameter range: must lie within the source.
     func openSource(
         _ address: ObjectAddress, _ conditions: ReadConditions, range: ClosedRange<Int>?,
-        key: CustomerKey?, _ authorize: ObjectAuthorizer?
+        keys: RequestKeys, _ authorize: ObjectAuthorizer?
     ) async throws(ObjectStoreError) -> (ObjectInfo, ObjectBody) {
         try await withBucket(address.reference) { bucket throws(ObjectStoreError) in
             let found = try await findSource(address, bucket, withBody: true, authorize)
-                .unlocked(by: key)
+                .unlocked(by: keys, at: address)
             let info = found.info
             try conditions.checkSource(info)
             if let range, range.lowerBound < 0 || range.upperBound >= info.size {

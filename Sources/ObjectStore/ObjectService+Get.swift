@@ -30,7 +30,9 @@ extension ObjectService {
     ) async throws(ObjectStoreError) -> GetResult {
         let found = try await find(
             request.address, bucket, withBody: true, withTags: request.withTags, request.authorize
-        ).unlocked(by: request.customerKey)
+        ).unlocked(
+            by: RequestKeys(customer: request.customerKey, kms: request.kmsKeys),
+            at: request.address)
         let info = found.info
         try request.conditions.check(info)
         let (range, partChecksum) = try await self.range(
@@ -47,7 +49,9 @@ extension ObjectService {
             let found = try await find(
                 request.address, bucket, withBody: request.partNumber != nil,
                 withTags: request.withTags, request.authorize
-            ).unlocked(by: request.customerKey)
+            ).unlocked(
+                by: RequestKeys(customer: request.customerKey, kms: request.kmsKeys),
+                at: request.address)
             let info = found.info
             try request.conditions.check(info)
             let (range, partChecksum) = try await self.range(
@@ -131,12 +135,13 @@ extension ObjectService {
     /// GetObjectAttributes, with at most `partLimit` of the parts behind the number `after`.
     package func attributes(
         of address: ObjectAddress, conditions: ReadConditions, after: Int, partLimit: Int,
-        withTags: Bool = false, customerKey: CustomerKey? = nil, authorize: ObjectAuthorizer? = nil
+        withTags: Bool = false, customerKey: CustomerKey? = nil, kmsKeys: (any KMSKeySource)? = nil,
+        authorize: ObjectAuthorizer? = nil
     ) async throws(ObjectStoreError) -> AttributesResult {
         try await withBucket(address.reference) { bucket throws(ObjectStoreError) in
             let found = try await find(
                 address, bucket, withBody: partLimit > 0, withTags: withTags, authorize
-            ).unlocked(by: customerKey)
+            ).unlocked(by: RequestKeys(customer: customerKey, kms: kmsKeys), at: address)
             let info = found.info
             try conditions.check(info)
             guard case .multipart(let body) = found.body.kind, partLimit > 0 else {

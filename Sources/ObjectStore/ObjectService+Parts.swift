@@ -9,7 +9,9 @@ extension ObjectService {
     package func createUpload(
         _ request: CreateUploadRequest
     ) async throws(ObjectStoreError) -> CreateUploadResult {
-        try await createUpload(request, .new(request.customerKey, random: random))
+        let encryption = try await RequestKeys(customer: request.customerKey, kms: request.kmsKeys)
+            .newEncryption(request.kms, at: request.address, random: random)
+        return try await createUpload(request, encryption)
     }
 
     func createUpload(
@@ -20,13 +22,14 @@ extension ObjectService {
         if !request.tags.isEmpty || request.protection.needsLock { try requireVersions() }
         let id = nextUploadID()
         let initiated = clocks.wall
+        let head = encryption.encrypt(ProtoObjectHead())
         try await withBucket(request.address.reference) { bucket throws(ObjectStoreError) in
             var command = ProtoCreateUpload()
             command.bucket = bucket.id.rawValue
             command.upload.id = id.data
             command.upload.key = request.address.key.data
             command.upload.initiatedMs = initiated.milliseconds
-            command.upload.head = encryption.encrypt(ProtoObjectHead())
+            command.upload.head = head
             command.upload.head.headers = request.attributes.headers
             command.upload.head.userMetadata = request.attributes.userMetadata
             if let algorithm = request.checksum {
@@ -42,7 +45,8 @@ extension ObjectService {
             _ = try await commit(.createUpload(command), bucket: bucket.id)
         }
         return CreateUploadResult(
-            upload: id, initiated: initiated, checksum: request.checksum, checksumType: type)
+            upload: id, initiated: initiated, checksum: request.checksum, checksumType: type,
+            kms: KMSInfo(head))
     }
 
     /// Uploads of one key are listed by id and S3 lists them by age, so an id begins with the time:
@@ -95,7 +99,9 @@ extension ObjectService {
             throw ObjectStoreError.entityTooLarge(bytesMax: Limits.partBytesMax)
         }
         let (bucket, upload) = try await find(request.address)
-        let encryption = try BodyEncryption.of(upload.head, key: request.customerKey)
+        let encryption = try await RequestKeys(customer: request.customerKey, kms: request.kmsKeys)
+            .encryption(of: upload.head, at: request.address.object, isWrite: true)
+        try encryption.requireKey()
         let expected = ObjectChecksum.Algorithm(upload.head.checksum.algorithm)
         let actual = request.checksum ?? request.declaredChecksum?.algorithm
         if let expected, let actual, expected != actual {
@@ -118,8 +124,10 @@ extension ObjectService {
             claims: BodyClaims(
                 contentMD5: request.contentMD5, checksum: actual ?? expected,
                 declared: request.declaredChecksum, needsDefaultCRC: expected == nil))
-        return try await name(
+        var part = try await name(
             stored, asPart: request.number, of: request.address, in: bucket, encryption)
+        part.kms = KMSInfo(upload.head)
+        return part
     }
 
     /// Commits a stored body as a part.
@@ -151,7 +159,8 @@ extension ObjectService {
         let (source, body) = try await openSource(
             request.source, request.sourceConditions,
             range: Mutation.isOn(.partCopyTakesAll) ? nil : request.sourceRange,
-            key: request.sourceKey, request.authorizeSource)
+            keys: RequestKeys(customer: request.sourceKey, kms: request.kmsKeys),
+            request.authorizeSource)
         defer { withExtendedLifetime(body) {} }
         guard body.length <= Limits.partBytesMax else {
             throw ObjectStoreError.invalidRequest(
@@ -160,6 +169,7 @@ extension ObjectService {
         }
         var put = PutPartRequest(request.address, number: request.number, length: body.length)
         put.customerKey = request.customerKey
+        put.kmsKeys = request.kmsKeys
         var part = try await putPart(
             put, body: BodySource(body, request.checkAccess), hasMemory: true)
         part.sourceVersion = source.version

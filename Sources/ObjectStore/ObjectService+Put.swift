@@ -23,7 +23,8 @@ extension ObjectService {
         }
         try request.attributes.checkWebsiteRedirect()
         if !request.tags.isEmpty || request.protection.needsLock { try requireVersions() }
-        let encryption = BodyEncryption.new(request.customerKey, random: random)
+        let encryption = try await RequestKeys(customer: request.customerKey, kms: request.kmsKeys)
+            .newEncryption(request.kms, at: request.address, random: random)
         let bucket = try await resolve(request.address.reference)
         try await checkLock(forBytes: request.length, request.protection, in: bucket)
         try await checkQuota(forBytes: request.length, request.address.key, in: bucket)

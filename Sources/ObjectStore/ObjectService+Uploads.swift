@@ -16,8 +16,11 @@ extension ObjectService {
             let list = try await parts(
                 of: address, bucket, after: max(0, request.after), limit: max(1, limit))
             let head = list.upload.head
-            let encryption = try BodyEncryption.of(
-                head, key: request.customerKey, needsKey: head.checksum.algorithm != .none)
+            let needsKey = head.checksum.algorithm != .none
+            let keys = RequestKeys(
+                customer: request.customerKey, kms: needsKey ? request.kmsKeys : nil)
+            let encryption = try await keys.encryption(
+                of: head, at: address.object, needsKey: needsKey)
             let shown = list.parts.prefix(limit)
             return PartPage(
                 upload: try UploadInfo(list.upload), parts: shown.map { PartInfo($0, encryption) },

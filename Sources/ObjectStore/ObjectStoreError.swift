@@ -1,4 +1,5 @@
 import Core
+import S3
 
 /// Why an operation was not done. Each case says what the caller answers (S3's code and status);
 /// the caller translates exhaustively.
@@ -71,6 +72,9 @@ package enum ObjectStoreError: Error, Hashable, Sendable {
     case invalidRequest(String)
     /// 400 InvalidArgument with this text for people.
     case invalidArgument(String)
+
+    /// The key of SSE-KMS is refused or unavailable, which says nothing about the stored data.
+    case kms(S3Error)
 
     // MARK: Ours
     /// 503 SlowDown: overloaded, no quorum just now, a node failed at a bad moment. Nothing was

@@ -1,13 +1,14 @@
 import Core
 import Foundation
 import Messages
+import S3
 
 /// What a chunk belongs to. It travels with the chunk, sealed, so that a catalogue can be checked
 /// against the data, or rebuilt from it. Big-endian:
 ///
 /// | offset | bytes | field      |                                              |
 /// |-------:|------:|------------|----------------------------------------------|
-/// |      0 |     1 | version    | 2, or 3 with SSE-C; release 0.1.0 wrote 1    |
+/// |      0 |     1 | version    | 2; SSE-C: 3; SSE-KMS: 4; release 0.1.0: 1    |
 /// |      1 |     8 | kek        | identifier of the key-encryption key         |
 /// |      9 |    12 | nonce      | random                                       |
 /// |     21 |     n | sealed     | AES-256-GCM of the fields below, 0..<21 authenticated |
@@ -27,7 +28,9 @@ import Messages
 /// |     80 |    48 | key sealed   | … under the same key-encryption key        |
 /// |    128 |   1+n | bucket name  | length and UTF-8; not in version 1         |
 /// |        |   1+n | content type | the same; empty if none, or too long       |
-/// |        |    48 | key check    | salt and digest; only in version 3         |
+/// |        |    48 | key check    | salt and digest; from version 3            |
+/// |        |   1+n | KMS key name | length and UTF-8; only in version 4        |
+/// |        |   1+n | KMS data key | the same; Vault's ciphertext               |
 /// |        |  1024 | object key   | to the end                                 |
 ///
 /// Release 0.1.0 stores and copies a record of any version, and never decrypts one.
@@ -37,13 +40,15 @@ package struct OwnerRecord: Hashable, Sendable {
     package static let keyPurpose = "dstorage owner record v1"
     package static let version: UInt8 = 2
     static let customerKeyVersion: UInt8 = 3
+    static let kmsVersion: UInt8 = 4
     static let headerBytes = 21
     static let fixedBytes = 128
     static let textBytesMax = Int(UInt8.max)
     static let keyCheckBytes = BodyEncryption.saltBytes + BodyEncryption.digestBytes
     static let bytesMax =
         headerBytes + fixedBytes + 2 * (1 + textBytesMax) + Limits.objectKeyBytesMax
-        + keyCheckBytes + BlockCipher.tagBytes
+        + keyCheckBytes + 2 + KMSKeyID.nameBytesMax + KMSDataKey.ciphertextBytesMax
+        + BlockCipher.tagBytes
 
     package var bucket: BucketID
     package var write: CommandID
@@ -64,7 +69,8 @@ package struct OwnerRecord: Hashable, Sendable {
             preconditionFailure("the data key was wrapped by this ring")
         }
         let nonce = random.bytes(BlockCipher.nonceBytes)
-        let version = wrappedKey.hasCustomerKey ? Self.customerKeyVersion : Self.version
+        var version = wrappedKey.hasCustomerKey ? Self.customerKeyVersion : Self.version
+        if wrappedKey.customerKey.hasKms { version = Self.kmsVersion }
         let header = [version] + wrappedKey.kek.bigEndianBytes + nonce
         var cipher = BlockCipher(key: ownerKey)
         let record = header + cipher.seal(plain, nonce: nonce, authenticating: header)
@@ -92,6 +98,10 @@ package struct OwnerRecord: Hashable, Sendable {
             if fits { plain += text }
         }
         plain += wrappedKey.customerKey.salt + wrappedKey.customerKey.digest
+        if wrappedKey.customerKey.hasKms {
+            let kms = wrappedKey.customerKey.kms
+            for text in [kms.name.utf8, kms.ciphertext.utf8] { plain += [UInt8(text.count)] + text }
+        }
         plain += key.bytes
         return plain
     }
@@ -102,7 +112,7 @@ package struct OwnerRecord: Hashable, Sendable {
         guard record.count >= Self.headerBytes + BlockCipher.tagBytes else {
             throw .damaged("an owner record of \(record.count) bytes")
         }
-        guard (1...Self.customerKeyVersion).contains(record[0]) else {
+        guard (1...Self.kmsVersion).contains(record[0]) else {
             throw .damaged("an owner record of version \(record[0])")
         }
         let header = Array(record[..<Self.headerBytes])
@@ -136,8 +146,12 @@ package struct OwnerRecord: Hashable, Sendable {
             self.bucketName = try Self.takeText(from: &rest)
             self.contentType = try Self.takeText(from: &rest)
         }
-        if record[0] == Self.customerKeyVersion {
+        if record[0] >= Self.customerKeyVersion {
             self.wrappedKey.customerKey = try Self.takeKeyCheck(from: &rest)
+        }
+        if record[0] == Self.kmsVersion {
+            self.wrappedKey.customerKey.kms.name = try Self.takeText(from: &rest)
+            self.wrappedKey.customerKey.kms.ciphertext = try Self.takeText(from: &rest)
         }
         self.key = try ObjectKey(rest)
     }

@@ -44,6 +44,14 @@ extension Field {
         }
     }
 
+    func encryption() throws(ProvisionProblem) -> BucketEncryption.Method {
+        guard value.text == nil else { return try choice(["sse-s3": .s3, "sse-kms": .kms(nil)]) }
+        try expect(["kms_key"])
+        let key = try required("kms_key")
+        let text = try key.text()
+        return .kms(try key.checked("name a transit key") { try KMSKeyID(text) })
+    }
+
     func defaultRetention() throws(ProvisionProblem) -> DefaultRetention {
         try expect(["mode", "days", "years"])
         let mode: RetentionMode = try required("mode").choice([

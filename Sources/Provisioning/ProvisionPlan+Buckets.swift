@@ -32,7 +32,27 @@ extension ProvisionPlan {
         do { try planPolicy(bucket, stored, &step) } catch {
             conflicts.append("\(subject): policy: \((error as? S3Error)?.message ?? "\(error)")")
         }
+        do { step.documents[.encryption] = try encryption(bucket, stored) } catch {
+            conflicts.append("\(subject): encryption: \(error.message)")
+        }
         if step.isNew || !step.settings.isEmpty { steps.append(.bucket(step)) }
+    }
+
+    /// - Returns: The new configuration, with its other elements kept; `nil` for no change.
+    private mutating func encryption(
+        _ bucket: ProvisionSpec.Bucket, _ stored: ProvisionState.Bucket
+    ) throws(S3Error) -> [UInt8]? {
+        guard let method = bucket.encryption else { return nil }
+        var encryption =
+            try stored.documents[.encryption].map(BucketEncryption.init(document:)) ?? .standard
+        guard encryption.method != method else { return nil }
+        if case .kms(let keyID) = method {
+            guard let rules = state.kmsRules else { throw .kmsNotConfigured }
+            requireVersion4("bucket \(bucket.name): SSE-KMS")
+            _ = try rules.name(of: keyID)
+        }
+        encryption.method = method
+        return encryption.document
     }
 
     private mutating func planVersioning(

@@ -36,7 +36,7 @@ package struct ProvisionPlan {
         if !conflicts.isEmpty { steps = [] }
     }
 
-    private mutating func requireVersion4(_ feature: String) {
+    mutating func requireVersion4(_ feature: String) {
         let needed = FeatureVersion.interoperability
         guard state.featureVersion < needed else { return }
         conflicts.append(

@@ -63,7 +63,7 @@ extension ProvisionSpec {
         if !isBareName {
             try entry.expect([
                 "name", "owner", "versioning", "lock", "quota", "anonymous", "policy", "cors",
-                "lifecycle",
+                "lifecycle", "encryption",
             ])
         }
         var bucket = Bucket(name: try (isBareName ? entry : entry.required("name")).bucketName())
@@ -89,6 +89,7 @@ extension ProvisionSpec {
         if let quota = entry["quota"] { try Self.readQuota(quota, into: &bucket) }
         bucket.cors = try entry["cors"]?.cors()
         bucket.lifecycle = try entry["lifecycle"]?.lifecycle()
+        bucket.encryption = try entry["encryption"]?.encryption()
         bucket.access.anonymous = try entry["anonymous"]?.anonymousAccess()
         if let policy = entry["policy"] {
             bucket.access.policy = try policy.policy(kind: .bucket(bucket.name))

@@ -22,6 +22,7 @@ package struct ProvisionSpec: Sendable, Equatable {
         var access = BucketPolicySpec()
         var cors: [UInt8]?
         var lifecycle: [UInt8]?
+        var encryption: BucketEncryption.Method?
 
         /// Whether it is created if it is missing.
         package var isDeclared: Bool { isInFile || initialAccess != nil }

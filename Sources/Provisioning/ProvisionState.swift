@@ -40,6 +40,8 @@ package struct ProvisionState: Sendable {
     package var featureVersion: Int
     package var blocksPublicAccess = false
     package var rootAccessKey: String?
+    /// `nil` on a gateway without Vault.
+    package var kmsRules: KMSKeyRules?
     /// Those that the declaration names.
     package var buckets: [String: Bucket] = [:]
     package var users: [String: User] = [:]

@@ -21,7 +21,9 @@ package enum ProvisionStep: Sendable {
 
 /// A setting that is `nil` needs no change.
 package struct BucketStep: Sendable {
-    package enum Document: String, CaseIterable, Sendable { case policy, cors, lifecycle }
+    package enum Document: String, CaseIterable, Sendable {
+        case policy, cors, lifecycle, encryption
+    }
 
     package let name: String
     package let owner: String
@@ -39,6 +41,7 @@ package struct BucketStep: Sendable {
             "versioning": enablesVersioning != nil, "lock": lock != nil, "quota": quota != nil,
             isPolicyPublic ? "public policy" : "policy": documents[.policy] != nil || removesPolicy,
             "cors": documents[.cors] != nil, "lifecycle": documents[.lifecycle] != nil,
+            "encryption": documents[.encryption] != nil,
         ]
         return changed.filter(\.value).map(\.key)
     }

@@ -1,11 +1,11 @@
 /// An answer that is not what the client hoped for: S3's code, its HTTP status, words for people.
-package struct S3Error: Error, Equatable, Sendable {
+package struct S3Error: Error, Hashable, Sendable {
     package let code: S3ErrorCode
     package let message: String
     /// Further elements of the error document, in order.
     package let details: [Detail]
 
-    package struct Detail: Equatable, Sendable {
+    package struct Detail: Hashable, Sendable {
         package let name: String
         package let value: String
 
@@ -111,6 +111,8 @@ package enum S3ErrorCode: String, Sendable, CaseIterable {
     case invalidToken = "InvalidToken"
     case invalidURI = "InvalidURI"
     case keyTooLong = "KeyTooLongError"
+    case kmsInvalidState = "KMS.KMSInvalidStateException"
+    case kmsNotFound = "KMS.NotFoundException"
     case malformedACL = "MalformedACLError"
     case limitExceeded = "LimitExceeded"
     case malformedPolicy = "MalformedPolicy"

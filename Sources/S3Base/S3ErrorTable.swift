@@ -170,6 +170,8 @@ extension S3ErrorCode {
         case .invalidToken: "The provided token is malformed or otherwise not valid."
         case .invalidURI: "Couldn't parse the specified URI."
         case .keyTooLong: "Your key is too long."
+        case .kmsInvalidState: "The KMS key cannot be used for this request."
+        case .kmsNotFound: "The KMS key does not exist."
         case .malformedTrailer: "The request contained trailing data that was not well-formed."
         case .malformedXML:
             "The XML you provided was not well-formed or did not validate against our published "

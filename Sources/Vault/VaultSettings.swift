@@ -20,6 +20,10 @@ package struct VaultSettings: Sendable, Equatable {
     /// A transit key that only decrypts the key ring, during a move away from it.
     package var oldRingKey: String?
     package var checkInterval = Duration.seconds(10)
+    /// The transit key of SSE-KMS writes that name none.
+    package var defaultObjectKey: String?
+    /// How long a gateway caches a key of SSE-KMS.
+    package var cacheLifetime = Duration.seconds(60)
 
     package init(endpoint: CloudEndpoint, authentication: Authentication) {
         self.endpoint = endpoint

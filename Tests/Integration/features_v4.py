@@ -43,6 +43,15 @@ def requests(cluster):
     ]
 
 
+def assert_kms_needs(case, cluster, what):
+    s3 = cluster.s3(gateway=-1)
+    rules = {"Rules": [{"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "aws:kms"}}]}
+    with case.assertRaisesRegex(ClientError, what):
+        s3.put_object(**BUCKET, Key="kms", ServerSideEncryption="aws:kms")
+    with case.assertRaisesRegex(ClientError, what):
+        s3.put_bucket_encryption(**BUCKET, ServerSideEncryptionConfiguration=rules)
+
+
 def provision_user(cluster):
     file = cluster.directory / "version-4.yaml"
     file.write_text("users: [{name: version-4}]")
@@ -58,6 +67,7 @@ def assert_refused(case, cluster):
     case.assertIn("feature version 4", cluster.dstnode(*FACTOR, gateway=-1).stderr)
     for command in ERASURE:
         case.assertIn("feature version 4", cluster.dstnode(*command, gateway=-1).stderr)
+    assert_kms_needs(case, cluster, "feature version 4")
     case.assertIn("cluster: off", cluster.dstnode("erasure", gateway=-1).stdout)
 
 
@@ -69,6 +79,7 @@ def assert_accepted(case, cluster):
     case.assertEqual(provision_user(cluster).returncode, 0)
     for command in ERASURE:
         case.assertIn("conversion: complete", cluster.dstnode(*command, gateway=-1).stdout)
+    assert_kms_needs(case, cluster, "KMS_VAULT_URL")
     s3 = cluster.s3()
     case.assertIn("ChecksumSHA512", s3.head_object(**BUCKET, Key="summed", ChecksumMode="ENABLED"))
     case.assertIn("RestoreObject", s3.get_bucket_policy(**BUCKET)["Policy"])

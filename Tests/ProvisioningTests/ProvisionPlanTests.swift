@@ -46,6 +46,16 @@ import Testing
         String(decoding: state.buckets["data"]?.documents[.policy] ?? [], as: UTF8.self)
     }
 
+    @Test mutating func `a default of SSE-KMS needs Vault, a key and version 4`() throws {
+        let file = "buckets: [{name: data, encryption: {kms_key: k}}]"
+        #expect(try plan(file).conflicts.joined().contains("KMS_VAULT_URL"))
+        state = ProvisionState(featureVersion: 3)
+        state.kmsRules = KMSKeyRules(defaultKey: nil, ringKeys: [])
+        #expect(try plan(file).conflicts.joined().contains("feature version 4"))
+        let unnamed = try plan("buckets: [{name: data, encryption: sse-kms}]")
+        #expect(unnamed.conflicts.joined().contains("SSE_KMS_DEFAULT_KEY"))
+    }
+
     @Test(arguments: 0...4) mutating func `an interrupted run is completed`(done: Int) throws {
         commit(try plan().steps.prefix(done))
         let rest = try plan()

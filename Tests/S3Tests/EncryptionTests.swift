@@ -45,11 +45,11 @@ import Testing
         #expect(refusal(Self.customer("AES192"))?.code == .invalidEncryptionAlgorithm)
     }
 
-    @Test func `only AES256 is a method, and only of a write`() {
+    @Test func `only AES256 and aws:kms are methods, and only of a write`() {
         let keyID = (Self.method + "-aws-kms-key-id", "k")
         #expect(refusal([(Self.method, "AES256")]) == nil)
         #expect(refusal([(Self.method, "AES256")], of: .headObject)?.code == .invalidArgument)
-        #expect(refusal([(Self.method, "aws:kms"), keyID])?.code == .notImplemented)
+        #expect(refusal([(Self.method, "aws:kms:dsse"), keyID])?.code == .notImplemented)
         #expect(refusal([(Self.method + "-future", "1")])?.code == .notImplemented)
         for headers in [[(Self.method, "aes:kms")], [keyID], [(Self.method, "AES256"), keyID]] {
             #expect(refusal(headers)?.code == .invalidArgument)
@@ -94,7 +94,7 @@ import Testing
             ("<BucketKeyEnabled>1</BucketKeyEnabled>", .malformedXML),
             (blocked("SSE-S3"), .malformedXML), (blocked("NONE", "SSE-C"), .invalidArgument),
             (byDefault("AES256", "<KMSMasterKeyID>k</KMSMasterKeyID>"), .invalidArgument),
-            (byDefault("aws:kms"), .notImplemented),
+            (byDefault("aws:kms:dsse"), .notImplemented),
         ]
         for (rule, expected) in cases {
             #expect(code { _ = try configuration(rule) } == expected, "\(rule)")

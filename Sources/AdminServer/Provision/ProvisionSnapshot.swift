@@ -25,6 +25,7 @@ struct ProvisionSnapshot: Sendable {
         let cluster = context.follower.state
         accessKeys = cluster.accessKeys
         state.rootAccessKey = provisioner.rootAccessKey
+        state.kmsRules = provisioner.kmsRules
         state.blocksPublicAccess = cluster.blocksPublicAccess
         state.users = cluster.users.mapValues { .init(email: $0.email, isEnabled: $0.isEnabled) }
         state.keys = accessKeys.mapValues { .init(user: UserName.user(ofOwner: $0.user)) }
@@ -96,6 +97,7 @@ extension BucketStep.Document {
         case .policy: .policy
         case .cors: .cors
         case .lifecycle: .lifecycle
+        case .encryption: .encryption
         }
     }
 }

@@ -17,14 +17,17 @@ package struct Provisioner: Sendable {
     let context: AdminContext
     let keys: AccessKeys
     let rootAccessKey: String?
+    let kmsRules: KMSKeyRules?
     private let audit: AuditLog?
 
     package init(
-        _ context: AdminContext, keys: AccessKeys, rootAccessKey: String?, audit: AuditLog?
+        _ context: AdminContext, keys: AccessKeys, rootAccessKey: String?, kmsRules: KMSKeyRules?,
+        audit: AuditLog?
     ) {
         self.context = context
         self.keys = keys
         self.rootAccessKey = rootAccessKey
+        self.kmsRules = kmsRules
         self.audit = audit
     }
 

@@ -26,6 +26,7 @@ extension S3Application {
             conditions: ReadConditions(ReadConditionHeaders(request.headers)),
             after: wanted.partMarker, partLimit: wanted.has(.parts) ? wanted.partLimit : 0,
             withTags: request.checksTags, customerKey: request.customerKey,
+            kmsKeys: wanted.has(.checksum) || wanted.has(.parts) ? kmsKeys(for: request) : nil,
             authorize: request.objectCheck)
         let info = result.info
         var xml = XMLWriter(capacity: 512 + result.parts.count * 128)

@@ -1,5 +1,8 @@
 import HTTPServer
 import HTTPTypes
+import Core
+import Messages
+import ObjectStore
 import S3
 
 /// Server-side encryption: the headers of requests and responses, and a bucket's configuration.
@@ -9,6 +12,7 @@ extension S3Application {
         of request: S3Request, _ operation: S3Operation
     ) async throws(S3Error) -> EncryptionHeaders {
         let headers = try EncryptionHeaders(request.headers, of: operation)
+        if headers.asksForKMS { _ = try await requireKMS() }
         guard headers.hasKey else { return headers }
         try await access.require("A customer-provided encryption key")
         guard request.exchange.isSecure || configuration.allowsCustomerKeysOverHTTP else {
@@ -28,6 +32,16 @@ extension S3Application {
         return headers
     }
 
+    private func requireKMS() async throws(S3Error) -> KMSService {
+        try await access.require("SSE-KMS", version: FeatureVersion.interoperability)
+        guard let kms = configuration.kms else { throw .kmsNotConfigured }
+        return kms
+    }
+
+    func kmsKeys(for request: S3Request) -> AuthorizedKMSKeys {
+        AuthorizedKMSKeys(service: configuration.kms, grant: request.grant)
+    }
+
     func getBucketEncryption(_ request: S3Request) async throws -> Reply {
         .xml(200, try request.bucketAccess().encryption.document)
     }
@@ -36,6 +50,7 @@ extension S3Application {
         try await access.require("A bucket encryption configuration")
         let encryption = try BucketEncryption(
             document: try await settings(of: request, bytesMax: BucketEncryption.bytesMax))
+        if let kms = encryption.kms { _ = try await requireKMS().rules.name(of: kms.keyID) }
         try await changeDocuments(request) { _ in .put(.encryption, encryption.document) }
         return Reply(200)
     }
@@ -49,6 +64,11 @@ extension S3Request {
     /// Of the object that the request names (SSE-C).
     var customerKey: CustomerKey? { encryption.customerKey }
 
+    /// SSE-KMS of the object that the request creates, by its headers or by the bucket's default.
+    func kmsOptions() throws(S3Error) -> KMSOptions? {
+        encryption.kms(in: try bucketAccess().encryption)
+    }
+
     /// Whether the bucket refuses new objects with SSE-C.
     var blocksCustomerKeys: Bool {
         get throws(S3Error) { try bucketAccess().encryption.blocksCustomerKeys == true }
@@ -56,8 +76,20 @@ extension S3Request {
 }
 
 extension ObjectFields {
-    /// - Parameter key: The request's, which the object store has checked.
-    static func addEncryption(_ key: CustomerKey?, to fields: inout HTTPFields) {
+    /// - Parameters:
+    ///   - key: The request's, which the object store has checked.
+    ///   - withContext: S3 returns the encryption context only to the request that sets it.
+    static func addEncryption(
+        _ key: CustomerKey?, _ kms: KMSInfo?, withContext: Bool = false, to fields: inout HTTPFields
+    ) {
+        if let kms {
+            fields[.serverSideEncryption] = KMSOptions.method
+            fields[.kmsKeyID] = kms.keyID
+            let stored = kms.parameters
+            if stored.isBucketKeyEnabled { fields[.bucketKeyEnabled] = "true" }
+            if withContext, !stored.context.isEmpty { fields[.encryptionContext] = stored.context }
+            return
+        }
         guard let key else {
             return fields.append(HTTPField(name: .serverSideEncryption, value: "AES256"))
         }

@@ -42,7 +42,8 @@ extension S3Application {
         var reply = success.document.map { Reply.xml(success.status, $0) } ?? Reply(success.status)
         reply.fields.append(HTTPField(name: .location, value: success.location))
         Self.describe(stored: info, in: &reply.fields)
-        ObjectFields.addEncryption(request.customerKey, to: &reply.fields)
+        ObjectFields.addEncryption(
+            request.customerKey, info.kms, withContext: true, to: &reply.fields)
         request.addExpiration(of: info, to: &reply.fields)
         return reply
     }

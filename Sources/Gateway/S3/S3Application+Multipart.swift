@@ -14,6 +14,8 @@ extension S3Application {
         create.tags = try await newTags(request)
         create.protection = try await newProtection(request)
         create.customerKey = request.customerKey
+        create.kms = try request.kmsOptions()
+        create.kmsKeys = kmsKeys(for: request)
         if access.isActive {
             create.initiator = request.initiator
             create.policyHeaders = request.headers
@@ -32,7 +34,8 @@ extension S3Application {
         xml.element("UploadId", result.upload.hex)
         xml.close("InitiateMultipartUploadResult")
         var reply = Reply.xml(200, xml.bytes)
-        ObjectFields.addEncryption(request.customerKey, to: &reply.fields)
+        ObjectFields.addEncryption(
+            request.customerKey, result.kms, withContext: true, to: &reply.fields)
         request.addAbortDate(initiated: result.initiated, to: &reply.fields)
         if let checksum = result.checksum {
             let name = checksum.named.rawValue
@@ -50,6 +53,7 @@ extension S3Application {
         var put = PutPartRequest(
             try request.upload(), number: try request.partNumber(), length: protection.bytes)
         put.customerKey = request.customerKey
+        put.kmsKeys = kmsKeys(for: request)
         put.contentMD5 = protection.md5
         put.checksum = try await storable(protection.algorithm)
         put.declaredChecksum = protection.checksum.map { ObjectChecksum($0) }
@@ -57,7 +61,7 @@ extension S3Application {
             put, body: RequestBodySource(request.exchange, request.proof, protection))
         var reply = Reply(200)
         reply.fields.append(HTTPField(name: .eTag, value: ETag.quoted(part.etag)))
-        ObjectFields.addEncryption(request.customerKey, to: &reply.fields)
+        ObjectFields.addEncryption(request.customerKey, part.kms, to: &reply.fields)
         ObjectFields.add(part.checksum, partCount: 0, to: &reply.fields, withType: false)
         return reply
     }
@@ -67,6 +71,7 @@ extension S3Application {
             try request.upload(), number: try request.partNumber(),
             source: try request.copySource())
         copy.customerKey = request.customerKey
+        copy.kmsKeys = kmsKeys(for: request)
         copy.sourceKey = request.encryption.sourceKey
         copy.authorizeSource = request.objectCheck
         copy.sourceConditions = ReadConditions(
@@ -89,7 +94,7 @@ extension S3Application {
                 "CopyPartResult", etag: part.etag, modified: part.modified,
                 checksum: part.checksum?.named(partCount: 0), withType: false))
         reply.fields[.sourceVersionID] = part.sourceVersion?.description
-        ObjectFields.addEncryption(request.customerKey, to: &reply.fields)
+        ObjectFields.addEncryption(request.customerKey, part.kms, to: &reply.fields)
         return reply
     }
 
@@ -110,6 +115,7 @@ extension S3Application {
                     checksum: $0.checksum.map { ObjectChecksum($0) })
             })
         complete.customerKey = request.customerKey
+        complete.kmsKeys = kmsKeys(for: request)
         complete.blocksCustomerKeys = try request.blocksCustomerKeys
         complete.conditions = conditions
         complete.declaredChecksum = declared.map { ObjectChecksum($0) }
@@ -137,7 +143,7 @@ extension S3Application {
         if info.hasCustomerKey, request.customerKey == nil {
             reply.fields.append(HTTPField(name: .customerAlgorithm, value: "AES256"))
         } else {
-            ObjectFields.addEncryption(request.customerKey, to: &reply.fields)
+            ObjectFields.addEncryption(request.customerKey, info.kms, to: &reply.fields)
         }
         return reply
     }
@@ -152,6 +158,7 @@ extension S3Application {
     func listParts(_ request: S3Request) async throws -> Reply {
         var list = ListPartsRequest(try request.upload())
         list.customerKey = request.customerKey
+        list.kmsKeys = kmsKeys(for: request)
         list.limit = try ListParameters.limit(request.query, "max-parts")
         let marker = "part-number-marker"
         list.after = try ListParameters.number(request.query[marker], named: marker) ?? 0

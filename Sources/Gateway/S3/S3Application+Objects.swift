@@ -12,6 +12,7 @@ extension S3Application {
         get.authorize = request.objectCheck
         get.withTags = request.checksTags || request.lifecycleNeedsTags
         get.customerKey = request.customerKey
+        get.kmsKeys = kmsKeys(for: request)
         get.range = request.range
         get.partNumber = try request.readPartNumber()
         get.conditions = ReadConditions(ReadConditionHeaders(request.headers))
@@ -28,6 +29,7 @@ extension S3Application {
         head.authorize = request.objectCheck
         head.withTags = request.checksTags || request.lifecycleNeedsTags
         head.customerKey = request.customerKey
+        if request.wantsChecksum { head.kmsKeys = kmsKeys(for: request) }
         head.range = request.range
         head.partNumber = try request.readPartNumber()
         head.conditions = ReadConditions(ReadConditionHeaders(request.headers))
@@ -49,9 +51,9 @@ extension S3Application {
             fields: ObjectFields.of(info, query: request.query),
             body: body)
         request.addExpiration(of: info, to: &reply.fields)
-        ObjectFields.addEncryption(request.customerKey, to: &reply.fields)
+        ObjectFields.addEncryption(request.customerKey, info.kms, to: &reply.fields)
         ObjectFields.addLockAndTags(of: info, grant: request.grant, to: &reply.fields)
-        if request.headers["x-amz-checksum-mode"]?.uppercased() == "ENABLED" {
+        if request.wantsChecksum {
             if let partChecksum, let whole = info.checksum?.named(partCount: info.partCount) {
                 ObjectFields.add(partChecksum, partCount: 0, to: &reply.fields, withType: false)
                 reply.fields.append(HTTPField(name: .checksumType, value: whole.typeName))
@@ -82,6 +84,8 @@ extension S3Application {
         put.protection = try await newProtection(request)
         put.conditions = WriteConditions(try WriteConditionHeaders(request.headers))
         put.customerKey = request.customerKey
+        put.kms = try request.kmsOptions()
+        put.kmsKeys = kmsKeys(for: request)
         put.contentMD5 = protection.md5
         put.checksum = try await storable(
             protection.algorithm ?? request.checksumAlgorithm() ?? .crc64nvme)
@@ -114,7 +118,8 @@ extension S3Application {
             put, body: RequestBodySource(request.exchange, request.proof, protection))
         var reply = Reply(200)
         Self.describe(stored: info, in: &reply.fields)
-        ObjectFields.addEncryption(request.customerKey, to: &reply.fields)
+        ObjectFields.addEncryption(
+            request.customerKey, info.kms, withContext: true, to: &reply.fields)
         request.addExpiration(of: info, to: &reply.fields)
         return reply
     }
@@ -135,6 +140,8 @@ extension S3Application {
         copy.tags = try await copyTags(request)
         copy.protection = try await newProtection(request)
         copy.customerKey = request.customerKey
+        copy.kms = try request.kmsOptions()
+        copy.kmsKeys = kmsKeys(for: request)
         copy.sourceKey = request.encryption.sourceKey
         copy.websiteRedirect = attributes.websiteRedirect
         copy.sourceConditions = ReadConditions(
@@ -166,12 +173,15 @@ extension S3Application {
         ObjectFields.addVersion(written: info, to: &reply.fields)
         request.addExpiration(of: info, to: &reply.fields)
         reply.fields[.sourceVersionID] = info.sourceVersion?.description
-        ObjectFields.addEncryption(request.customerKey, to: &reply.fields)
+        ObjectFields.addEncryption(
+            request.customerKey, info.kms, withContext: true, to: &reply.fields)
         return reply
     }
 }
 
 extension S3Request {
+    var wantsChecksum: Bool { headers["x-amz-checksum-mode"]?.uppercased() == "ENABLED" }
+
     var range: ByteRange? {
         headers["range"].flatMap { RangeHeader($0) }.map { ByteRange($0) }
     }

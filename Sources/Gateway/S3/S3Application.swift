@@ -26,6 +26,8 @@ final class S3Application: HTTPApplication {
         var websiteDomain = ""
         /// `SSE_C_ALLOW_HTTP`.
         var allowsCustomerKeysOverHTTP = false
+        /// `nil` without Vault.
+        var kms: KMSService?
         var requestsInFlightMax = GatewayLimits.requestsInFlight
         var silenceMax = GatewayLimits.silenceMax
         /// Answers that are no error of ours.

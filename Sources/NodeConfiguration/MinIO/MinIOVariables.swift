@@ -4,7 +4,7 @@ enum MinIOVariables {
 
     private static let encryption =
         "objects are always encrypted with ENCRYPTION_KEY, so set that to keep the key off the "
-        + "data volume"
+        + "data volume; SSE-KMS needs KMS_VAULT_URL"
     private static let redundancy = "one node keeps one copy, and docs/operate/grow.md adds more"
     private static let access = "use `dstnode user` and policies"
 

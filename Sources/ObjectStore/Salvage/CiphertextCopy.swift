@@ -3,7 +3,7 @@ import Foundation
 import Messages
 import NIOCore
 
-/// Copies bodies that are encrypted with a customer's key, without that key. The copy has the same
+/// Copies bodies that are encrypted with SSE-C or SSE-KMS, without the key. The copy has the same
 /// ciphertext in chunks of its own, so the same key reads it. It has no checksum, and its ETag says
 /// nothing about the content.
 struct CiphertextCopy: Sendable {

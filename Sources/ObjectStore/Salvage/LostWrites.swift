@@ -98,7 +98,10 @@ struct LostWrites {
             cost +=
                 SalvageLimits.writeBytes + owner.key.bytes.count + owner.contentType.utf8.count
         }
-        if write.bodies[owner.write] == nil { cost += SalvageLimits.bodyBytes }
+        if write.bodies[owner.write] == nil {
+            let kms = owner.wrappedKey.customerKey.kms
+            cost += SalvageLimits.bodyBytes + kms.name.utf8.count + kms.ciphertext.utf8.count
+        }
         var body =
             write.bodies.removeValue(forKey: owner.write)
             ?? LostBody(part: owner.part, written: owner.written, wrappedKey: owner.wrappedKey)

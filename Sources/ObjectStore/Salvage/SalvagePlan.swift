@@ -14,7 +14,7 @@ struct SalvagePlan: Sendable {
     private(set) var pieces: [Piece] = []
     private(set) var attributes = ObjectAttributes()
     let isMultipart: Bool
-    /// Of a write with SSE-C, whose bytes cannot be decrypted here.
+    /// Of a write with SSE-C or SSE-KMS, whose bytes cannot be decrypted here.
     let customerKey: ProtoCustomerKeyCheck?
 
     /// User metadata that every copy has.
@@ -48,7 +48,11 @@ struct SalvagePlan: Sendable {
         }
         if pieces.isEmpty { return }
         try name(write)
-        if customerKey != nil { result.notes.append("reading it needs the customer's key (SSE-C)") }
+        guard let customerKey else { return }
+        result.notes.append(
+            customerKey.hasKms
+                ? "reading it needs the KMS key \(customerKey.kms.name) (SSE-KMS)"
+                : "reading it needs the customer's key (SSE-C)")
     }
 
     private mutating func assemble(_ body: LostBody) {

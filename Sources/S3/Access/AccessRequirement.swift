@@ -167,7 +167,7 @@ extension S3Operation {
     /// which cannot carry it, when their conditions are evaluated.
     package static func isInheritedByParts(header name: String) -> Bool {
         HeaderRules.aclHeaders.contains(name) || name == "x-amz-server-side-encryption"
-            || name == CustomerKey.HeaderNames.object.algorithm
+            || name == CustomerKey.HeaderNames.object.algorithm || name == KMSOptions.keyIDHeader
             || name == "x-amz-storage-class" || name == HeaderRules.redirectHeader
             || name == "x-amz-tagging" || ObjectLockHeaders.names.contains(name)
     }

@@ -1,9 +1,21 @@
-/// A bucket's `ServerSideEncryptionConfiguration`. Its default encryption is always SSE-S3.
+/// A bucket's `ServerSideEncryptionConfiguration`.
 package struct BucketEncryption: Equatable, Sendable {
-    /// Only reported: a bucket key concerns SSE-KMS alone.
-    package private(set) var isBucketKeyEnabled = false
+    package enum Method: Equatable, Sendable {
+        case s3
+        /// `nil`: with the default key.
+        case kms(KMSKeyID?)
+    }
+
+    /// Of writes that name none.
+    package var method = Method.s3
+    package var isBucketKeyEnabled = false
     /// `BlockedEncryptionTypes`: `true` for `SSE-C`, `false` for `NONE`, `nil` if it was not given.
     package private(set) var blocksCustomerKeys: Bool?
+
+    package var kms: KMSOptions? {
+        guard case .kms(let keyID) = method else { return nil }
+        return KMSOptions(keyID: keyID, isBucketKeyEnabled: isBucketKeyEnabled)
+    }
 
     /// Of a bucket without a configuration.
     package static let standard = BucketEncryption()
@@ -16,7 +28,7 @@ package struct BucketEncryption: Equatable, Sendable {
 }
 
 extension BucketEncryption {
-    /// - Throws: `MalformedXML`, `InvalidArgument`; `NotImplemented` for SSE-KMS.
+    /// - Throws: `MalformedXML`, `InvalidArgument`, `KMS.NotFoundException`, `NotImplemented`.
     package init(document: [UInt8]) throws(S3Error) {
         let root = try XMLElement(settings: document, root: Self.root, bytesMax: Self.bytesMax)
         try root.expect(single: ["Rule"])
@@ -24,7 +36,7 @@ extension BucketEncryption {
             throw S3Error(.malformedXML, "\(Self.root) needs one Rule that is not empty.")
         }
         try rule.expect(single: [Self.byDefault, Self.bucketKey, Self.blocked])
-        if let method = rule.child(Self.byDefault) { try Self.check(method: method) }
+        if let element = rule.child(Self.byDefault) { method = try Self.read(method: element) }
         if let element = rule.child(Self.bucketKey) {
             try element.expect()
             guard let value = Bool(element.trimmedText.lowercased()) else {
@@ -35,22 +47,26 @@ extension BucketEncryption {
         if let types = rule.child(Self.blocked) { blocksCustomerKeys = try Self.blocks(types) }
     }
 
-    private static func check(method: XMLElement) throws(S3Error) {
+    private static func read(method: XMLElement) throws(S3Error) -> Method {
         try method.expect(leaves: ["SSEAlgorithm", "KMSMasterKeyID"])
         let algorithm = method.child("SSEAlgorithm")?.trimmedText ?? ""
+        let keyID = method.child("KMSMasterKeyID")?.trimmedText ?? ""
+        if algorithm == KMSOptions.method { return .kms(keyID.isEmpty ? nil : try KMSKeyID(keyID)) }
         if EncryptionHeaders.unsupportedMethods.contains(algorithm) {
             throw S3Error(
-                .notImplemented, "SSEAlgorithm \(algorithm) is not supported. Use AES256.")
+                .notImplemented,
+                "SSEAlgorithm \(algorithm) is not supported. Use AES256 or aws:kms.")
         }
         guard algorithm == "AES256" else {
-            throw S3Error(.malformedXML, "SSEAlgorithm must be AES256.")
+            throw S3Error(.malformedXML, "SSEAlgorithm must be AES256 or aws:kms.")
         }
-        guard method.child("KMSMasterKeyID")?.trimmedText.isEmpty ?? true else {
+        guard keyID.isEmpty else {
             throw .invalidEncryption(
                 byDefault,
                 "a KMSMasterKeyID is not applicable if the default sse algorithm is not aws:kms "
                     + "or aws:kms:dsse")
         }
+        return .s3
     }
 
     private static func blocks(_ types: XMLElement) throws(S3Error) -> Bool {
@@ -72,7 +88,8 @@ extension BucketEncryption {
         xml.openRoot(Self.root)
         xml.open("Rule")
         xml.open(Self.byDefault)
-        xml.element("SSEAlgorithm", "AES256")
+        xml.element("SSEAlgorithm", method == .s3 ? "AES256" : KMSOptions.method)
+        if case .kms(let keyID?) = method { xml.element("KMSMasterKeyID", keyID.text) }
         xml.close(Self.byDefault)
         xml.element(Self.bucketKey, isBucketKeyEnabled)
         if let blocksCustomerKeys {

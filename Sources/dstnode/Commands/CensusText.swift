@@ -47,7 +47,7 @@ enum CensusText {
         }
         if let bytes = result.customerKeyBytes, bytes > 0 {
             let size = ByteSize.format(Int(clamping: bytes))
-            lines.append("read \(size) under customer keys, verified by checksums only")
+            lines.append("read \(size) under customer or KMS keys, verified by checksums only")
         }
         add(result.missingCopies, "missing copies")
         add(result.corruptCopies, "corrupt copies")

@@ -113,6 +113,10 @@ struct SettingFlags: ParsableArguments {
     var kmsVaultCaFile: String?
     @Option(help: "\(Setting.vaultCheckInterval.summary)")
     var kmsVaultCheckInterval: String?
+    @Option(help: "\(Setting.kmsDefaultKey.summary)")
+    var sseKmsDefaultKey: String?
+    @Option(help: "\(Setting.kmsCacheTTL.summary)")
+    var sseKmsCacheTtl: String?
     @Option(name: .customLong("s3-region"), help: "\(Setting.s3Region.summary)")
     var s3Region: String?
     @Option(name: .customLong("s3-domain"), help: "\(Setting.s3Domain.summary)")
@@ -230,6 +234,7 @@ struct SettingFlags: ParsableArguments {
             (.vaultAuthMount, kmsVaultAuthMount), (.vaultMount, kmsVaultMount),
             (.vaultNamespace, kmsVaultNamespace), (.vaultCAFile, kmsVaultCaFile),
             (.vaultCheckInterval, kmsVaultCheckInterval),
+            (.kmsDefaultKey, sseKmsDefaultKey), (.kmsCacheTTL, sseKmsCacheTtl),
             (.s3Region, s3Region), (.s3Domain, s3Domain), (.gatewayMemory, gatewayMemory),
             (.defaultBuckets, defaultBuckets), (.provisionFile, provisionFile),
             (.websiteDomain, websiteDomain), (.metadataRanges, metadataRanges),

@@ -1,8 +1,25 @@
 @testable import S3
 
 let encryptionTargets = [
-    FuzzTarget(name: "s3-encryption", runCount: 4000, seeds: encryptionSeeds, run: feedEncryption)
+    FuzzTarget(name: "s3-encryption", runCount: 4000, seeds: encryptionSeeds, run: feedEncryption),
+    FuzzTarget(name: "s3-kms", runCount: 2000, seeds: kmsSeeds, run: feedKMS),
 ]
+
+@Sendable private func kmsSeeds() -> [[UInt8]] {
+    ["k", "alias/k", "arn:aws:kms:k", "arn:aws:kms:r:1:key/k"].map {
+        Array(($0 + "\n{\"a\": \"b\"}").utf8)
+    }
+}
+
+/// A line for the key id, then a context.
+private func feedKMS(_ input: [UInt8]) {
+    var script = Script(input)
+    if let id = try? KMSKeyID(script.line()) {
+        check(id.text.utf8.allSatisfy { (0x21...0x7E).contains($0) }, "it is no header value")
+        check(id.name?.contains { "/%?#".contains($0) } != true, "it leaves the transit path")
+    }
+    _ = try? EncryptionContext(Base64.encode(script.all()))
+}
 
 @Sendable private func encryptionSeeds() -> [[UInt8]] {
     let bytes = [UInt8](0..<32)

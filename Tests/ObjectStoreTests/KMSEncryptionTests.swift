@@ -1,0 +1,68 @@
+import Core
+import Foundation
+import Messages
+import S3
+import Testing
+
+@testable import ObjectStore
+
+struct KMSEncryptionTests {
+    private struct OneKey: KMSKeySource {
+        let key: KMSDataKey
+
+        /// With the longest name and ciphertext.
+        init(_ byte: UInt8) throws {
+            key = try #require(
+                KMSDataKey(
+                    Array(repeating: byte, count: 32),
+                    name: String(repeating: "n", count: KMSKeyID.nameBytesMax),
+                    ciphertext: String(repeating: "c", count: KMSDataKey.ciphertextBytesMax)))
+        }
+
+        func generate(_: KMSOptions, for _: ObjectAddress) -> KMSDataKey { key }
+        func decrypt(_: KMSInfo, of _: ObjectAddress, isWrite _: Bool) -> KMSDataKey { key }
+    }
+
+    private let world = World()
+
+    @Test func `only Vault's key reads an object, and another key is not corruption`() async throws
+    {
+        try await world.makeBucket()
+        let (right, wrong, bytes) = (try OneKey(1), try OneKey(2), pattern(100))
+        try await world.put("k", bytes) { ($0.kms, $0.kmsKeys) = (KMSOptions(keyID: nil), right) }
+        #expect(try await world.get("k") { $0.kmsKeys = right } == bytes)
+        let address = try world.address("k")
+        let inline = try await world.service.find(
+            address, try await world.service.resolve(address.reference), withBody: true
+        ).body.inline
+        for half in [try world.keys.unwrap(inline.key), right.key.plaintext.bytes] {
+            var cipher = BlockCipher(key: half)
+            let plain = cipher.open(Array(inline.sealed), nonce: blockNonce(0))
+            #expect(plain == nil)
+        }
+        do {
+            _ = try await world.get("k") { $0.kmsKeys = wrong }
+            Issue.record("another key has read the object")
+        } catch ObjectStoreError.kms(let error) {
+            #expect(error.code == .kmsInvalidState)
+        }
+        await #expect(throws: ObjectStoreError.self) {
+            try await world.get("k") { $0.customerKey = right.key.plaintext }
+        }
+    }
+
+    @Test func `the largest owner record keeps the encrypted key`() throws {
+        let random = World.seeded(1)
+        let encryption = BodyEncryption.new(try OneKey(1).key, .init(keyID: nil), random: random)
+        var record = OwnerRecord(
+            bucket: BucketID(rawValue: 1),
+            key: try ObjectKey([UInt8](repeating: 97, count: Limits.objectKeyBytesMax)),
+            write: random.identifier(), bodyBytes: 1, written: WallTime(milliseconds: 1),
+            wrappedKey: encryption.newDataKey(world.keys, random: random).wrapped)
+        record.bucketName = String(repeating: "b", count: OwnerRecord.textBytesMax)
+        record.contentType = record.bucketName
+        let stored = record.sealed(by: world.keys, random: random)
+        #expect(stored.count == OwnerRecord.bytesMax && stored[0] == 4)
+        #expect(try OwnerRecord(opening: stored, by: world.keys) == record)
+    }
+}
