@@ -88,6 +88,16 @@ package enum ConditionKey: String, CaseIterable, Sendable {
         return parts.count == 2 && !parts[1].isEmpty ? (key, parts[1]) : nil
     }
 
+    /// Whether a request can have this key in ``PolicyContext/serviceKeys``, or as a claim.
+    package static func isOfService(_ name: String) -> Bool {
+        let name = name.lowercased()
+        guard name.hasPrefix("aws:") || name.hasPrefix("s3:") else {
+            return ForeignNames.isConditionKey(name)
+        }
+        return name == "aws:tagkeys"
+            || ["aws:requesttag/", "aws:resourcetag/"].contains(where: name.hasPrefix)
+    }
+
     var takesTag: Bool { [.existingObjectTag, .requestObjectTag, .requestTag].contains(self) }
 
     var hasSeveralValues: Bool { self == .requestObjectTagKeys || self == .tagKeys }

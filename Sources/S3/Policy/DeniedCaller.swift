@@ -90,8 +90,9 @@ enum DeniedCaller: Sendable {
         let session = String(sample.dropFirst(id.count + 1))
         var found = (words + [id]).flatMap(directory.principals).map { entity in
             var principal = IAMPrincipal(
-                kind: entity.kind, account: entity.account, id: entity.id,
-                name: entity.kind == .federated ? session : entity.name, path: entity.path)
+                kind: entity.kind, account: entity.account,
+                id: entity.kind == .federated ? "\(entity.id):\(session)" : entity.id,
+                name: entity.name, path: entity.path)
             principal.sessionName = session
             return principal
         }

@@ -111,8 +111,8 @@ package struct Policy: Sendable {
         }
     }
 
-    /// Whether ``checkDenies(against:owner:)`` has anything to look up.
-    package var namesCallers: Bool { !deniedCallers.isEmpty }
+    /// Whether ``checkDenies(against:owner:)`` or ``version4Element(among:)`` looks anything up.
+    package var namesCallers: Bool { !deniedCallers.isEmpty || !accountIDs.isEmpty }
 
     /// For a policy that is about to be stored: a misspelled name would leave a `Deny` without
     /// effect. An `Allow` may name a user that does not exist yet.

@@ -62,7 +62,7 @@ struct PolicyCondition: Sendable {
             let syntax = PolicyPattern.Syntax(
                 wildcards: test.family == .stringLike || test.family == .arn,
                 variables: hasVariables, ignoresCase: test.family == .stringIgnoringCase,
-                isInResourcePolicy: isInResourcePolicy)
+                isInResourcePolicy: isInResourcePolicy, favorsMatch: favorsMatch)
             // A copy source may be written with or without its leading slash.
             let pattern =
                 key == .copySource && text.hasPrefix("/") ? String(text.dropFirst()) : text

@@ -43,7 +43,9 @@ extension PolicyContext {
             if key == .principalARN {
                 names = Self.arns(of: caller, keyID: id, favors: favors, isForeign: isForeign)
             } else if key == .userID, favors, isForeign {
-                names = [CallerName(text: caller.userID, anchor: caller.id)]
+                names = [
+                    CallerName(text: caller.userID, anchor: String(caller.id.prefix { $0 != ":" }))
+                ]
             }
             guard inResourcePolicy, !favors, isForeign || key != .principalType else {
                 return names

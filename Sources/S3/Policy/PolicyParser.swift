@@ -130,7 +130,8 @@ struct PolicyParser {
         statement.isNotResource = field.name == "NotResource"
         var scopes: Set<PolicyAction.Scope> = statement.isNotResource ? [.bucket, .object] : []
         let syntax = PolicyPattern.Syntax(
-            wildcards: true, variables: hasVariables, isInResourcePolicy: kind.hasPrincipals)
+            wildcards: true, variables: hasVariables, isInResourcePolicy: kind.hasPrincipals,
+            favorsMatch: statement.isDeny == statement.isNotResource)
         statement.services.resources = []
         for (text, offset) in try scalars(of: field.value) {
             if bucket == nil, !text.hasPrefix("arn:aws:s3:") {

@@ -9,6 +9,8 @@ struct PolicyPattern: Sendable {
         var ignoresCase = false
         /// It is part of a bucket policy or a trust policy.
         var isInResourcePolicy = false
+        /// A match gives the caller access, or exempts it from a `Deny`.
+        var favorsMatch = true
     }
 
     private struct Variable {
@@ -24,11 +26,13 @@ struct PolicyPattern: Sendable {
     private var variables: [Variable] = []
     private let ignoresCase: Bool
     private let isInResourcePolicy: Bool
+    private let favorsMatch: Bool
 
     /// - Parameter offset: Of the string in its document, for errors.
     init(_ text: String, syntax: Syntax, offset: Int) throws(JSONError) {
         ignoresCase = syntax.ignoresCase
         isInResourcePolicy = syntax.isInResourcePolicy
+        favorsMatch = syntax.favorsMatch
         var rest = Array(text.utf8)[...]
         while syntax.variables,
             let open = rest.indices.first(where: { rest[$0...].starts(with: "${".utf8) })
@@ -122,6 +126,14 @@ struct PolicyPattern: Sendable {
         budget: inout MatchBudget
     ) -> Bool? {
         if variables.isEmpty { return start.matches(text, budget: &budget) }
+        // What another account denies to an account's keys, it denies to its IAM principals.
+        if isInResourcePolicy, !favorsMatch, case .iam(let caller, let key) = context.principal,
+            caller.account != context.resourceOwner, variables.contains(where: \.key.namesCaller)
+        {
+            var asAccount = context
+            asAccount.principal = .user(name: caller.account, accessKeyID: key)
+            if matches(text, for: action, in: asAccount, budget: &budget) == true { return true }
+        }
         var wildcard = start
         for variable in variables {
             let found = context.value(

@@ -36,7 +36,7 @@ package struct IAMPrincipal: Equatable, Sendable {
     package let kind: Kind
     /// The account's name.
     package let account: String
-    /// Of the user, the role or the provider.
+    /// Of the user or the role. For a federated session, `PROVIDERID:SUBJECT`.
     package let id: String
     package let name: String
     package let path: String
@@ -59,13 +59,7 @@ package struct IAMPrincipal: Equatable, Sendable {
     package var arn: String { callerARN(in: AccountID.of(account)) }
 
     /// `aws:userid`
-    package var userID: String {
-        switch kind {
-        case .user: id
-        case .role: "\(id):\(sessionName ?? "")"
-        case .federated: "\(id):\(name)"
-        }
-    }
+    package var userID: String { kind == .role ? "\(id):\(sessionName ?? "")" : id }
 
     /// - Parameter account: The name or the id.
     func callerARN(in account: String) -> String {
@@ -88,7 +82,7 @@ package struct IAMPrincipal: Equatable, Sendable {
     ///
     /// - Parameter isForeign: The policy belongs to another account.
     func isMistakableForKey(inARNOf spelling: String, isForeign: Bool) -> Bool {
-        guard kind == .user, spelling == account else { return false }
-        return isForeign && !AccountID.isWellFormed(account) || name.hasPrefix("DSTK")
+        guard kind == .user else { return false }
+        return isForeign && !AccountID.isWellFormed(spelling) || name.hasPrefix("DSTK")
     }
 }
