@@ -2,6 +2,7 @@ import ClusterClient
 import ClusterView
 import Core
 import Foundation
+import IAM
 import Logging
 import Messages
 import ObjectStore
@@ -142,16 +143,27 @@ package final class AccessStore: Sendable {
         name == UserName.builtIn || view.withLock { $0.users[name]?.isEnabled == true }
     }
 
-    package func callers(with keys: AccessKeys) -> CallerDirectory {
-        CallerDirectory(users: [UserName.builtIn] + view.withLock { $0.users }.keys) {
-            keys.entry($0)?.user
-        }
+    package func callers(with keys: AccessKeys) async throws(S3Error) -> CallerDirectory {
+        await waitForFirstVersion()
+        let hasIAM = view.withLock { $0.featureVersion >= FeatureVersion.interoperability }
+        let principals = hasIAM ? try await directory().principals : nil
+        let accounts = [UserName.builtIn] + view.withLock { $0.users }.keys
+        return CallerDirectory(users: accounts, principals: principals) { keys.entry($0)?.user }
     }
 
     /// Checks a policy that is about to be stored or put into a session token.
-    package func admit(_ policy: Policy, keys: AccessKeys) async throws(S3Error) {
-        try policy.checkDenies(against: callers(with: keys))
-        guard let element = policy.firstVersion4Element else { return }
+    ///
+    /// - Parameter owner: The account of the bucket or the role.
+    package func admit(_ policy: Policy, keys: AccessKeys, owner: String? = nil)
+        async throws(S3Error)
+    {
+        var element = policy.firstVersion4Element
+        if policy.namesCallers {
+            let callers = try await callers(with: keys)
+            try policy.checkDenies(against: callers, owner: owner)
+            element = policy.version4Element(among: callers)
+        }
+        guard let element else { return }
         await waitForFirstVersion()
         let needed = FeatureVersion.interoperability
         guard view.withLock({ $0.featureVersion >= needed }) else {

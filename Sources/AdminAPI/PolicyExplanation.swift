@@ -3,15 +3,19 @@ extension AdminPaths {
     package static let explainPolicy = root + "/policy/explain"
 }
 
-/// An action to decide without performing it. Without `user` and `accessKey`, it is anonymous.
+/// An action to decide without performing it. Without a caller, it is anonymous.
 package struct PolicyQuestion: Codable, Sendable, Equatable {
     /// Such as `s3:GetObject`.
     package var action: String
-    /// `BUCKET` or `BUCKET/KEY`; `nil` for `s3:ListAllMyBuckets`.
+    /// `BUCKET`, `BUCKET/KEY` or an ARN; `nil` for `s3:ListAllMyBuckets` and admin actions.
     package var resource: String?
-    /// The caller is a key of this user that has no policy.
+    /// An account. Without `iamUser` or `role`, the caller is its key that has no policy.
     package var user: String?
     package var accessKey: String?
+    package var iamUser: String?
+    package var role: String?
+    /// With `role`.
+    package var sessionName: String?
     /// JSON text.
     package var sessionPolicy: String?
     /// Values of condition keys.
@@ -25,7 +29,7 @@ package struct PolicyQuestion: Codable, Sendable, Equatable {
 
 package struct PolicyExplanation: Codable, Sendable, Equatable {
     package struct Statement: Codable, Sendable, Equatable {
-        /// `key`, `session` or `bucket`.
+        /// `key`, `session`, `bucket`, `trust`, or such as `policy readonly of group dev`.
         package var policy: String
         /// `Statement[1] (KeepLogs)`
         package var statement: String
@@ -47,6 +51,8 @@ package struct PolicyExplanation: Codable, Sendable, Equatable {
     package var resource: String
     /// `nil` if anonymous.
     package var user: String?
+    /// The ARN of an IAM principal.
+    package var principal: String?
     package var isAllowed: Bool
     /// As in the audit log.
     package var reason: String

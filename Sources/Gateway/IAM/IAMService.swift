@@ -73,7 +73,9 @@ struct IAMService: Sendable {
 
     /// The checks that need all accounts and keys.
     private func admit(_ outcome: IAMOutcome, in account: IAMAccount) async throws {
-        for policy in outcome.policies { try await access.admit(policy, keys: keys) }
+        for policy in outcome.policies {
+            try await access.admit(policy, keys: keys, owner: account.name)
+        }
         for user in outcome.change.put where user.kind == .user {
             guard account[id: user.id]?.name != user.name,
                 keys.entry(user.name)?.user == account.name

@@ -20,7 +20,8 @@ extension S3Application {
         try await access.require("A bucket policy")
         let document = try await policyDocument(of: request)
         let policy = try Policy(document, kind: .bucket(try request.bucket()))
-        try await access.admit(policy, keys: authenticator.keys)
+        try await access.admit(
+            policy, keys: authenticator.keys, owner: try request.bucketAccess().owner)
         try await changeDocuments(request) { bucket in
             if policy.isPublic { try checkMayBePublic(bucket) }
             return .put(.policy, document)

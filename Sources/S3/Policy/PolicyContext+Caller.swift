@@ -35,6 +35,7 @@ extension PolicyContext {
         case (.resourceAccount, _), (.s3ResourceAccount, _), (.principalAccount, .iam):
             return value.map(Self.names(ofAccount:)) ?? []
         case (_, .anonymous): return plain
+        case _ where overrides[key] != nil: return plain
         case (_, .user(let account, let id)):
             return Self.names(of: key, account: account, keyID: id, isUser: true)
         case (_, .iam(let caller, let id)):

@@ -16,14 +16,24 @@ struct PolicyCommand: AsyncParsableCommand {
                 optional headers; supply them with --condition. Exits with 0 for either answer.
                 """)
 
-        @Argument(help: "Such as s3:GetObject.") var action: String
-        @Argument(help: "BUCKET or BUCKET/KEY; none for s3:ListAllMyBuckets.") var resource: String?
+        @Argument(help: "Such as s3:GetObject, iam:CreateUser or admin:DrainNode.") var action:
+            String
+        @Argument(help: "BUCKET, BUCKET/KEY or an ARN; none for s3:ListAllMyBuckets and admin:.")
+        var resource: String?
         @Option(help: ArgumentHelp("The caller is this access key.", valueName: "id"))
         var key: String?
         @Option(
-            help: ArgumentHelp("The caller is an unrestricted key of this user.", valueName: "name")
+            help: ArgumentHelp(
+                "The caller is an unrestricted key of this account, or its --iam-user or --role.",
+                valueName: "name")
         )
         var user: String?
+        @Option(help: ArgumentHelp("The caller is this IAM user.", valueName: "name"))
+        var iamUser: String?
+        @Option(help: ArgumentHelp("The caller is a session of this role.", valueName: "name"))
+        var role: String?
+        @Option(help: ArgumentHelp("The name of that session.", valueName: "name"))
+        var sessionName: String?
         @Flag(help: "The request is not signed.")
         var anonymous = false
         @Option(help: ArgumentHelp("The policy of temporary credentials.", valueName: "file"))
@@ -38,8 +48,12 @@ struct PolicyCommand: AsyncParsableCommand {
         @OptionGroup var options: ClientOptions
 
         func validate() throws {
-            guard [key != nil, user != nil, anonymous].count(where: { $0 }) == 1 else {
-                throw ValidationError("give one of --key, --user and --anonymous")
+            let isNamed = (user ?? iamUser ?? role) != nil
+            guard [key != nil, isNamed, anonymous].count(where: { $0 }) == 1,
+                iamUser == nil || role == nil
+            else {
+                throw ValidationError(
+                    "give one of --key, --user, --iam-user, --role and --anonymous")
             }
             _ = try conditions()
         }
@@ -59,13 +73,14 @@ struct PolicyCommand: AsyncParsableCommand {
         func run() async throws {
             var question = PolicyQuestion(action: action, resource: resource)
             question.user = user
+            (question.iamUser, question.role, question.sessionName) = (iamUser, role, sessionName)
             question.accessKey = key
             question.sessionPolicy = try sessionPolicy.map(KeyRestriction.read)
             question.conditions = try conditions()
             let answer = try await options.client().jsonOfNewRoute(
                 "POST", AdminPaths.explainPolicy, body: question, as: PolicyExplanation.self)
             if json { return try Terminal.sayJSON(answer) }
-            let caller = answer.user ?? "an anonymous client"
+            let caller = answer.principal ?? answer.user ?? "an anonymous client"
             let lines = ["\(answer.action) on \(answer.resource) as \(caller)", answer.reason]
             for line in lines + answer.notes { Terminal.say(line.printable) }
             guard !answer.statements.isEmpty else { return }
