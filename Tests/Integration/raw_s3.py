@@ -11,10 +11,10 @@ from botocore.credentials import Credentials
 
 
 class RawS3:
-    def __init__(self, endpoint, access_key, secret_key):
+    def __init__(self, endpoint, access_key, secret_key, token=None):
         self.endpoint = endpoint
         self.place = urllib.parse.urlsplit(endpoint)
-        self.signer = S3SigV4Auth(Credentials(access_key, secret_key), "s3", "us-east-1")
+        self.signer = S3SigV4Auth(Credentials(access_key, secret_key, token), "s3", "us-east-1")
 
     def connect(self):
         return socket.create_connection((self.place.hostname, self.place.port), timeout=60)

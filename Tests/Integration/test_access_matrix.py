@@ -1,4 +1,7 @@
-"""Every S3 and admin operation, as each kind of caller. An operation without an entry fails."""
+"""Every S3 and admin operation, as each kind of caller. An operation without an entry fails.
+
+test_access_matrix_iam.py tries the same tables, and IAM and STS, as IAM principals.
+"""
 
 import base64
 import hashlib
@@ -6,12 +9,13 @@ import http.client
 import json
 import re
 import secrets
+import time
 import unittest
 import urllib.parse
 from collections import namedtuple
 from pathlib import Path
 
-from botocore.auth import SigV4Auth
+from botocore.auth import S3SigV4PostAuth, SigV4Auth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 
@@ -173,7 +177,7 @@ OTHER_OPERATIONS = {
     "STS": ("POST /", (200, 200, 200, 403)),
 }
 
-# Each takes the root key only. The test sends invalid bodies, and ids that name nothing.
+# Of account keys, each takes only the root key. The test sends invalid bodies, and ids that name nothing.
 ADMIN_OPERATIONS = """
     GET /status, GET /traffic
     GET /keys, POST /keys, DELETE /keys/{id}, POST /keys/{id}/disable, POST /keys/{id}/enable
@@ -242,7 +246,7 @@ class Completeness(unittest.TestCase):
                 f"{method} {action}")
 
 
-class Matrix(AccessCase):
+class MatrixCase(AccessCase):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
@@ -263,6 +267,16 @@ class Matrix(AccessCase):
             status, text = self.send_unsigned(method, target, headers, body)
         return 403 if b"<Code>AccessDenied</Code>" in text else status
 
+    def send_query(self, caller, service, action, **parameters):
+        """The status and the body of an IAM or STS call."""
+        version = {"iam": "2010-05-08", "sts": "2011-06-15"}[service]
+        body = urllib.parse.urlencode({"Action": action, "Version": version, **parameters})
+        headers = {"Content-Type": "application/x-www-form-urlencoded"}
+        request = AWSRequest("POST", self.cluster.endpoint + "/", headers, body)
+        if self.keys[caller]:
+            SigV4Auth(Credentials(*self.keys[caller]), service, "us-east-1").add_auth(request)
+        return self.send_unsigned("POST", "/", dict(request.headers), body.encode())
+
     def send_unsigned(self, method, target, headers, body):
         connection = http.client.HTTPConnection(self.cluster.of("gateway")[0].address, timeout=60)
         try:
@@ -272,10 +286,20 @@ class Matrix(AccessCase):
         finally:
             connection.close()
 
+    def form_fields(self, key, bucket):
+        request = AWSRequest("POST", f"{self.cluster.endpoint}/{bucket}")
+        request.context["s3-presign-post-fields"] = fields = {"key": "key"}
+        request.context["s3-presign-post-policy"] = {
+            "expiration": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 3600)),
+            "conditions": [{"bucket": bucket}, {"key": "key"}],
+        }
+        S3SigV4PostAuth(Credentials(*key), "s3", "us-east-1").add_auth(request)
+        return fields
+
     def post_form(self, caller, bucket):
         key, fields = self.keys[caller], {"key": "key"}
         if key:
-            fields = self.client(key).generate_presigned_post(bucket, "key")["fields"]
+            fields = self.form_fields(key, bucket)
         parts = [f'name="{name}"\r\n\r\n{value}' for name, value in fields.items()]
         parts.append('name="file"; filename="file"\r\n\r\ndata')
         body = "".join(f"--B\r\nContent-Disposition: form-data; {part}\r\n" for part in parts)
@@ -314,6 +338,8 @@ class Matrix(AccessCase):
         document = policy(*({**one, "Resource": resources} for one in statements))
         self.root.put_bucket_policy(Bucket=bucket, Policy=document)
 
+
+class Matrix(MatrixCase):
     def test_a_private_bucket(self):
         for name, entry in BUCKET_OPERATIONS.items():
             with self.subTest(name):
@@ -358,12 +384,7 @@ class Matrix(AccessCase):
             headers = {"Origin": "http://app.test", "Access-Control-Request-Method": "GET"}
         if name != "STS":
             return self.send(caller, method, target.replace("{b}", bucket), headers)
-        body = urllib.parse.urlencode({"Action": "GetSessionToken", "Version": "2011-06-15"})
-        headers = {"Content-Type": "application/x-www-form-urlencoded"}
-        request = AWSRequest(method, self.cluster.endpoint + target, headers, body)
-        if self.keys[caller]:
-            SigV4Auth(Credentials(*self.keys[caller]), "sts", "us-east-1").add_auth(request)
-        return self.send_unsigned(method, target, dict(request.headers), body.encode())[0]
+        return self.send_query(caller, "sts", "GetSessionToken")[0]
 
     def test_operations_outside_a_bucket(self):
         for name, (_, expected) in OTHER_OPERATIONS.items():

@@ -5,6 +5,7 @@ import json
 from botocore.exceptions import ClientError
 
 from cluster import s3_client
+from iam_case import BUILT_IN, allow, aws_client, create_role, create_user, trust
 from s3_case import S3Case
 
 
@@ -66,6 +67,41 @@ class PolicyExplain(S3Case):
         answer = self.explain("s3:GetObject", f"{self.name}/logs/1", "--key", plain[0])
         self.assertEqual((answer["isAllowed"], answer["reason"]), (False, "denied: the user is disabled"))
 
+    def test_iam_principals(self):
+        """the deciding policy and group are named, for the actions of every service"""
+        iam = aws_client("iam", self.cluster.endpoint, (self.cluster.access_key, self.cluster.secret_key))
+        user = create_user(iam, allow("iam:*"), {**allow("kms:Decrypt"), "Effect": "Deny"}, name="dana")
+        iam.create_group(GroupName="dev")
+        iam.attach_group_policy(GroupName="dev", PolicyArn=BUILT_IN + "readonly")
+        iam.add_user_to_group(GroupName="dev", UserName="dana")
+        role = create_role(
+            iam, trust(user["Arn"], Condition={"StringEquals": {"sts:ExternalId": "7"}}),
+            allow("s3:PutObject", "arn:aws:s3:::*/${jwt:sub}"), name="ci", attach=["viewer"])["Arn"]
+        dana, key = "--iam-user dana", f"--key {user['Key'][0]}"
+        for question, allowed, reason in [
+            (f"s3:ListBucket {self.name} {dana}", True, "policy readonly of group dev"),
+            (f"s3:PutObject {self.name}/k {key}", False, "identity policies"),
+            (f"s3:PutObject {self.name}/k --role ci", False, "identity policies"),
+            (f"s3:PutObject {self.name}/k --role ci --condition jwt:sub=k", True, "of role ci"),
+            ("admin:GetStatus --role ci --user dstorage", True, "policy viewer of role ci"),
+            ("admin:DrainNode --role ci", False, "identity policies"),
+            ("admin:GetStatus --user dstorage", False, "only the root key"),
+            (f"iam:GetRole {role} --role ci", True, "policy viewer"),
+            (f"iam:GetRole {role} --anonymous", False, "no policy"),
+            (f"iam:DeleteRole {role} {key}", False, "needs an administrator"),
+            (f"iam:CreateAccessKey arn:aws:iam:::user/dana {key}", True, "of user dana"),
+            (f"sts:AssumeRole {role} {dana}", False, "denied"),
+            (f"sts:AssumeRole {role} {dana} --condition sts:ExternalId=7", True, "trust policy"),
+            (f"kms:Decrypt arn:aws:kms:us-east-1::key/a {dana}", False, "Statement[1]"),
+        ]:
+            with self.subTest(question):
+                answer = self.explain(*question.split())
+                self.assertEqual(answer["isAllowed"], allowed, answer)
+                self.assertIn(reason, answer["reason"])
+        text = self.command("policy", "explain", "sts:AssumeRole", role, *dana.split())
+        self.assertIn(f"as {user['Arn']}", text)
+        self.assertRegex(text, "trust .* sts:ExternalId is absent")
+
     def test_bad_questions(self):
         """a question that names nothing real is refused, not answered with a denial"""
         for arguments, message in [
@@ -73,6 +109,9 @@ class PolicyExplain(S3Case):
             (["s3:GetObject", self.name, "--anonymous"], "BUCKET/KEY"),
             (["s3:ListBucket", "no-such-bucket", "--anonymous"], "does not exist"),
             (["s3:ListBucket", self.name, "--user", "nobody"], "no such user"),
+            (["s3:ListBucket", self.name, "--role", "nobody"], "no IAM role"),
+            (["admin:GetStatus", self.name, "--anonymous"], "takes no resource"),
+            (["iam:GetUser", "dana", "--anonymous"], "Give an ARN"),
             (["s3:ListBucket", self.name], "give one of"),
             (["s3:ListBucket", self.name, "--anonymous", "--condition", "aws:SourceIp=x"], "type"),
         ]:
