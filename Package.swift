@@ -231,7 +231,9 @@ let package = Package(
                 "Core", "S3", "Wire", "ObjectStore", "Access", hummingbirdCore, httpTypes, nioCore,
                 nioHTTP1, nioHTTPTypes, logging, metrics,
             ]),
-        module("Audit", ["Core", "Messages", "IAM", "AdminAPI", "S3", "Access", "HTTPServer", nioCore, logging]),
+        module(
+            "Audit",
+            ["Core", "Messages", "IAM", "AdminAPI", "S3", "Access", "HTTPServer", nioCore, logging]),
         module(
             "Jobs",
             [
@@ -243,7 +245,7 @@ let package = Package(
             [
                 "Core", "Messages", "AdminAPI", "Placement", "S3", "Provisioning", "Wire", "Backup",
                 "ClusterView", "ObjectStore", "ClusterClient", "Access", "HTTPServer", "Audit",
-                "Jobs", httpTypes, nioCore, logging, protobuf,
+                "Jobs", "IAM", "IAMAPI", httpTypes, nioCore, logging, protobuf,
             ]),
 
         // 5: the roles.
@@ -342,7 +344,11 @@ let package = Package(
         tests("Simulation", ["Simulation", "Core", "Messages", "Wire", grdb, nioCore]),
         tests("NodeConfiguration", ["NodeConfiguration", "Backup", "Core", "Wire", logging]),
         tests(
-            "Provisioning", ["Provisioning", "Core", "Messages", "IAM", "NodeConfiguration", "AdminAPI", "S3", "S3Lifecycle"]),
+            "Provisioning",
+            [
+                "Provisioning", "Core", "Messages", "IAM", "NodeConfiguration", "AdminAPI", "S3",
+                "S3Lifecycle",
+            ]),
         tests("Tidy", []),
         tests(
             "Node",
