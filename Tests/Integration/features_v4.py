@@ -52,6 +52,14 @@ def assert_kms_needs(case, cluster, what):
         s3.put_bucket_encryption(**BUCKET, ServerSideEncryptionConfiguration=rules)
 
 
+def exchange_token(cluster):
+    sts = boto3.client(
+        "sts", endpoint_url=cluster.endpoints[-1], region_name="us-east-1",
+        aws_access_key_id="unused", aws_secret_access_key="unused",
+    )
+    sts.assume_role_with_web_identity(RoleArn="arn:xxx:xxx:xxx:xxxx", RoleSessionName="test", WebIdentityToken="none")
+
+
 def provision_user(cluster):
     file = cluster.directory / "version-4.yaml"
     file.write_text("users: [{name: version-4}]")
@@ -59,6 +67,7 @@ def provision_user(cluster):
 
 
 def assert_refused(case, cluster):
+    case.assertRaisesRegex(ClientError, "feature version 4", exchange_token, cluster)
     case.assertIn("feature version 4", provision_user(cluster).stderr)
     for call, arguments in requests(cluster):
         with case.assertRaisesRegex(ClientError, "feature version 4", msg=call.__name__):
@@ -76,6 +85,7 @@ def assert_accepted(case, cluster):
     case.assertIn("8 copies need 8 storage nodes", cluster.dstnode(*FACTOR, gateway=-1).stderr)
     for call, arguments in requests(cluster):
         call(**arguments)
+    case.assertRaisesRegex(ClientError, "InvalidIdentityToken", exchange_token, cluster)
     case.assertEqual(provision_user(cluster).returncode, 0)
     for command in ERASURE:
         case.assertIn("conversion: complete", cluster.dstnode(*command, gateway=-1).stdout)
