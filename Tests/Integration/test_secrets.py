@@ -10,6 +10,7 @@ from botocore.exceptions import ClientError
 
 from cluster import DSTNODE, Cluster, s3_client, wait_until
 from cluster_case import ClusterCase
+from iam_case import aws_client, create_role, key_of, trust
 
 
 class Secrets(ClusterCase):
@@ -50,6 +51,10 @@ class Secrets(ClusterCase):
             issued["AccessKeyId"], issued["SecretAccessKey"], issued["SessionToken"], "us-east-1"
         )
         clients += [session.client("s3", endpoint_url=at) for at in self.cluster.endpoints]
+        root = (self.cluster.access_key, self.cluster.secret_key)
+        role = create_role(aws_client("iam", self.cluster.endpoint, root), trust("dstorage"), attach=["readonly"])
+        assumed = aws_client("sts", self.cluster.endpoint, root).assume_role(RoleArn=role["Arn"], RoleSessionName="ab")
+        clients.append(aws_client("s3", self.cluster.endpoint, key_of(assumed)))
 
         def is_taken():
             try:
@@ -63,8 +68,10 @@ class Secrets(ClusterCase):
             for node in self.restarted(nodes, CLUSTER_SECRET=value):
                 wait_until(f"the key is taken, {node.name} being back", is_taken, 30)
         self.assertEqual(self.key("reseal"), "1 re-encrypted\n")
+        role_session = clients.pop()
         for node in self.restarted(nodes, CLUSTER_SECRET=new):
             wait_until(f"the key is taken, {node.name} being back", is_taken, 30)
+        self.assertRaisesRegex(ClientError, "InvalidToken", role_session.list_buckets)
 
 
 if __name__ == "__main__":
