@@ -7,11 +7,11 @@ import { icon } from './lib/icons.js';
 import { deniedNote } from './lib/permissions.js';
 import { currentRoute, link } from './lib/router.js';
 import {
-  checkExpiry,
-  endSession,
-  sessionSignal,
-  startSession,
-  storedSession,
+	checkExpiry,
+	endSession,
+	sessionSignal,
+	startSession,
+	storedSession,
 } from './lib/session.js';
 import { applyTheme, themeButtons } from './lib/theme.js';
 import { button, emptyState, errorState, loadingState, pageHeader, reportError } from './lib/ui.js';
@@ -23,10 +23,10 @@ import { signInScreen } from './pages/sign-in/index.js';
 /** @typedef {{render: (main: HTMLElement, route: Route) => unknown}} Page */
 
 const AREAS = [
-  { name: 'overview', label: 'Overview', icon: 'overview', needsAdmin: true },
-  { name: 'buckets', label: 'Buckets', icon: 'bucket', needsAdmin: false },
-  { name: 'access', label: 'Access', icon: 'access', needsAdmin: true },
-  { name: 'operations', label: 'Operations', icon: 'operations', needsAdmin: true },
+	{ name: 'overview', label: 'Overview', icon: 'overview', needsAdmin: true },
+	{ name: 'buckets', label: 'Buckets', icon: 'bucket', needsAdmin: false },
+	{ name: 'access', label: 'Access', icon: 'access', needsAdmin: true },
+	{ name: 'operations', label: 'Operations', icon: 'operations', needsAdmin: true },
 ];
 const EXPIRY_CHECK_MILLISECONDS = 5000;
 const IMPORT_MILLISECONDS = 45_000;
@@ -39,18 +39,18 @@ const areasOf = (session) => AREAS.filter((area) => session.isAdmin || !area.nee
  * @returns {Promise<Page>}
  */
 function importPage(name) {
-  return new Promise((resolve, reject) => {
-    const fail = (/** @type {unknown} */ cause) => {
-      const error = new ApiError(
-        0,
-        'NetworkError',
-        'The page could not be loaded from the gateway.',
-      );
-      reject(Object.assign(error, { cause }));
-    };
-    setTimeout(fail, IMPORT_MILLISECONDS);
-    import(`./pages/${name}/index.js`).then(resolve, fail);
-  });
+	return new Promise((resolve, reject) => {
+		const fail = (/** @type {unknown} */ cause) => {
+			const error = new ApiError(
+				0,
+				'NetworkError',
+				'The page could not be loaded from the gateway.',
+			);
+			reject(Object.assign(error, { cause }));
+		};
+		setTimeout(fail, IMPORT_MILLISECONDS);
+		import(`./pages/${name}/index.js`).then(resolve, fail);
+	});
 }
 
 /**
@@ -59,28 +59,28 @@ function importPage(name) {
  * @param {Session} session
  */
 async function renderPage(page, route, session) {
-  const area = AREAS.find(({ name }) => name === route?.parts[0]);
-  const home = areasOf(session)[0];
-  const action = h('a', { class: 'button', href: link([home.name]) }, `Go to ${home.label}`);
-  if (!route || !area) {
-    const text = 'The console has no page at this address.';
-    const state = emptyState({ icon: 'search', title: 'Page not found', text, action });
-    replace(page, pageHeader({ title: 'Not found' }), state);
-  } else if (area.needsAdmin && !session.isAdmin) {
-    const text =
-      'Your key can work with buckets and objects. Sign in with the root key to manage the cluster.';
-    const state = emptyState({ icon: 'lock', title: 'This page needs the root key', text, action });
-    replace(page, pageHeader({ title: area.label }), state);
-  } else {
-    replace(page, loadingState());
-    const isObjects =
-      area.name === 'buckets' && route.parts.length > 1 && route.parts[2] !== 'settings';
-    const { render } = await importPage(isObjects ? 'objects' : area.name);
-    if (route.signal.aborted) return;
-    const loading = page.firstChild;
-    await render(page, route);
-    loading?.remove();
-  }
+	const area = AREAS.find(({ name }) => name === route?.parts[0]);
+	const home = areasOf(session)[0];
+	const action = h('a', { class: 'button', href: link([home.name]) }, `Go to ${home.label}`);
+	if (!route || !area) {
+		const text = 'The console has no page at this address.';
+		const state = emptyState({ icon: 'search', title: 'Page not found', text, action });
+		replace(page, pageHeader({ title: 'Not found' }), state);
+	} else if (area.needsAdmin && !session.isAdmin) {
+		const text =
+			'Your key can work with buckets and objects. Sign in with the root key to manage the cluster.';
+		const state = emptyState({ icon: 'lock', title: 'This page needs the root key', text, action });
+		replace(page, pageHeader({ title: area.label }), state);
+	} else {
+		replace(page, loadingState());
+		const isObjects =
+			area.name === 'buckets' && route.parts.length > 1 && route.parts[2] !== 'settings';
+		const { render } = await importPage(isObjects ? 'objects' : area.name);
+		if (route.signal.aborted) return;
+		const loading = page.firstChild;
+		await render(page, route);
+		loading?.remove();
+	}
 }
 
 /**
@@ -89,97 +89,97 @@ async function renderPage(page, route, session) {
  * @returns {HTMLElement}
  */
 function sidebar(session, links) {
-  const signOut = () => {
-    endSession('signed-out');
-    history.replaceState(null, '', location.pathname);
-  };
-  return h(
-    'header',
-    { class: 'sidebar' },
-    h('a', { class: 'brand', href: '#/' }, h('span', { class: 'logo' }, icon('logo')), 'dstorage'),
-    h('nav', { class: 'areas', 'aria-label': 'Main' }, links),
-    h('div', { class: 'segmented', role: 'group', 'aria-label': 'Theme' }, themeButtons()),
-    h(
-      'div',
-      { class: 'account' },
-      h(
-        'div',
-        { class: 'account-text', title: `Signed in until ${dateTime(session.expires)}` },
-        h('span', { class: 'muted' }, session.isAdmin ? 'Root key' : 'Access key'),
-        userText(session.accessKey),
-      ),
-      button('Sign out', { kind: 'ghost', icon: 'sign-out', iconOnly: true, onclick: signOut }),
-    ),
-  );
+	const signOut = () => {
+		endSession('signed-out');
+		history.replaceState(null, '', location.pathname);
+	};
+	return h(
+		'header',
+		{ class: 'sidebar' },
+		h('a', { class: 'brand', href: '#/' }, h('span', { class: 'logo' }, icon('logo')), 'dstorage'),
+		h('nav', { class: 'areas', 'aria-label': 'Main' }, links),
+		h('div', { class: 'segmented', role: 'group', 'aria-label': 'Theme' }, themeButtons()),
+		h(
+			'div',
+			{ class: 'account' },
+			h(
+				'div',
+				{ class: 'account-text', title: `Signed in until ${dateTime(session.expires)}` },
+				h('span', { class: 'muted' }, session.isAdmin ? 'Root key' : 'Access key'),
+				userText(session.accessKey),
+			),
+			button('Sign out', { kind: 'ghost', icon: 'sign-out', iconOnly: true, onclick: signOut }),
+		),
+	);
 }
 
 /** @param {Session} session */
 function showConsole(session) {
-  startSession(session);
-  const signedIn = sessionSignal();
-  const areas = areasOf(session);
-  const links = areas.map((area) =>
-    h('a', { href: link([area.name]) }, icon(area.icon), area.label),
-  );
-  const main = h('main', { tabindex: -1 });
-  let visit = new AbortController();
+	startSession(session);
+	const signedIn = sessionSignal();
+	const areas = areasOf(session);
+	const links = areas.map((area) =>
+		h('a', { href: link([area.name]) }, icon(area.icon), area.label),
+	);
+	const main = h('main', { tabindex: -1 });
+	let visit = new AbortController();
 
-  const showRoute = () => {
-    visit.abort();
-    visit = new AbortController();
-    const { signal } = visit;
-    closeDialogs();
-    if (/^#?\/?$/.test(location.hash)) history.replaceState(null, '', link([areas[0].name]));
-    const route = currentRoute(signal);
-    for (const [i, { name }] of areas.entries()) {
-      links[i].setAttribute('aria-current', name === route?.parts[0] ? 'page' : 'false');
-    }
-    // Each visit has its own element, so a late response cannot draw into the next page.
-    const page = h('div', { class: 'page' });
-    replace(deniedNote);
-    main.replaceChildren(page, deniedNote);
-    main.focus({ preventScroll: true });
-    window.scrollTo(0, 0);
-    renderPage(page, route, session).catch((error) => {
-      if (signal.aborted) return;
-      console.error(error);
-      replace(
-        page,
-        pageHeader({ title: 'Error' }),
-        errorState(error, () => location.reload()),
-      );
-    });
-  };
+	const showRoute = () => {
+		visit.abort();
+		visit = new AbortController();
+		const { signal } = visit;
+		closeDialogs();
+		if (/^#?\/?$/.test(location.hash)) history.replaceState(null, '', link([areas[0].name]));
+		const route = currentRoute(signal);
+		for (const [i, { name }] of areas.entries()) {
+			links[i].setAttribute('aria-current', name === route?.parts[0] ? 'page' : 'false');
+		}
+		// Each visit has its own element, so a late response cannot draw into the next page.
+		const page = h('div', { class: 'page' });
+		replace(deniedNote);
+		main.replaceChildren(page, deniedNote);
+		main.focus({ preventScroll: true });
+		window.scrollTo(0, 0);
+		renderPage(page, route, session).catch((error) => {
+			if (signal.aborted) return;
+			console.error(error);
+			replace(
+				page,
+				pageHeader({ title: 'Error' }),
+				errorState(error, () => location.reload()),
+			);
+		});
+	};
 
-  signedIn.addEventListener('abort', () => {
-    visit.abort();
-    closeDialogs();
-    showSignIn(signedIn.reason.message);
-  });
-  checkExpiry();
-  if (signedIn.aborted) return;
-  const skip = h(
-    'button',
-    { class: 'button skip', onclick: () => main.focus() },
-    'Skip to content',
-  );
-  replace(toasts);
-  replace(document.body, h('div', { class: 'shell' }, skip, sidebar(session, links), main), toasts);
-  window.addEventListener('hashchange', showRoute, { signal: signedIn });
-  showRoute();
+	signedIn.addEventListener('abort', () => {
+		visit.abort();
+		closeDialogs();
+		showSignIn(signedIn.reason.message);
+	});
+	checkExpiry();
+	if (signedIn.aborted) return;
+	const skip = h(
+		'button',
+		{ class: 'button skip', onclick: () => main.focus() },
+		'Skip to content',
+	);
+	replace(toasts);
+	replace(document.body, h('div', { class: 'shell' }, skip, sidebar(session, links), main), toasts);
+	window.addEventListener('hashchange', showRoute, { signal: signedIn });
+	showRoute();
 }
 
 /** @param {string} [ending] Why the previous sign-in ended. */
 function showSignIn(ending) {
-  replace(document.body, signInScreen(ending, showConsole));
-  document.querySelector('input')?.focus();
+	replace(document.body, signInScreen(ending, showConsole));
+	document.querySelector('input')?.focus();
 }
 
 applyTheme();
 window.addEventListener('unhandledrejection', (event) => {
-  // Leaving a page cancels its requests, which is not an error.
-  if (isAbort(event.reason)) event.preventDefault();
-  else reportError(event.reason);
+	// Leaving a page cancels its requests, which is not an error.
+	if (isAbort(event.reason)) event.preventDefault();
+	else reportError(event.reason);
 });
 // A timer for the expiry itself would be late after the computer has slept.
 setInterval(checkExpiry, EXPIRY_CHECK_MILLISECONDS);

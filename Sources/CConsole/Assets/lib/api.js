@@ -36,18 +36,18 @@ const isDotSegment = (segment) => /^(\.|%2e){1,2}$/i.test(segment);
  * @returns {string}
  */
 function s3Path(bucket, key) {
-  if (bucket === undefined) return '/';
-  if (!/^[a-z0-9][\w.-]*$/i.test(bucket)) {
-    const rule = 'Use 3 to 63 lowercase letters, digits, dots and hyphens.';
-    throw new ApiError(400, 'InvalidBucketName', 'This is not a valid bucket name.', rule);
-  }
-  if (key === undefined) return `/${bucket}`;
-  if (key === '' || key === '.' || key === '..') {
-    const message = `A browser cannot address an object named "${key}".`;
-    throw new ApiError(400, 'InvalidURI', message, 'Use an S3 client such as the AWS CLI.');
-  }
-  const segments = key.split('/').map(uriEncode);
-  return `/${bucket}/${segments.join(segments.some(isDotSegment) ? '%2F' : '/')}`;
+	if (bucket === undefined) return '/';
+	if (!/^[a-z0-9][\w.-]*$/i.test(bucket)) {
+		const rule = 'Use 3 to 63 lowercase letters, digits, dots and hyphens.';
+		throw new ApiError(400, 'InvalidBucketName', 'This is not a valid bucket name.', rule);
+	}
+	if (key === undefined) return `/${bucket}`;
+	if (key === '' || key === '.' || key === '..') {
+		const message = `A browser cannot address an object named "${key}".`;
+		throw new ApiError(400, 'InvalidURI', message, 'Use an S3 client such as the AWS CLI.');
+	}
+	const segments = key.split('/').map(uriEncode);
+	return `/${bucket}/${segments.join(segments.some(isDotSegment) ? '%2F' : '/')}`;
 }
 
 /**
@@ -56,24 +56,24 @@ function s3Path(bucket, key) {
  * @returns {{url: string, headers: Record<string, string>}}
  */
 export function sign({ method = 'GET', bucket, key, query = {}, headers = {}, body = '' }) {
-  const all = { ...headers };
-  // On CompleteMultipartUpload the header would be the checksum of the object, not of the body.
-  const isCompletion = method === 'POST' && 'uploadId' in query;
-  const hasChecksum = Object.keys(headers).some((name) => /^x-amz-checksum-/i.test(name));
-  if (typeof body === 'string' && body !== '' && !isCompletion && !hasChecksum) {
-    all['x-amz-checksum-crc32'] = crc32Base64(crc32(new TextEncoder().encode(body)));
-  }
-  const payloadHash = typeof body === 'string' ? hex(sha256(body)) : UNSIGNED_PAYLOAD;
-  const signed = signHeaders(session(), {
-    method,
-    path: s3Path(bucket, key),
-    query,
-    headers: all,
-    payloadHash,
-  });
-  // Without the header, a browser adds its own, which would be stored with the object.
-  if (method === 'PUT' || method === 'POST') signed.headers['cache-control'] ??= '';
-  return signed;
+	const all = { ...headers };
+	// On CompleteMultipartUpload the header would be the checksum of the object, not of the body.
+	const isCompletion = method === 'POST' && 'uploadId' in query;
+	const hasChecksum = Object.keys(headers).some((name) => /^x-amz-checksum-/i.test(name));
+	if (typeof body === 'string' && body !== '' && !isCompletion && !hasChecksum) {
+		all['x-amz-checksum-crc32'] = crc32Base64(crc32(new TextEncoder().encode(body)));
+	}
+	const payloadHash = typeof body === 'string' ? hex(sha256(body)) : UNSIGNED_PAYLOAD;
+	const signed = signHeaders(session(), {
+		method,
+		path: s3Path(bucket, key),
+		query,
+		headers: all,
+		payloadHash,
+	});
+	// Without the header, a browser adds its own, which would be stored with the object.
+	if (method === 'PUT' || method === 'POST') signed.headers['cache-control'] ??= '';
+	return signed;
 }
 
 /**
@@ -83,15 +83,15 @@ export function sign({ method = 'GET', bucket, key, query = {}, headers = {}, bo
  * @returns {Promise<Response>}
  */
 async function sendSigned({ url, headers }, { method, body, signal, timeout }) {
-  const signer = session();
-  // As a Blob, a string gets no Content-Type from the browser.
-  const payload = typeof body === 'string' ? new Blob([body]) : body;
-  try {
-    return await send(url, { method, headers, body: payload }, { signal, timeout });
-  } catch (error) {
-    if (isInvalidKey(error) && session() === signer) endSession('revoked');
-    throw error;
-  }
+	const signer = session();
+	// As a Blob, a string gets no Content-Type from the browser.
+	const payload = typeof body === 'string' ? new Blob([body]) : body;
+	try {
+		return await send(url, { method, headers, body: payload }, { signal, timeout });
+	} catch (error) {
+		if (isInvalidKey(error) && session() === signer) endSession('revoked');
+		throw error;
+	}
 }
 
 /**
@@ -100,7 +100,7 @@ async function sendSigned({ url, headers }, { method, body, signal, timeout }) {
  * @throws {ApiError}
  */
 export async function s3(request) {
-  return sendSigned(sign(request), request);
+	return sendSigned(sign(request), request);
 }
 
 /**
@@ -109,10 +109,10 @@ export async function s3(request) {
  * @throws {ApiError} Also for the error document that a copy or a completion sends with status 200.
  */
 export async function s3Xml(request) {
-  const text = await readText(await s3(request));
-  const root = parseXml(text.trimStart());
-  if (root.localName === 'Error') throw errorFrom(500, text.trimStart());
-  return root;
+	const text = await readText(await s3(request));
+	const root = parseXml(text.trimStart());
+	if (root.localName === 'Error') throw errorFrom(500, text.trimStart());
+	return root;
 }
 
 /**
@@ -120,7 +120,7 @@ export async function s3Xml(request) {
  * @returns {string} A URL with which anyone can read the object for that long.
  */
 export function presign({ bucket, key, query = {}, seconds }) {
-  return signUrl(session(), { path: s3Path(bucket, key), query, seconds });
+	return signUrl(session(), { path: s3Path(bucket, key), query, seconds });
 }
 
 /** @typedef {{body?: unknown, query?: Query, signal?: AbortSignal, timeout?: number}} AdminOptions */
@@ -133,24 +133,24 @@ export function presign({ bucket, key, query = {}, seconds }) {
  * @returns {Promise<Response>}
  */
 export async function adminResponse(method, path, { body, query = {}, signal, timeout } = {}) {
-  if (path.split('/').some(isDotSegment)) {
-    const message = 'A browser cannot address a name that consists of dots.';
-    throw new ApiError(400, 'InvalidURI', message, 'Use the dstnode command.');
-  }
-  const text = body === undefined ? undefined : JSON.stringify(body);
-  const signed = signHeaders(session(), {
-    method,
-    path:
-      ADMIN_PATH +
-      path
-        .split('/')
-        .map((part) => uriEncode(decodeURIComponent(part)))
-        .join('/'),
-    query,
-    headers: text === undefined ? {} : { 'content-type': 'application/json' },
-    payloadHash: hex(sha256(text ?? '')),
-  });
-  return sendSigned(signed, { method, body: text, signal, timeout });
+	if (path.split('/').some(isDotSegment)) {
+		const message = 'A browser cannot address a name that consists of dots.';
+		throw new ApiError(400, 'InvalidURI', message, 'Use the dstnode command.');
+	}
+	const text = body === undefined ? undefined : JSON.stringify(body);
+	const signed = signHeaders(session(), {
+		method,
+		path:
+			ADMIN_PATH +
+			path
+				.split('/')
+				.map((part) => uriEncode(decodeURIComponent(part)))
+				.join('/'),
+		query,
+		headers: text === undefined ? {} : { 'content-type': 'application/json' },
+		payloadHash: hex(sha256(text ?? '')),
+	});
+	return sendSigned(signed, { method, body: text, signal, timeout });
 }
 
 /**
@@ -161,6 +161,6 @@ export async function adminResponse(method, path, { body, query = {}, signal, ti
  * @throws {ApiError}
  */
 export async function admin(method, path, options) {
-  const text = await readText(await adminResponse(method, path, options));
-  return text === '' ? undefined : JSON.parse(text);
+	const text = await readText(await adminResponse(method, path, options));
+	return text === '' ? undefined : JSON.parse(text);
 }

@@ -14,11 +14,11 @@ const FOCUSABLE = 'a[href], button, input, select, textarea, summary, [tabindex]
  * @returns {(Node | string)[]}
  */
 function flatten(children) {
-  return children.flatMap((child) => {
-    if (Array.isArray(child)) return flatten(child);
-    if (child === null || child === undefined || child === false) return [];
-    return [child instanceof Node ? child : String(child)];
-  });
+	return children.flatMap((child) => {
+		if (Array.isArray(child)) return flatten(child);
+		if (child === null || child === undefined || child === false) return [];
+		return [child instanceof Node ? child : String(child)];
+	});
 }
 
 /**
@@ -29,16 +29,16 @@ function flatten(children) {
  * @returns {E}
  */
 function fill(element, props, children) {
-  // Children first: the value of a select needs its options.
-  element.append(...flatten(children));
-  for (const [name, value] of Object.entries(props ?? {})) {
-    if (value === null || value === undefined) continue;
-    if (name.startsWith('on')) element.addEventListener(name.slice(2), value);
-    else if (PROPERTIES.has(name)) Reflect.set(element, name, value);
-    else if (name.startsWith('aria-') || name === 'spellcheck') element.setAttribute(name, value);
-    else if (value !== false) element.setAttribute(name, value === true ? '' : value);
-  }
-  return element;
+	// Children first: the value of a select needs its options.
+	element.append(...flatten(children));
+	for (const [name, value] of Object.entries(props ?? {})) {
+		if (value === null || value === undefined) continue;
+		if (name.startsWith('on')) element.addEventListener(name.slice(2), value);
+		else if (PROPERTIES.has(name)) Reflect.set(element, name, value);
+		else if (name.startsWith('aria-') || name === 'spellcheck') element.setAttribute(name, value);
+		else if (value !== false) element.setAttribute(name, value === true ? '' : value);
+	}
+	return element;
 }
 
 /**
@@ -51,7 +51,7 @@ function fill(element, props, children) {
  * @returns {HTMLElementTagNameMap[K]}
  */
 export function h(tag, props, ...children) {
-  return fill(document.createElement(tag), props, children);
+	return fill(document.createElement(tag), props, children);
 }
 
 /**
@@ -62,7 +62,7 @@ export function h(tag, props, ...children) {
  * @returns {SVGElementTagNameMap[K]}
  */
 export function svg(tag, props, ...children) {
-  return fill(document.createElementNS('http://www.w3.org/2000/svg', tag), props, children);
+	return fill(document.createElementNS('http://www.w3.org/2000/svg', tag), props, children);
 }
 
 /**
@@ -71,13 +71,13 @@ export function svg(tag, props, ...children) {
  * @param {...Child} children
  */
 export function replace(parent, ...children) {
-  const focused = document.activeElement;
-  const isInside = focused !== null && focused !== parent && parent.contains(focused);
-  const position = isInside ? namesakes(parent, focused).indexOf(focused) : -1;
-  parent.replaceChildren(...flatten(children));
-  if (!focused || position < 0) return;
-  const successor = focused.isConnected ? focused : namesakes(parent, focused)[position];
-  if (successor instanceof HTMLElement) successor.focus({ preventScroll: true });
+	const focused = document.activeElement;
+	const isInside = focused !== null && focused !== parent && parent.contains(focused);
+	const position = isInside ? namesakes(parent, focused).indexOf(focused) : -1;
+	parent.replaceChildren(...flatten(children));
+	if (!focused || position < 0) return;
+	const successor = focused.isConnected ? focused : namesakes(parent, focused)[position];
+	if (successor instanceof HTMLElement) successor.focus({ preventScroll: true });
 }
 
 /**
@@ -86,11 +86,11 @@ export function replace(parent, ...children) {
  * @returns {Element[]} The controls in `parent` that have the tag and the name of `control`.
  */
 function namesakes(parent, control) {
-  /** @param {Element} element */
-  const name = (element) => element.getAttribute('aria-label') ?? element.textContent;
-  return [...parent.querySelectorAll(FOCUSABLE)].filter(
-    (other) => other.tagName === control.tagName && name(other) === name(control),
-  );
+	/** @param {Element} element */
+	const name = (element) => element.getAttribute('aria-label') ?? element.textContent;
+	return [...parent.querySelectorAll(FOCUSABLE)].filter(
+		(other) => other.tagName === control.tagName && name(other) === name(control),
+	);
 }
 
 /**
@@ -99,10 +99,10 @@ function namesakes(parent, control) {
  * @returns {string}
  */
 export function visible(text) {
-  return text.replace(INVISIBLE, (character) => {
-    const code = character.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0');
-    return `⟨U+${code}⟩`;
-  });
+	return text.replace(INVISIBLE, (character) => {
+		const code = character.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0');
+		return `⟨U+${code}⟩`;
+	});
 }
 
 /**
@@ -111,13 +111,13 @@ export function visible(text) {
  * @returns {HTMLElement}
  */
 export function userText(text) {
-  return h('bdi', { class: 'user-text' }, visible(text));
+	return h('bdi', { class: 'user-text' }, visible(text));
 }
 
 let lastId = 0;
 
 /** @returns {string} An element id that is not in use. */
 export function uniqueId() {
-  lastId += 1;
-  return `id-${lastId}`;
+	lastId += 1;
+	return `id-${lastId}`;
 }

@@ -5,10 +5,10 @@ import { serverNow } from './session.js';
 const BYTE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB', 'EiB'];
 /** @type {[string, number][]} */
 const TIME_UNITS = [
-  ['d', 86400],
-  ['h', 3600],
-  ['min', 60],
-  ['s', 1],
+	['d', 86400],
+	['h', 3600],
+	['min', 60],
+	['s', 1],
 ];
 const COUNT = new Intl.NumberFormat('en-US', { maximumFractionDigits: 0 });
 const DATE_TIME = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'short' });
@@ -18,10 +18,10 @@ const DATE_TIME = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', time
  * @returns {string} Such as `1.5 GiB`.
  */
 export function bytes(size) {
-  let value = size;
-  let unit = 0;
-  for (; value >= 1023.5 && unit < BYTE_UNITS.length - 1; unit += 1) value /= 1024;
-  return `${Number(value.toFixed(unit === 0 || value >= 100 ? 0 : 1))} ${BYTE_UNITS[unit]}`;
+	let value = size;
+	let unit = 0;
+	for (; value >= 1023.5 && unit < BYTE_UNITS.length - 1; unit += 1) value /= 1024;
+	return `${Number(value.toFixed(unit === 0 || value >= 100 ? 0 : 1))} ${BYTE_UNITS[unit]}`;
 }
 
 /**
@@ -29,7 +29,7 @@ export function bytes(size) {
  * @returns {string} Such as `1,200`.
  */
 export function count(number) {
-  return COUNT.format(number);
+	return COUNT.format(number);
 }
 
 /**
@@ -39,7 +39,7 @@ export function count(number) {
  * @returns {string} Such as `1 node` or `2 nodes`.
  */
 export function plural(number, one, many = `${one}s`) {
-  return `${count(number)} ${number === 1 ? one : many}`;
+	return `${count(number)} ${number === 1 ? one : many}`;
 }
 
 /**
@@ -47,13 +47,13 @@ export function plural(number, one, many = `${one}s`) {
  * @returns {string} The two largest units, such as `2 h 5 min`.
  */
 export function duration(seconds) {
-  const total = Math.max(0, Math.round(seconds));
-  const index = TIME_UNITS.findIndex(([, size]) => total >= size);
-  if (index < 0) return '0 s';
-  const [name, size] = TIME_UNITS[index];
-  const [nextName, nextSize] = TIME_UNITS[index + 1] ?? ['', Infinity];
-  const rest = Math.floor((total % size) / nextSize);
-  return `${count(Math.floor(total / size))} ${name}${rest > 0 ? ` ${rest} ${nextName}` : ''}`;
+	const total = Math.max(0, Math.round(seconds));
+	const index = TIME_UNITS.findIndex(([, size]) => total >= size);
+	if (index < 0) return '0 s';
+	const [name, size] = TIME_UNITS[index];
+	const [nextName, nextSize] = TIME_UNITS[index + 1] ?? ['', Infinity];
+	const rest = Math.floor((total % size) / nextSize);
+	return `${count(Math.floor(total / size))} ${name}${rest > 0 ? ` ${rest} ${nextName}` : ''}`;
 }
 
 /**
@@ -61,7 +61,7 @@ export function duration(seconds) {
  * @returns {string} In the browser's locale and time zone.
  */
 export function dateTime(milliseconds) {
-  return Number.isNaN(new Date(milliseconds).getTime()) ? '—' : DATE_TIME.format(milliseconds);
+	return Number.isNaN(new Date(milliseconds).getTime()) ? '—' : DATE_TIME.format(milliseconds);
 }
 
 /**
@@ -69,10 +69,10 @@ export function dateTime(milliseconds) {
  * @returns {string} Such as `just now`, `5 min ago` or `in 3 d`.
  */
 export function ago(milliseconds) {
-  const seconds = (serverNow() - milliseconds) / 1000;
-  const distance = Math.abs(seconds);
-  if (distance < 10) return 'just now';
-  const [name, size] = TIME_UNITS.find(([, unit]) => distance >= unit) ?? ['s', 1];
-  const text = `${count(distance / size)} ${name}`;
-  return seconds > 0 ? `${text} ago` : `in ${text}`;
+	const seconds = (serverNow() - milliseconds) / 1000;
+	const distance = Math.abs(seconds);
+	if (distance < 10) return 'just now';
+	const [name, size] = TIME_UNITS.find(([, unit]) => distance >= unit) ?? ['s', 1];
+	const text = `${count(distance / size)} ${name}`;
+	return seconds > 0 ? `${text} ago` : `in ${text}`;
 }

@@ -19,13 +19,13 @@ let showsAllFor;
 
 // A policy may allow only certain names or values, which no check can foresee.
 function drawNote() {
-  const showsAll = showsAllFor === session();
-  const onclick = () => {
-    showsAllFor = showsAll ? undefined : session();
-    window.dispatchEvent(new HashChangeEvent('hashchange'));
-  };
-  const text = `Actions that this key is denied are ${showsAll ? 'shown' : 'hidden'}.`;
-  replace(deniedNote, text, button(showsAll ? 'Hide them' : 'Show them', { small: true, onclick }));
+	const showsAll = showsAllFor === session();
+	const onclick = () => {
+		showsAllFor = showsAll ? undefined : session();
+		window.dispatchEvent(new HashChangeEvent('hashchange'));
+	};
+	const text = `Actions that this key is denied are ${showsAll ? 'shown' : 'hidden'}.`;
+	replace(deniedNote, text, button(showsAll ? 'Hide them' : 'Show them', { small: true, onclick }));
 }
 
 /**
@@ -36,23 +36,23 @@ function drawNote() {
  * @returns {Promise<Record<Name, boolean>[]>}
  */
 export async function permitted({ bucket, isNew, signal }, rows) {
-  const checks = rows.flatMap((row) => Object.values(row).flat());
-  const denied = new Set();
-  try {
-    const options = { body: { bucket, isNew, checks }, signal, timeout: TIMEOUT_MILLISECONDS };
-    const { allowed } = await admin('POST', '/permissions', options);
-    for (const [i, check] of checks.entries()) if (!allowed[i]) denied.add(check);
-  } catch (error) {
-    if (!(error instanceof ApiError)) throw error;
-  }
-  signal.throwIfAborted();
-  if (denied.size > 0 && !deniedNote.hasChildNodes()) drawNote();
-  if (showsAllFor === session()) denied.clear();
-  /** @type {(entry: [string, Check[]]) => any} */
-  const decide = ([name, needs]) => [name, !needs.some((check) => denied.has(check))];
-  return rows.map(
-    (row) => /** @type {any} */ (Object.fromEntries(Object.entries(row).map(decide))),
-  );
+	const checks = rows.flatMap((row) => Object.values(row).flat());
+	const denied = new Set();
+	try {
+		const options = { body: { bucket, isNew, checks }, signal, timeout: TIMEOUT_MILLISECONDS };
+		const { allowed } = await admin('POST', '/permissions', options);
+		for (const [i, check] of checks.entries()) if (!allowed[i]) denied.add(check);
+	} catch (error) {
+		if (!(error instanceof ApiError)) throw error;
+	}
+	signal.throwIfAborted();
+	if (denied.size > 0 && !deniedNote.hasChildNodes()) drawNote();
+	if (showsAllFor === session()) denied.clear();
+	/** @type {(entry: [string, Check[]]) => any} */
+	const decide = ([name, needs]) => [name, !needs.some((check) => denied.has(check))];
+	return rows.map(
+		(row) => /** @type {any} */ (Object.fromEntries(Object.entries(row).map(decide))),
+	);
 }
 
 /**
@@ -61,6 +61,6 @@ export async function permitted({ bucket, isNew, signal }, rows) {
  * @returns {Promise<Record<string, boolean>>}
  */
 export async function permittedActions(scope, actions) {
-  const row = Object.fromEntries(actions.map((action) => [action, [{ action }]]));
-  return (await permitted(scope, [row]))[0];
+	const row = Object.fromEntries(actions.map((action) => [action, [{ action }]]));
+	return (await permitted(scope, [row]))[0];
 }

@@ -14,11 +14,11 @@
  * @returns {string}
  */
 export function link(parts, query = {}) {
-  const search = (query instanceof URLSearchParams ? [...query] : Object.entries(query))
-    .filter(([, value]) => (value ?? '') !== '')
-    .map(([name, value]) => `${name}=${encodeURIComponent(value ?? '').replaceAll('%2F', '/')}`)
-    .join('&');
-  return `#/${parts.map(encodeURIComponent).join('/')}${search ? `?${search}` : ''}`;
+	const search = (query instanceof URLSearchParams ? [...query] : Object.entries(query))
+		.filter(([, value]) => (value ?? '') !== '')
+		.map(([name, value]) => `${name}=${encodeURIComponent(value ?? '').replaceAll('%2F', '/')}`)
+		.join('&');
+	return `#/${parts.map(encodeURIComponent).join('/')}${search ? `?${search}` : ''}`;
 }
 
 /**
@@ -27,9 +27,9 @@ export function link(parts, query = {}) {
  * @param {RouteQuery} [query]
  */
 export function navigate(parts, query) {
-  const before = location.hash;
-  location.hash = link(parts, query);
-  if (location.hash === before) window.dispatchEvent(new HashChangeEvent('hashchange'));
+	const before = location.hash;
+	location.hash = link(parts, query);
+	if (location.hash === before) window.dispatchEvent(new HashChangeEvent('hashchange'));
 }
 
 /**
@@ -37,12 +37,12 @@ export function navigate(parts, query) {
  * @returns {Route | null} Null if the fragment has a broken percent code.
  */
 export function currentRoute(signal) {
-  const [path, ...search] = location.hash.slice(1).split('?');
-  try {
-    const parts = path.split('/').filter(Boolean).map(decodeURIComponent);
-    return { parts, query: new URLSearchParams(search.join('?')), signal };
-  } catch (error) {
-    if (error instanceof URIError) return null;
-    throw error;
-  }
+	const [path, ...search] = location.hash.slice(1).split('?');
+	try {
+		const parts = path.split('/').filter(Boolean).map(decodeURIComponent);
+		return { parts, query: new URLSearchParams(search.join('?')), signal };
+	} catch (error) {
+		if (error instanceof URIError) return null;
+		throw error;
+	}
 }

@@ -14,10 +14,10 @@ const ALGORITHM = 'AWS4-HMAC-SHA256';
  * @returns {string} With every character but the unreserved ones of RFC 3986 percent-encoded.
  */
 export function uriEncode(text) {
-  return encodeURIComponent(text).replace(
-    /[!'()*]/g,
-    (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`,
-  );
+	return encodeURIComponent(text).replace(
+		/[!'()*]/g,
+		(character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`,
+	);
 }
 
 /**
@@ -25,7 +25,7 @@ export function uriEncode(text) {
  * @returns {string} Such as `20260131T120000Z`.
  */
 function timestamp(milliseconds) {
-  return new Date(milliseconds).toISOString().replace(/[-:]|\.\d+/g, '');
+	return new Date(milliseconds).toISOString().replace(/[-:]|\.\d+/g, '');
 }
 
 /**
@@ -35,13 +35,13 @@ function timestamp(milliseconds) {
  * @returns {Record<string, number[]>} The signing key for the UTC date of each time.
  */
 export function deriveSigningKeys(secret, region, times) {
-  return Object.fromEntries(
-    times.map((time) => {
-      const date = timestamp(time).slice(0, 8);
-      const key = hmac(hmac(hmac(hmac(`AWS4${secret}`, date), region), 's3'), 'aws4_request');
-      return [date, [...key]];
-    }),
-  );
+	return Object.fromEntries(
+		times.map((time) => {
+			const date = timestamp(time).slice(0, 8);
+			const key = hmac(hmac(hmac(hmac(`AWS4${secret}`, date), region), 's3'), 'aws4_request');
+			return [date, [...key]];
+		}),
+	);
 }
 
 /**
@@ -49,12 +49,12 @@ export function deriveSigningKeys(secret, region, times) {
  * @returns {string}
  */
 function canonicalQuery(query) {
-  return Object.entries(query)
-    .filter(([, value]) => value !== null && value !== undefined)
-    .map(([name, value]) => [uriEncode(name), uriEncode(String(value))])
-    .sort(([left], [right]) => (left < right ? -1 : 1))
-    .map((pair) => pair.join('='))
-    .join('&');
+	return Object.entries(query)
+		.filter(([, value]) => value !== null && value !== undefined)
+		.map(([name, value]) => [uriEncode(name), uriEncode(String(value))])
+		.sort(([left], [right]) => (left < right ? -1 : 1))
+		.map((pair) => pair.join('='))
+		.join('&');
 }
 
 /**
@@ -62,17 +62,17 @@ function canonicalQuery(query) {
  * @param {Session} session
  */
 function signer(session) {
-  const time = timestamp(Date.now() + session.clockOffset);
-  const date = time.slice(0, 8);
-  const key = session.signingKeys[date];
-  if (!key) throw new ApiError(0, 'RequestTimeTooSkewed', 'The sign-in is not valid on this date.');
-  const scope = `${date}/${session.region}/s3/aws4_request`;
-  /** @type {(lines: string[]) => string} */
-  const signature = (lines) => {
-    const digest = hex(sha256(lines.join('\n')));
-    return hex(hmac(Uint8Array.from(key), [ALGORITHM, time, scope, digest].join('\n')));
-  };
-  return { time, credential: `${session.accessKey}/${scope}`, signature };
+	const time = timestamp(Date.now() + session.clockOffset);
+	const date = time.slice(0, 8);
+	const key = session.signingKeys[date];
+	if (!key) throw new ApiError(0, 'RequestTimeTooSkewed', 'The sign-in is not valid on this date.');
+	const scope = `${date}/${session.region}/s3/aws4_request`;
+	/** @type {(lines: string[]) => string} */
+	const signature = (lines) => {
+		const digest = hex(sha256(lines.join('\n')));
+		return hex(hmac(Uint8Array.from(key), [ALGORITHM, time, scope, digest].join('\n')));
+	};
+	return { time, credential: `${session.accessKey}/${scope}`, signature };
 }
 
 /**
@@ -82,30 +82,30 @@ function signer(session) {
  * @returns {{url: string, headers: Record<string, string>}}
  */
 export function signHeaders(session, { method, path, query, headers, payloadHash }) {
-  const { time, credential, signature } = signer(session);
-  /** @type {Record<string, string>} */
-  const sent = { 'x-amz-content-sha256': payloadHash, 'x-amz-date': time };
-  for (const [name, value] of Object.entries(headers)) sent[name.toLowerCase()] = value;
-  if (session.token) sent['x-amz-security-token'] = session.token;
-  // Browsers may rewrite standard headers, so only those that must be signed are.
-  const names = Object.keys(sent)
-    .filter((name) => name.startsWith('x-amz-'))
-    .sort();
-  const lines = names.map((name) => `${name}:${sent[name].trim().replace(/[ \t]+/g, ' ')}`);
-  const signed = ['host', ...names].join(';');
-  const search = canonicalQuery(query);
-  const proof = signature([
-    method,
-    path,
-    search,
-    `host:${location.host}`,
-    ...lines,
-    '',
-    signed,
-    payloadHash,
-  ]);
-  sent.authorization = `${ALGORITHM} Credential=${credential}, SignedHeaders=${signed}, Signature=${proof}`;
-  return { url: `${location.origin}${path}${search ? `?${search}` : ''}`, headers: sent };
+	const { time, credential, signature } = signer(session);
+	/** @type {Record<string, string>} */
+	const sent = { 'x-amz-content-sha256': payloadHash, 'x-amz-date': time };
+	for (const [name, value] of Object.entries(headers)) sent[name.toLowerCase()] = value;
+	if (session.token) sent['x-amz-security-token'] = session.token;
+	// Browsers may rewrite standard headers, so only those that must be signed are.
+	const names = Object.keys(sent)
+		.filter((name) => name.startsWith('x-amz-'))
+		.sort();
+	const lines = names.map((name) => `${name}:${sent[name].trim().replace(/[ \t]+/g, ' ')}`);
+	const signed = ['host', ...names].join(';');
+	const search = canonicalQuery(query);
+	const proof = signature([
+		method,
+		path,
+		search,
+		`host:${location.host}`,
+		...lines,
+		'',
+		signed,
+		payloadHash,
+	]);
+	sent.authorization = `${ALGORITHM} Credential=${credential}, SignedHeaders=${signed}, Signature=${proof}`;
+	return { url: `${location.origin}${path}${search ? `?${search}` : ''}`, headers: sent };
 }
 
 /**
@@ -114,24 +114,24 @@ export function signHeaders(session, { method, path, query, headers, payloadHash
  * @returns {string} A presigned URL for GET.
  */
 export function signUrl(session, { path, query, seconds }) {
-  const { time, credential, signature } = signer(session);
-  const search = canonicalQuery({
-    ...query,
-    'X-Amz-Algorithm': ALGORITHM,
-    'X-Amz-Credential': credential,
-    'X-Amz-Date': time,
-    'X-Amz-Expires': seconds,
-    'X-Amz-Security-Token': session.token,
-    'X-Amz-SignedHeaders': 'host',
-  });
-  const proof = signature([
-    'GET',
-    path,
-    search,
-    `host:${location.host}`,
-    '',
-    'host',
-    UNSIGNED_PAYLOAD,
-  ]);
-  return `${location.origin}${path}?${search}&X-Amz-Signature=${proof}`;
+	const { time, credential, signature } = signer(session);
+	const search = canonicalQuery({
+		...query,
+		'X-Amz-Algorithm': ALGORITHM,
+		'X-Amz-Credential': credential,
+		'X-Amz-Date': time,
+		'X-Amz-Expires': seconds,
+		'X-Amz-Security-Token': session.token,
+		'X-Amz-SignedHeaders': 'host',
+	});
+	const proof = signature([
+		'GET',
+		path,
+		search,
+		`host:${location.host}`,
+		'',
+		'host',
+		UNSIGNED_PAYLOAD,
+	]);
+	return `${location.origin}${path}?${search}&X-Amz-Signature=${proof}`;
 }

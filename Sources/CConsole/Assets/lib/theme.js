@@ -4,9 +4,9 @@ import { button } from './ui.js';
 
 const STORAGE_KEY = 'dstorage.theme';
 const THEMES = [
-  { name: 'system', label: 'System theme', icon: 'monitor' },
-  { name: 'light', label: 'Light theme', icon: 'sun' },
-  { name: 'dark', label: 'Dark theme', icon: 'moon' },
+	{ name: 'system', label: 'System theme', icon: 'monitor' },
+	{ name: 'light', label: 'Light theme', icon: 'sun' },
+	{ name: 'dark', label: 'Dark theme', icon: 'moon' },
 ];
 
 /**
@@ -14,31 +14,31 @@ const THEMES = [
  * @param {string} [chosen]
  */
 export function applyTheme(chosen) {
-  let name = chosen;
-  try {
-    if (chosen) localStorage.setItem(STORAGE_KEY, chosen);
-    else name = localStorage.getItem(STORAGE_KEY) ?? undefined;
-  } catch (error) {
-    console.warn('The theme cannot be remembered.', error);
-  }
-  document.documentElement.dataset.theme = name ?? 'system';
+	let name = chosen;
+	try {
+		if (chosen) localStorage.setItem(STORAGE_KEY, chosen);
+		else name = localStorage.getItem(STORAGE_KEY) ?? undefined;
+	} catch (error) {
+		console.warn('The theme cannot be remembered.', error);
+	}
+	document.documentElement.dataset.theme = name ?? 'system';
 }
 
 /** @returns {HTMLButtonElement[]} One toggle button for each theme. */
 export function themeButtons() {
-  const mark = () => {
-    const current = document.documentElement.dataset.theme;
-    for (const [i, { name }] of THEMES.entries()) {
-      buttons[i].setAttribute('aria-pressed', String(name === current));
-    }
-  };
-  const buttons = THEMES.map(({ name, label, icon }) => {
-    const onclick = () => {
-      applyTheme(name);
-      mark();
-    };
-    return button(label, { kind: 'ghost', icon, iconOnly: true, small: true, onclick });
-  });
-  mark();
-  return buttons;
+	const mark = () => {
+		const current = document.documentElement.dataset.theme;
+		for (const [i, { name }] of THEMES.entries()) {
+			buttons[i].setAttribute('aria-pressed', String(name === current));
+		}
+	};
+	const buttons = THEMES.map(({ name, label, icon }) => {
+		const onclick = () => {
+			applyTheme(name);
+			mark();
+		};
+		return button(label, { kind: 'ghost', icon, iconOnly: true, small: true, onclick });
+	});
+	mark();
+	return buttons;
 }

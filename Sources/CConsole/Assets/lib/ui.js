@@ -4,14 +4,14 @@ export { button, copyField, copyText, reportError, toast } from './ui/controls.j
 export { confirmAction, dialog, formDialog } from './ui/dialogs.js';
 export { checkbox, field, fieldError, form, InputError } from './ui/forms.js';
 export {
-  badge,
-  card,
-  facts,
-  notice,
-  pageHeader,
-  progress,
-  stat,
-  table,
-  tabs,
+	badge,
+	card,
+	facts,
+	notice,
+	pageHeader,
+	progress,
+	stat,
+	table,
+	tabs,
 } from './ui/layout.js';
 export { emptyState, errorState, load, loadingState, poll } from './ui/states.js';

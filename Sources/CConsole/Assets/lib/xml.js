@@ -2,7 +2,7 @@
 
 // DOMParser is a Trusted Types sink. Its XML documents are inert, and only their text is read.
 const policy = Reflect.get(window, 'trustedTypes')?.createPolicy('xml', {
-  createHTML: (/** @type {string} */ text) => text,
+	createHTML: (/** @type {string} */ text) => text,
 });
 
 // S3 writes control characters as references, which XML 1.0 forbids. They pass through the parser
@@ -16,14 +16,14 @@ const withStandIns = new WeakSet();
  * @returns {Element} The root element.
  */
 export function parseXml(text) {
-  const legal = text.replace(/&#(x[0-9a-f]+|\d+);/gi, (reference, digits) => {
-    const code = Number(`0${digits}`);
-    return code < 0x20 ? String.fromCharCode(STAND_IN + code) : reference;
-  });
-  const parsed = new DOMParser().parseFromString(policy?.createHTML(legal) ?? legal, 'text/xml');
-  if (parsed.querySelector('parsererror')) throw new Error('The response is not well-formed XML.');
-  if (legal !== text) withStandIns.add(parsed);
-  return parsed.documentElement;
+	const legal = text.replace(/&#(x[0-9a-f]+|\d+);/gi, (reference, digits) => {
+		const code = Number(`0${digits}`);
+		return code < 0x20 ? String.fromCharCode(STAND_IN + code) : reference;
+	});
+	const parsed = new DOMParser().parseFromString(policy?.createHTML(legal) ?? legal, 'text/xml');
+	if (parsed.querySelector('parsererror')) throw new Error('The response is not well-formed XML.');
+	if (legal !== text) withStandIns.add(parsed);
+	return parsed.documentElement;
 }
 
 /**
@@ -32,7 +32,7 @@ export function parseXml(text) {
  * @returns {Element[]} The direct children with that name.
  */
 export function children(element, name) {
-  return [...(element?.children ?? [])].filter((child) => child.localName === name);
+	return [...(element?.children ?? [])].filter((child) => child.localName === name);
 }
 
 /**
@@ -41,8 +41,8 @@ export function children(element, name) {
  * @returns {string | undefined} The text of the first direct child with that name.
  */
 export function childText(element, name) {
-  const [child] = children(element, name);
-  return child && textOf(child);
+	const [child] = children(element, name);
+	return child && textOf(child);
 }
 
 /**
@@ -50,21 +50,21 @@ export function childText(element, name) {
  * @returns {string}
  */
 export function textOf(node) {
-  const text = node.textContent ?? '';
-  if (!node.ownerDocument || !withStandIns.has(node.ownerDocument)) return text;
-  return text.replace(/[\ufdd0-\ufdef]/g, (c) => String.fromCharCode(c.charCodeAt(0) - STAND_IN));
+	const text = node.textContent ?? '';
+	if (!node.ownerDocument || !withStandIns.has(node.ownerDocument)) return text;
+	return text.replace(/[\ufdd0-\ufdef]/g, (c) => String.fromCharCode(c.charCodeAt(0) - STAND_IN));
 }
 
 /** Markup that is escaped already. */
 export class Xml {
-  /** @param {string} markup */
-  constructor(markup) {
-    this.markup = markup;
-  }
+	/** @param {string} markup */
+	constructor(markup) {
+		this.markup = markup;
+	}
 
-  toString() {
-    return this.markup;
-  }
+	toString() {
+		return this.markup;
+	}
 }
 
 /** @typedef {Xml | string | number | null | undefined | false | ContentList} Content */
@@ -75,10 +75,10 @@ export class Xml {
  * @returns {string}
  */
 function serialize(content) {
-  if (Array.isArray(content)) return content.map(serialize).join('');
-  if (content instanceof Xml) return content.markup;
-  if (content === null || content === undefined || content === false) return '';
-  return String(content).replace(/[&<>\p{Cc}]/gu, (character) => `&#${character.charCodeAt(0)};`);
+	if (Array.isArray(content)) return content.map(serialize).join('');
+	if (content instanceof Xml) return content.markup;
+	if (content === null || content === undefined || content === false) return '';
+	return String(content).replace(/[&<>\p{Cc}]/gu, (character) => `&#${character.charCodeAt(0)};`);
 }
 
 /**
@@ -88,5 +88,5 @@ function serialize(content) {
  * @returns {Xml}
  */
 export function xml(name, ...content) {
-  return new Xml(`<${name}>${serialize(content)}</${name}>`);
+	return new Xml(`<${name}>${serialize(content)}</${name}>`);
 }

@@ -14,17 +14,17 @@ const TOAST_MILLISECONDS = 6000;
  * @param {() => unknown} work
  */
 export async function whileBusy(control, work) {
-  if (control.classList.contains('busy')) return;
-  const result = work();
-  if (!(result instanceof Promise)) return;
-  control.classList.add('busy');
-  control.setAttribute('aria-disabled', 'true');
-  try {
-    await result;
-  } finally {
-    control.classList.remove('busy');
-    control.removeAttribute('aria-disabled');
-  }
+	if (control.classList.contains('busy')) return;
+	const result = work();
+	if (!(result instanceof Promise)) return;
+	control.classList.add('busy');
+	control.setAttribute('aria-disabled', 'true');
+	try {
+		await result;
+	} finally {
+		control.classList.remove('busy');
+		control.removeAttribute('aria-disabled');
+	}
 }
 
 /**
@@ -46,26 +46,26 @@ export async function whileBusy(control, work) {
  * @returns {HTMLButtonElement}
  */
 export function button(label, options = {}) {
-  const { kind, iconOnly, small, disabled, onclick, type = 'button' } = options;
-  const name = options.name ?? (iconOnly ? label : null);
-  const element = h(
-    'button',
-    {
-      type,
-      disabled,
-      class: ['button', kind, small && 'small', iconOnly && 'icon-only'].filter(Boolean).join(' '),
-      title: iconOnly ? visible(label) : null,
-      'aria-label': name && visible(name),
-    },
-    options.icon && icon(options.icon),
-    !iconOnly && h('span', null, label),
-  );
-  if (onclick) {
-    element.addEventListener('click', (event) => {
-      whileBusy(element, () => onclick(event)).catch(reportError);
-    });
-  }
-  return element;
+	const { kind, iconOnly, small, disabled, onclick, type = 'button' } = options;
+	const name = options.name ?? (iconOnly ? label : null);
+	const element = h(
+		'button',
+		{
+			type,
+			disabled,
+			class: ['button', kind, small && 'small', iconOnly && 'icon-only'].filter(Boolean).join(' '),
+			title: iconOnly ? visible(label) : null,
+			'aria-label': name && visible(name),
+		},
+		options.icon && icon(options.icon),
+		!iconOnly && h('span', null, label),
+	);
+	if (onclick) {
+		element.addEventListener('click', (event) => {
+			whileBusy(element, () => onclick(event)).catch(reportError);
+		});
+	}
+	return element;
 }
 
 /**
@@ -73,17 +73,17 @@ export function button(label, options = {}) {
  * @param {unknown} error
  */
 export function reportError(error) {
-  if (isAbort(error)) return;
-  const text = visible(describeError(error));
-  const body = [...document.querySelectorAll('dialog[open] .dialog-body')].at(-1);
-  if (!body) {
-    toast(text, 'danger');
-    return;
-  }
-  body.querySelector(':scope > .reported')?.remove();
-  const report = h('div', { class: 'reported' }, notice('danger', null, text));
-  body.prepend(report);
-  report.scrollIntoView({ block: 'nearest' });
+	if (isAbort(error)) return;
+	const text = visible(describeError(error));
+	const body = [...document.querySelectorAll('dialog[open] .dialog-body')].at(-1);
+	if (!body) {
+		toast(text, 'danger');
+		return;
+	}
+	body.querySelector(':scope > .reported')?.remove();
+	const report = h('div', { class: 'reported' }, notice('danger', null, text));
+	body.prepend(report);
+	report.scrollIntoView({ block: 'nearest' });
 }
 
 /** The live region of toasts. The shell puts it on the page. */
@@ -95,28 +95,28 @@ export const toasts = h('div', { class: 'toasts', 'aria-live': 'polite' });
  * @param {Tone} [tone]
  */
 export function toast(text, tone = 'ok') {
-  const element = h(
-    'div',
-    { class: `toast tone-${tone}`, role: tone === 'danger' ? 'alert' : 'status' },
-    icon(TONE_ICONS[tone]),
-    h('div', { class: 'toast-text' }, typeof text === 'string' ? visible(text) : text),
-  );
-  const dismiss = () => element.remove();
-  element.append(
-    button('Dismiss', {
-      kind: 'ghost',
-      icon: 'close',
-      iconOnly: true,
-      small: true,
-      onclick: dismiss,
-    }),
-  );
-  for (const other of [...toasts.children]) {
-    if (other.textContent === element.textContent) other.remove();
-  }
-  toasts.append(element);
-  if (toasts.childElementCount > TOASTS_MAX) toasts.firstElementChild?.remove();
-  if (tone !== 'danger') setTimeout(dismiss, TOAST_MILLISECONDS);
+	const element = h(
+		'div',
+		{ class: `toast tone-${tone}`, role: tone === 'danger' ? 'alert' : 'status' },
+		icon(TONE_ICONS[tone]),
+		h('div', { class: 'toast-text' }, typeof text === 'string' ? visible(text) : text),
+	);
+	const dismiss = () => element.remove();
+	element.append(
+		button('Dismiss', {
+			kind: 'ghost',
+			icon: 'close',
+			iconOnly: true,
+			small: true,
+			onclick: dismiss,
+		}),
+	);
+	for (const other of [...toasts.children]) {
+		if (other.textContent === element.textContent) other.remove();
+	}
+	toasts.append(element);
+	if (toasts.childElementCount > TOASTS_MAX) toasts.firstElementChild?.remove();
+	if (tone !== 'danger') setTimeout(dismiss, TOAST_MILLISECONDS);
 }
 
 /**
@@ -124,20 +124,20 @@ export function toast(text, tone = 'ok') {
  * @param {string} text
  */
 export async function copyText(text) {
-  let isCopied = false;
-  /** @param {ClipboardEvent} event */
-  const provide = (event) => {
-    event.clipboardData?.setData('text/plain', text);
-    event.preventDefault();
-    isCopied = true;
-  };
-  document.addEventListener('copy', provide);
-  document.execCommand('copy');
-  document.removeEventListener('copy', provide);
-  if (isCopied) return;
-  if (!navigator.clipboard)
-    throw new Error('The browser refused to copy. Select the text and copy it.');
-  await navigator.clipboard.writeText(text);
+	let isCopied = false;
+	/** @param {ClipboardEvent} event */
+	const provide = (event) => {
+		event.clipboardData?.setData('text/plain', text);
+		event.preventDefault();
+		isCopied = true;
+	};
+	document.addEventListener('copy', provide);
+	document.execCommand('copy');
+	document.removeEventListener('copy', provide);
+	if (isCopied) return;
+	if (!navigator.clipboard)
+		throw new Error('The browser refused to copy. Select the text and copy it.');
+	await navigator.clipboard.writeText(text);
 }
 
 /**
@@ -147,19 +147,19 @@ export async function copyText(text) {
  * @returns {HTMLElement}
  */
 export function copyField(label, value) {
-  const id = uniqueId();
-  const input = h('input', { id, value, class: 'mono', readonly: true, autocomplete: 'off' });
-  input.addEventListener('focus', () => input.select());
-  const outcome = h('span', { class: 'copied', role: 'status' });
-  const copy = async () => {
-    await copyText(value);
-    outcome.textContent = 'Copied';
-    setTimeout(() => outcome.replaceChildren(), 2000);
-  };
-  return h(
-    'div',
-    { class: 'field' },
-    h('div', { class: 'row' }, h('label', { for: id }, label), outcome),
-    h('div', { class: 'input-group' }, input, button('Copy', { icon: 'copy', onclick: copy })),
-  );
+	const id = uniqueId();
+	const input = h('input', { id, value, class: 'mono', readonly: true, autocomplete: 'off' });
+	input.addEventListener('focus', () => input.select());
+	const outcome = h('span', { class: 'copied', role: 'status' });
+	const copy = async () => {
+		await copyText(value);
+		outcome.textContent = 'Copied';
+		setTimeout(() => outcome.replaceChildren(), 2000);
+	};
+	return h(
+		'div',
+		{ class: 'field' },
+		h('div', { class: 'row' }, h('label', { for: id }, label), outcome),
+		h('div', { class: 'input-group' }, input, button('Copy', { icon: 'copy', onclick: copy })),
+	);
 }

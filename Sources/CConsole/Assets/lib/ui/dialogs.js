@@ -12,35 +12,35 @@ import { asUserText } from './layout.js';
  * @returns {{close: () => void, element: HTMLDialogElement}}
  */
 export function dialog({ title, wide, onclose }, ...children) {
-  const id = uniqueId();
-  const body = h('div', { class: 'dialog-body' }, children);
-  const element = h('dialog', { class: wide ? 'wide' : null, 'aria-labelledby': id });
-  const close = () => element.close();
-  const closeButton = button('Close', {
-    kind: 'ghost',
-    icon: 'close',
-    iconOnly: true,
-    onclick: close,
-  });
-  element.append(
-    h('div', { class: 'dialog-header' }, h('h2', { id }, asUserText(title)), closeButton),
-    body,
-  );
-  element.addEventListener('close', () => {
-    element.remove();
-    onclose?.();
-  });
-  document.body.append(element);
-  element.showModal();
-  const first =
-    body.querySelector('[autofocus]') ?? body.querySelector('input:enabled, select, textarea');
-  if (first instanceof HTMLElement) first.focus();
-  return { close, element };
+	const id = uniqueId();
+	const body = h('div', { class: 'dialog-body' }, children);
+	const element = h('dialog', { class: wide ? 'wide' : null, 'aria-labelledby': id });
+	const close = () => element.close();
+	const closeButton = button('Close', {
+		kind: 'ghost',
+		icon: 'close',
+		iconOnly: true,
+		onclick: close,
+	});
+	element.append(
+		h('div', { class: 'dialog-header' }, h('h2', { id }, asUserText(title)), closeButton),
+		body,
+	);
+	element.addEventListener('close', () => {
+		element.remove();
+		onclose?.();
+	});
+	document.body.append(element);
+	element.showModal();
+	const first =
+		body.querySelector('[autofocus]') ?? body.querySelector('input:enabled, select, textarea');
+	if (first instanceof HTMLElement) first.focus();
+	return { close, element };
 }
 
 /** Closes every dialog. */
 export function closeDialogs() {
-  for (const element of document.querySelectorAll('dialog')) element.close();
+	for (const element of document.querySelectorAll('dialog')) element.close();
 }
 
 /**
@@ -52,32 +52,32 @@ export function closeDialogs() {
  *   `onsubmit` runs, this waits for the outcome.
  */
 export function formDialog({ title, wide, onsubmit, ...options }, ...children) {
-  return new Promise((resolve) => {
-    let isRunning = false;
-    let isDone = false;
-    const submit = async () => {
-      isRunning = true;
-      try {
-        isDone = (await onsubmit()) !== false;
-      } catch (error) {
-        if (opened.element.open) throw error;
-        reportError(error);
-      } finally {
-        isRunning = false;
-        if (!opened.element.open) resolve(isDone);
-      }
-      if (isDone) opened.close();
-    };
-    const onclose = () => {
-      if (!isRunning) resolve(isDone);
-    };
-    const cancel = button('Cancel', { onclick: () => opened.close() });
-    const content = form(
-      { ...options, onsubmit: submit, actions: [cancel, options.actions] },
-      children,
-    );
-    const opened = dialog({ title, wide, onclose }, content);
-  });
+	return new Promise((resolve) => {
+		let isRunning = false;
+		let isDone = false;
+		const submit = async () => {
+			isRunning = true;
+			try {
+				isDone = (await onsubmit()) !== false;
+			} catch (error) {
+				if (opened.element.open) throw error;
+				reportError(error);
+			} finally {
+				isRunning = false;
+				if (!opened.element.open) resolve(isDone);
+			}
+			if (isDone) opened.close();
+		};
+		const onclose = () => {
+			if (!isRunning) resolve(isDone);
+		};
+		const cancel = button('Cancel', { onclick: () => opened.close() });
+		const content = form(
+			{ ...options, onsubmit: submit, actions: [cancel, options.actions] },
+			children,
+		);
+		const opened = dialog({ title, wide, onclose }, content);
+	});
 }
 
 /**
@@ -87,17 +87,17 @@ export function formDialog({ title, wide, onsubmit, ...options }, ...children) {
  * @returns {Promise<boolean>} Whether the action succeeded.
  */
 export function confirmAction({ title, text, submit, typed, danger = true, action }) {
-  const input = h('input', { autocomplete: 'off', autocapitalize: 'off', spellcheck: false });
-  const onsubmit = async () => {
-    if (typed && input.value.trim() !== typed.trim()) {
-      throw new InputError(input, 'The text does not match. Type it exactly as shown.');
-    }
-    await action();
-  };
-  const label = typed && ['Type ', h('code', null, userText(typed)), ' to confirm'];
-  return formDialog(
-    { title, submit, danger, onsubmit },
-    h('div', { class: 'prose' }, text),
-    label && field({ label, control: input }),
-  );
+	const input = h('input', { autocomplete: 'off', autocapitalize: 'off', spellcheck: false });
+	const onsubmit = async () => {
+		if (typed && input.value.trim() !== typed.trim()) {
+			throw new InputError(input, 'The text does not match. Type it exactly as shown.');
+		}
+		await action();
+	};
+	const label = typed && ['Type ', h('code', null, userText(typed)), ' to confirm'];
+	return formDialog(
+		{ title, submit, danger, onsubmit },
+		h('div', { class: 'prose' }, text),
+		label && field({ label, control: input }),
+	);
 }

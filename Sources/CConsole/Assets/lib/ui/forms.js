@@ -11,14 +11,14 @@ const CONTROLS = 'input, select, textarea';
 
 /** Thrown by a form's `onsubmit` to show a message at one control. */
 export class InputError extends Error {
-  /**
-   * @param {HTMLElement} control
-   * @param {string} message
-   */
-  constructor(control, message) {
-    super(message);
-    this.control = control;
-  }
+	/**
+	 * @param {HTMLElement} control
+	 * @param {string} message
+	 */
+	constructor(control, message) {
+		super(message);
+		this.control = control;
+	}
 }
 
 /**
@@ -27,18 +27,18 @@ export class InputError extends Error {
  * @returns {HTMLElement}
  */
 export function field({ label, hint, control }) {
-  const input = control.querySelector(CONTROLS) ?? control;
-  input.id ||= uniqueId();
-  input.setAttribute('aria-describedby', `${input.id}-error${hint ? ` ${input.id}-hint` : ''}`);
-  control.addEventListener('input', () => fieldError(input, null));
-  return h(
-    'div',
-    { class: 'field' },
-    h('label', { for: input.id }, label),
-    control,
-    h('div', { class: 'field-error', id: `${input.id}-error`, 'aria-live': 'assertive' }),
-    hint && h('div', { class: 'field-hint', id: `${input.id}-hint` }, hint),
-  );
+	const input = control.querySelector(CONTROLS) ?? control;
+	input.id ||= uniqueId();
+	input.setAttribute('aria-describedby', `${input.id}-error${hint ? ` ${input.id}-hint` : ''}`);
+	control.addEventListener('input', () => fieldError(input, null));
+	return h(
+		'div',
+		{ class: 'field' },
+		h('label', { for: input.id }, label),
+		control,
+		h('div', { class: 'field-error', id: `${input.id}-error`, 'aria-live': 'assertive' }),
+		hint && h('div', { class: 'field-hint', id: `${input.id}-hint` }, hint),
+	);
 }
 
 /**
@@ -48,12 +48,12 @@ export function field({ label, hint, control }) {
  * @returns {boolean} False if the control is in no `field`, so that there is no place for it.
  */
 export function fieldError(control, message) {
-  const place = control.closest('.field')?.querySelector('.field-error');
-  if (!place) return false;
-  place.textContent = visible(message ?? '');
-  if (message) control.setAttribute('aria-invalid', 'true');
-  else control.removeAttribute('aria-invalid');
-  return true;
+	const place = control.closest('.field')?.querySelector('.field-error');
+	if (!place) return false;
+	place.textContent = visible(message ?? '');
+	if (message) control.setAttribute('aria-invalid', 'true');
+	else control.removeAttribute('aria-invalid');
+	return true;
 }
 
 /**
@@ -62,15 +62,15 @@ export function fieldError(control, message) {
  * @returns {HTMLElement}
  */
 export function checkbox({ label, hint, control }) {
-  control.id ||= uniqueId();
-  if (hint) control.setAttribute('aria-describedby', `${control.id}-hint`);
-  return h(
-    'div',
-    { class: 'check' },
-    control,
-    h('label', { for: control.id }, label),
-    hint && h('div', { class: 'field-hint', id: `${control.id}-hint` }, hint),
-  );
+	control.id ||= uniqueId();
+	if (hint) control.setAttribute('aria-describedby', `${control.id}-hint`);
+	return h(
+		'div',
+		{ class: 'check' },
+		control,
+		h('label', { for: control.id }, label),
+		hint && h('div', { class: 'field-hint', id: `${control.id}-hint` }, hint),
+	);
 }
 
 /**
@@ -78,11 +78,11 @@ export function checkbox({ label, hint, control }) {
  * @throws {InputError} For the first control that breaks its `required`, `min` or `pattern`.
  */
 function validate(element) {
-  for (const control of /** @type {NodeListOf<Control>} */ (element.querySelectorAll(CONTROLS))) {
-    if (control.willValidate && !control.validity.valid) {
-      throw new InputError(control, control.validationMessage);
-    }
-  }
+	for (const control of /** @type {NodeListOf<Control>} */ (element.querySelectorAll(CONTROLS))) {
+		if (control.willValidate && !control.validity.valid) {
+			throw new InputError(control, control.validationMessage);
+		}
+	}
 }
 
 /**
@@ -102,36 +102,36 @@ function validate(element) {
  * @returns {HTMLFormElement}
  */
 export function form({ submit, onsubmit, errorAt, danger, readOnly, actions }, ...children) {
-  const failure = h('div', { class: 'form-failure' });
-  const submitButton = button(submit, { kind: danger ? 'danger' : 'primary', type: 'submit' });
-  const footer = h('div', { class: 'form-actions' }, !readOnly && submitButton, actions);
-  const element = h('form', { class: 'form', novalidate: true }, children, failure, footer);
-  for (const control of readOnly ? element.querySelectorAll(CONTROLS) : []) {
-    control.setAttribute(control.matches('textarea') ? 'readonly' : 'disabled', '');
-  }
+	const failure = h('div', { class: 'form-failure' });
+	const submitButton = button(submit, { kind: danger ? 'danger' : 'primary', type: 'submit' });
+	const footer = h('div', { class: 'form-actions' }, !readOnly && submitButton, actions);
+	const element = h('form', { class: 'form', novalidate: true }, children, failure, footer);
+	for (const control of readOnly ? element.querySelectorAll(CONTROLS) : []) {
+		control.setAttribute(control.matches('textarea') ? 'readonly' : 'disabled', '');
+	}
 
-  /** @param {unknown} error */
-  const show = (error) => {
-    const isAboutValue = !(error instanceof ApiError) || [400, 404, 409].includes(error.status);
-    const control = error instanceof InputError ? error.control : isAboutValue && errorAt;
-    const text = describeError(error);
-    if (!control || !fieldError(control, text))
-      replace(failure, notice('danger', null, visible(text)));
-    if (control) control.focus();
-  };
-  const run = async () => {
-    replace(failure);
-    for (const control of element.querySelectorAll('[aria-invalid]')) fieldError(control, null);
-    try {
-      validate(element);
-      await onsubmit();
-    } catch (error) {
-      if (!isAbort(error)) show(error);
-    }
-  };
-  element.addEventListener('submit', (event) => {
-    event.preventDefault();
-    void whileBusy(submitButton, run);
-  });
-  return element;
+	/** @param {unknown} error */
+	const show = (error) => {
+		const isAboutValue = !(error instanceof ApiError) || [400, 404, 409].includes(error.status);
+		const control = error instanceof InputError ? error.control : isAboutValue && errorAt;
+		const text = describeError(error);
+		if (!control || !fieldError(control, text))
+			replace(failure, notice('danger', null, visible(text)));
+		if (control) control.focus();
+	};
+	const run = async () => {
+		replace(failure);
+		for (const control of element.querySelectorAll('[aria-invalid]')) fieldError(control, null);
+		try {
+			validate(element);
+			await onsubmit();
+		} catch (error) {
+			if (!isAbort(error)) show(error);
+		}
+	};
+	element.addEventListener('submit', (event) => {
+		event.preventDefault();
+		void whileBusy(submitButton, run);
+	});
+	return element;
 }

@@ -7,11 +7,11 @@ import { icon } from '../icons.js';
 
 /** @type {Record<Tone, string>} */
 export const TONE_ICONS = {
-  ok: 'ok',
-  warn: 'alert',
-  danger: 'error',
-  info: 'info',
-  neutral: 'info',
+	ok: 'ok',
+	warn: 'alert',
+	danger: 'error',
+	info: 'info',
+	neutral: 'info',
 };
 
 /**
@@ -19,7 +19,7 @@ export const TONE_ICONS = {
  * @returns {Child} A string is treated as a user's text.
  */
 export function asUserText(content) {
-  return typeof content === 'string' ? userText(content) : content;
+	return typeof content === 'string' ? userText(content) : content;
 }
 
 /**
@@ -29,24 +29,24 @@ export function asUserText(content) {
  * @returns {HTMLElement}
  */
 export function pageHeader({ title, subtitle, crumbs = [], actions }) {
-  const heading = h('h1', null, asUserText(title));
-  document.title = `${visible(heading.textContent ?? '')} · dstorage`;
-  const trail = crumbs.map(({ label, href }) =>
-    h('li', null, href ? h('a', { href }, asUserText(label)) : asUserText(label)),
-  );
-  return h(
-    'header',
-    { class: 'page-header' },
-    trail.length > 0 &&
-      h('nav', { class: 'crumbs', 'aria-label': 'Breadcrumb' }, h('ol', null, trail)),
-    h(
-      'div',
-      { class: 'page-title' },
-      heading,
-      subtitle && h('div', { class: 'subtitle' }, subtitle),
-    ),
-    actions && h('div', { class: 'actions' }, actions),
-  );
+	const heading = h('h1', null, asUserText(title));
+	document.title = `${visible(heading.textContent ?? '')} · dstorage`;
+	const trail = crumbs.map(({ label, href }) =>
+		h('li', null, href ? h('a', { href }, asUserText(label)) : asUserText(label)),
+	);
+	return h(
+		'header',
+		{ class: 'page-header' },
+		trail.length > 0 &&
+			h('nav', { class: 'crumbs', 'aria-label': 'Breadcrumb' }, h('ol', null, trail)),
+		h(
+			'div',
+			{ class: 'page-title' },
+			heading,
+			subtitle && h('div', { class: 'subtitle' }, subtitle),
+		),
+		actions && h('div', { class: 'actions' }, actions),
+	);
 }
 
 /**
@@ -56,19 +56,19 @@ export function pageHeader({ title, subtitle, crumbs = [], actions }) {
  * @returns {HTMLElement}
  */
 export function card({ title, subtitle, actions }, ...children) {
-  const header = h(
-    'header',
-    { class: 'card-header' },
-    h(
-      'div',
-      null,
-      title && h('h2', null, title),
-      subtitle && h('div', { class: 'subtitle' }, subtitle),
-    ),
-    actions && h('div', { class: 'actions' }, actions),
-  );
-  const body = h('div', { class: 'card-body' }, children);
-  return h('section', { class: 'card' }, (title || actions) && header, body);
+	const header = h(
+		'header',
+		{ class: 'card-header' },
+		h(
+			'div',
+			null,
+			title && h('h2', null, title),
+			subtitle && h('div', { class: 'subtitle' }, subtitle),
+		),
+		actions && h('div', { class: 'actions' }, actions),
+	);
+	const body = h('div', { class: 'card-body' }, children);
+	return h('section', { class: 'card' }, (title || actions) && header, body);
 }
 
 /**
@@ -77,13 +77,13 @@ export function card({ title, subtitle, actions }, ...children) {
  * @returns {HTMLElement}
  */
 export function stat({ label, value, hint, tone }) {
-  return h(
-    'div',
-    { class: `stat${tone ? ` tone-${tone}` : ''}`, role: 'group', 'aria-label': label },
-    h('div', { class: 'stat-label' }, label),
-    h('div', { class: 'stat-value' }, value),
-    hint && h('div', { class: 'stat-hint' }, hint),
-  );
+	return h(
+		'div',
+		{ class: `stat${tone ? ` tone-${tone}` : ''}`, role: 'group', 'aria-label': label },
+		h('div', { class: 'stat-label' }, label),
+		h('div', { class: 'stat-value' }, value),
+		hint && h('div', { class: 'stat-hint' }, hint),
+	);
 }
 
 /**
@@ -92,7 +92,7 @@ export function stat({ label, value, hint, tone }) {
  * @returns {HTMLElement}
  */
 export function badge(text, tone = 'neutral') {
-  return h('span', { class: `badge tone-${tone}` }, text);
+	return h('span', { class: `badge tone-${tone}` }, text);
 }
 
 /**
@@ -102,12 +102,12 @@ export function badge(text, tone = 'neutral') {
  * @returns {HTMLElement}
  */
 export function notice(tone, title, ...children) {
-  return h(
-    'div',
-    { class: `notice tone-${tone}`, role: tone === 'danger' ? 'alert' : null },
-    icon(TONE_ICONS[tone]),
-    h('div', { class: 'notice-text' }, title && h('strong', null, title), h('div', null, children)),
-  );
+	return h(
+		'div',
+		{ class: `notice tone-${tone}`, role: tone === 'danger' ? 'alert' : null },
+		icon(TONE_ICONS[tone]),
+		h('div', { class: 'notice-text' }, title && h('strong', null, title), h('div', null, children)),
+	);
 }
 
 /**
@@ -126,43 +126,43 @@ export function notice(tone, title, ...children) {
  * @returns {HTMLElement}
  */
 export function table({ caption, columns, rows }) {
-  const classes = columns.map(({ label, numeric, secondary }) =>
-    [numeric && 'numeric', secondary && 'secondary', !label && 'row-actions']
-      .filter(Boolean)
-      .join(' '),
-  );
-  const headings = columns.map(({ label }, i) =>
-    h(
-      'th',
-      { scope: 'col', class: classes[i] },
-      label || h('span', { class: 'sr-only' }, 'Actions'),
-    ),
-  );
-  const lines = rows.map((row) =>
-    h(
-      'tr',
-      null,
-      columns.map((column, i) => h('td', { class: classes[i] }, column.cell(row))),
-    ),
-  );
-  const frame = h(
-    'div',
-    { class: 'table-frame' },
-    h(
-      'table',
-      null,
-      h('caption', { class: 'sr-only' }, caption),
-      h('thead', null, h('tr', null, headings)),
-      h('tbody', null, lines),
-    ),
-  );
-  // A table that is too wide must be scrollable by keyboard.
-  const observer = new ResizeObserver(() => {
-    if (frame.scrollWidth > frame.clientWidth) frame.tabIndex = 0;
-    else frame.removeAttribute('tabindex');
-  });
-  observer.observe(frame);
-  return frame;
+	const classes = columns.map(({ label, numeric, secondary }) =>
+		[numeric && 'numeric', secondary && 'secondary', !label && 'row-actions']
+			.filter(Boolean)
+			.join(' '),
+	);
+	const headings = columns.map(({ label }, i) =>
+		h(
+			'th',
+			{ scope: 'col', class: classes[i] },
+			label || h('span', { class: 'sr-only' }, 'Actions'),
+		),
+	);
+	const lines = rows.map((row) =>
+		h(
+			'tr',
+			null,
+			columns.map((column, i) => h('td', { class: classes[i] }, column.cell(row))),
+		),
+	);
+	const frame = h(
+		'div',
+		{ class: 'table-frame' },
+		h(
+			'table',
+			null,
+			h('caption', { class: 'sr-only' }, caption),
+			h('thead', null, h('tr', null, headings)),
+			h('tbody', null, lines),
+		),
+	);
+	// A table that is too wide must be scrollable by keyboard.
+	const observer = new ResizeObserver(() => {
+		if (frame.scrollWidth > frame.clientWidth) frame.tabIndex = 0;
+		else frame.removeAttribute('tabindex');
+	});
+	observer.observe(frame);
+	return frame;
 }
 
 /**
@@ -171,8 +171,8 @@ export function table({ caption, columns, rows }) {
  * @returns {HTMLElement}
  */
 export function facts(entries) {
-  const pairs = entries.map((entry) => entry && [h('dt', null, entry[0]), h('dd', null, entry[1])]);
-  return h('dl', { class: 'facts' }, pairs);
+	const pairs = entries.map((entry) => entry && [h('dt', null, entry[0]), h('dd', null, entry[1])]);
+	return h('dl', { class: 'facts' }, pairs);
 }
 
 /**
@@ -181,10 +181,10 @@ export function facts(entries) {
  * @returns {HTMLElement}
  */
 export function tabs(items, name = 'Sections') {
-  const links = items.map(({ label, href, current }) =>
-    h('a', { href, 'aria-current': current ? 'page' : null }, label),
-  );
-  return h('nav', { class: 'tabs', 'aria-label': name }, links);
+	const links = items.map(({ label, href, current }) =>
+		h('a', { href, 'aria-current': current ? 'page' : null }, label),
+	);
+	return h('nav', { class: 'tabs', 'aria-label': name }, links);
 }
 
 /**
@@ -194,5 +194,5 @@ export function tabs(items, name = 'Sections') {
  * @returns {HTMLProgressElement}
  */
 export function progress({ label, value, max = 100, tone = 'info' }) {
-  return h('progress', { class: `tone-${tone}`, 'aria-label': label, max: max || 1, value });
+	return h('progress', { class: `tone-${tone}`, 'aria-label': label, max: max || 1, value });
 }

@@ -7,13 +7,13 @@ import { button, reportError } from './controls.js';
 
 /** @type {Record<string, [string, string]>} The icon and title, by error code. */
 const HEADLINES = {
-  AccessDenied: ['lock', 'Access denied'],
-  NetworkError: ['alert', 'No connection'],
-  NoSuchBucket: ['search', 'Bucket not found'],
-  NoSuchKey: ['search', 'Object not found'],
-  NotFound: ['search', 'Not found'],
-  ServiceUnavailable: ['alert', 'The cluster is unavailable'],
-  Timeout: ['clock', 'No response'],
+	AccessDenied: ['lock', 'Access denied'],
+	NetworkError: ['alert', 'No connection'],
+	NoSuchBucket: ['search', 'Bucket not found'],
+	NoSuchKey: ['search', 'Object not found'],
+	NotFound: ['search', 'Not found'],
+	ServiceUnavailable: ['alert', 'The cluster is unavailable'],
+	Timeout: ['clock', 'No response'],
 };
 
 /**
@@ -21,14 +21,14 @@ const HEADLINES = {
  * @returns {HTMLElement}
  */
 export function emptyState({ icon: name = 'info', title, text, action }) {
-  return h(
-    'div',
-    { class: 'state' },
-    h('div', { class: 'state-icon' }, icon(name)),
-    h('p', { class: 'state-title' }, title),
-    text && h('div', { class: 'state-text' }, text),
-    action && h('div', { class: 'actions' }, action),
-  );
+	return h(
+		'div',
+		{ class: 'state' },
+		h('div', { class: 'state-icon' }, icon(name)),
+		h('p', { class: 'state-title' }, title),
+		text && h('div', { class: 'state-text' }, text),
+		action && h('div', { class: 'actions' }, action),
+	);
 }
 
 /**
@@ -37,31 +37,31 @@ export function emptyState({ icon: name = 'info', title, text, action }) {
  * @returns {HTMLElement}
  */
 export function errorState(error, retry) {
-  const known = error instanceof ApiError ? error : undefined;
-  const [name, title] = HEADLINES[known?.code ?? ''] ?? ['error', 'This could not be loaded'];
-  const element = emptyState({
-    icon: name,
-    title,
-    text: [
-      h('p', null, visible(error instanceof Error ? error.message : String(error))),
-      known?.remedy && h('p', null, known.remedy),
-    ],
-    action: retry && button('Try again', { icon: 'refresh', onclick: () => retry() }),
-  });
-  element.classList.add('tone-danger');
-  element.setAttribute('role', 'alert');
-  return element;
+	const known = error instanceof ApiError ? error : undefined;
+	const [name, title] = HEADLINES[known?.code ?? ''] ?? ['error', 'This could not be loaded'];
+	const element = emptyState({
+		icon: name,
+		title,
+		text: [
+			h('p', null, visible(error instanceof Error ? error.message : String(error))),
+			known?.remedy && h('p', null, known.remedy),
+		],
+		action: retry && button('Try again', { icon: 'refresh', onclick: () => retry() }),
+	});
+	element.classList.add('tone-danger');
+	element.setAttribute('role', 'alert');
+	return element;
 }
 
 /** @returns {HTMLElement} */
 export function loadingState() {
-  const bars = [1, 2, 3, 4].map(() => h('div', { class: 'skeleton' }));
-  return h(
-    'div',
-    { class: 'loading', role: 'status' },
-    h('span', { class: 'sr-only' }, 'Loading'),
-    bars,
-  );
+	const bars = [1, 2, 3, 4].map(() => h('div', { class: 'skeleton' }));
+	return h(
+		'div',
+		{ class: 'loading', role: 'status' },
+		h('span', { class: 'sr-only' }, 'Loading'),
+		bars,
+	);
 }
 
 /**
@@ -72,23 +72,23 @@ export function loadingState() {
  * @returns {() => Promise<void>} Loads again. The old content stays until the new has arrived.
  */
 export function load(container, signal, produce) {
-  let latest = 0;
-  const reload = async () => {
-    latest += 1;
-    const attempt = latest;
-    /** @type {Child} */
-    let content;
-    try {
-      content = await produce();
-    } catch (error) {
-      if (isAbort(error)) return;
-      content = errorState(error, reload);
-    }
-    if (!signal.aborted && attempt === latest) replace(container, content);
-  };
-  replace(container, loadingState());
-  void reload();
-  return reload;
+	let latest = 0;
+	const reload = async () => {
+		latest += 1;
+		const attempt = latest;
+		/** @type {Child} */
+		let content;
+		try {
+			content = await produce();
+		} catch (error) {
+			if (isAbort(error)) return;
+			content = errorState(error, reload);
+		}
+		if (!signal.aborted && attempt === latest) replace(container, content);
+	};
+	replace(container, loadingState());
+	void reload();
+	return reload;
 }
 
 /**
@@ -99,21 +99,21 @@ export function load(container, signal, produce) {
  * @param {() => unknown} step
  */
 export function poll(signal, milliseconds, step) {
-  let isFailing = false;
-  let isFirst = true;
-  const run = async () => {
-    if (signal.aborted) return;
-    if (isFirst || !document.hidden) {
-      isFirst = false;
-      try {
-        await step();
-        isFailing = false;
-      } catch (error) {
-        if (!isFailing && !signal.aborted) reportError(error);
-        isFailing = true;
-      }
-    }
-    setTimeout(run, milliseconds);
-  };
-  void run();
+	let isFailing = false;
+	let isFirst = true;
+	const run = async () => {
+		if (signal.aborted) return;
+		if (isFirst || !document.hidden) {
+			isFirst = false;
+			try {
+				await step();
+				isFailing = false;
+			} catch (error) {
+				if (!isFailing && !signal.aborted) reportError(error);
+				isFailing = true;
+			}
+		}
+		setTimeout(run, milliseconds);
+	};
+	void run();
 }

@@ -12,10 +12,10 @@ import { bucketKeyPolicy } from './key-policy.js';
 import { expiryField, labelField, showOnce } from './parts.js';
 
 const SCOPES = {
-  full: 'Everything that the user may do',
-  write: 'Read and write in one bucket',
-  read: 'Read only in one bucket',
-  custom: 'What a policy allows',
+	full: 'Everything that the user may do',
+	write: 'Read and write in one bucket',
+	read: 'Read only in one bucket',
+	custom: 'What a policy allows',
 };
 
 /**
@@ -25,52 +25,52 @@ const SCOPES = {
  * @returns {Promise<string | undefined>}
  */
 async function ownerWarning(bucket, user) {
-  try {
-    const { owner } = await admin('GET', `/buckets/${bucket}`);
-    if (owner === user) return undefined;
-    return `${bucket} belongs to ${owner}. The key works once the bucket's policy grants access to ${user}.`;
-  } catch (error) {
-    if (!hasCode(error, 'NoSuchBucket')) throw error;
-    return `There is no bucket ${bucket} yet, and this key cannot create it.`;
-  }
+	try {
+		const { owner } = await admin('GET', `/buckets/${bucket}`);
+		if (owner === user) return undefined;
+		return `${bucket} belongs to ${owner}. The key works once the bucket's policy grants access to ${user}.`;
+	} catch (error) {
+		if (!hasCode(error, 'NoSuchBucket')) throw error;
+		return `There is no bucket ${bucket} yet, and this key cannot create it.`;
+	}
 }
 
 function permissionFields() {
-  const scope = select(SCOPES);
-  const bucket = textInput();
-  const prefix = textInput();
-  const editor = codeInput('', 10, '{"Version": "2012-10-17", "Statement": [...]}');
-  const fields = [
-    field({ label: 'Permissions', hint: 'They cannot be changed later.', control: scope }),
-    shownFor(
-      scope,
-      ['read', 'write'],
-      field({ label: 'Bucket', control: bucket }),
-      field({
-        label: 'Prefix',
-        hint: 'Optional. End it with / to mean a folder.',
-        control: prefix,
-      }),
-    ),
-    shownFor(
-      scope,
-      ['custom'],
-      field({ label: 'Policy JSON', hint: 'Without Principal.', control: editor }),
-    ),
-  ];
-  /** @returns {{policy?: string, bucket?: string}} */
-  const read = () => {
-    if (scope.value === 'full') return {};
-    if (scope.value === 'custom') {
-      if (!editor.value.trim()) throw new InputError(editor, 'Enter a policy.');
-      return { policy: editor.value };
-    }
-    const name = bucketNameOf(bucket);
-    if (new TextEncoder().encode(prefix.value).length > 1024)
-      throw new InputError(prefix, 'Use at most 1,024 bytes.');
-    return { policy: bucketKeyPolicy(name, prefix.value, scope.value === 'read'), bucket: name };
-  };
-  return { fields, read, editor };
+	const scope = select(SCOPES);
+	const bucket = textInput();
+	const prefix = textInput();
+	const editor = codeInput('', 10, '{"Version": "2012-10-17", "Statement": [...]}');
+	const fields = [
+		field({ label: 'Permissions', hint: 'They cannot be changed later.', control: scope }),
+		shownFor(
+			scope,
+			['read', 'write'],
+			field({ label: 'Bucket', control: bucket }),
+			field({
+				label: 'Prefix',
+				hint: 'Optional. End it with / to mean a folder.',
+				control: prefix,
+			}),
+		),
+		shownFor(
+			scope,
+			['custom'],
+			field({ label: 'Policy JSON', hint: 'Without Principal.', control: editor }),
+		),
+	];
+	/** @returns {{policy?: string, bucket?: string}} */
+	const read = () => {
+		if (scope.value === 'full') return {};
+		if (scope.value === 'custom') {
+			if (!editor.value.trim()) throw new InputError(editor, 'Enter a policy.');
+			return { policy: editor.value };
+		}
+		const name = bucketNameOf(bucket);
+		if (new TextEncoder().encode(prefix.value).length > 1024)
+			throw new InputError(prefix, 'Use at most 1,024 bytes.');
+		return { policy: bucketKeyPolicy(name, prefix.value, scope.value === 'read'), bucket: name };
+	};
+	return { fields, read, editor };
 }
 
 /**
@@ -78,49 +78,49 @@ function permissionFields() {
  * @param {string} [preset] The user.
  */
 export async function createKey(visit, preset = visit.query.get('user') ?? BUILT_IN_USER) {
-  /** @type {{users: import('./users.js').User[]}} */
-  const { users } = await admin('GET', '/users', { signal: visit.signal });
-  const names = h(
-    'datalist',
-    { id: uniqueId() },
-    users.map(({ name }) => h('option', { value: name })),
-  );
-  const userInput = textInput({ value: preset, list: names.id });
-  const label = labelField();
-  const expiry = expiryField({ initial: 'never', amount: 90, yearsMax: 100, mayLast: true });
-  const permissions = permissionFields();
-  /** @type {Child} */
-  let result;
-  const onsubmit = async () => {
-    const user = users.find(({ name }) => name === userInput.value.trim());
-    if (!user)
-      throw new InputError(userInput, 'There is no such user. Create it under Users first.');
-    const { policy, bucket } = permissions.read();
-    const body = { label: label.read(), expiresSeconds: expiry.read(), policy };
-    const warning = bucket && (await ownerWarning(bucket, user.name));
-    // Only this route works before an upgrade is finalized, and only the other takes a policy.
-    const isPlain = user.name === BUILT_IN_USER && policy === undefined;
-    const send = () =>
-      admin('POST', isPlain ? '/keys' : `/users/${encodeURIComponent(user.name)}/keys`, { body });
-    const key = await (policy && !bucket ? submitPolicy(permissions.editor, send) : send());
-    result = [
-      copyField('Access key ID', key.id),
-      copyField('Secret key', key.secret),
-      key.expiresMilliseconds &&
-        h('p', { class: 'muted' }, `It expires on ${dateTime(key.expiresMilliseconds)}.`),
-      warning && notice('info', null, warning),
-      !user.isEnabled && notice('info', null, 'The key works once its user is enabled.'),
-    ];
-  };
-  const isCreated = await formDialog(
-    { title: 'Create access key', submit: 'Create', onsubmit },
-    label.field,
-    field({ label: 'User', control: userInput }),
-    names,
-    permissions.fields,
-    expiry.field,
-  );
-  if (!isCreated) return;
-  showOnce('Access key created', result);
-  await visit.reload();
+	/** @type {{users: import('./users.js').User[]}} */
+	const { users } = await admin('GET', '/users', { signal: visit.signal });
+	const names = h(
+		'datalist',
+		{ id: uniqueId() },
+		users.map(({ name }) => h('option', { value: name })),
+	);
+	const userInput = textInput({ value: preset, list: names.id });
+	const label = labelField();
+	const expiry = expiryField({ initial: 'never', amount: 90, yearsMax: 100, mayLast: true });
+	const permissions = permissionFields();
+	/** @type {Child} */
+	let result;
+	const onsubmit = async () => {
+		const user = users.find(({ name }) => name === userInput.value.trim());
+		if (!user)
+			throw new InputError(userInput, 'There is no such user. Create it under Users first.');
+		const { policy, bucket } = permissions.read();
+		const body = { label: label.read(), expiresSeconds: expiry.read(), policy };
+		const warning = bucket && (await ownerWarning(bucket, user.name));
+		// Only this route works before an upgrade is finalized, and only the other takes a policy.
+		const isPlain = user.name === BUILT_IN_USER && policy === undefined;
+		const send = () =>
+			admin('POST', isPlain ? '/keys' : `/users/${encodeURIComponent(user.name)}/keys`, { body });
+		const key = await (policy && !bucket ? submitPolicy(permissions.editor, send) : send());
+		result = [
+			copyField('Access key ID', key.id),
+			copyField('Secret key', key.secret),
+			key.expiresMilliseconds &&
+				h('p', { class: 'muted' }, `It expires on ${dateTime(key.expiresMilliseconds)}.`),
+			warning && notice('info', null, warning),
+			!user.isEnabled && notice('info', null, 'The key works once its user is enabled.'),
+		];
+	};
+	const isCreated = await formDialog(
+		{ title: 'Create access key', submit: 'Create', onsubmit },
+		label.field,
+		field({ label: 'User', control: userInput }),
+		names,
+		permissions.fields,
+		expiry.field,
+	);
+	if (!isCreated) return;
+	showOnce('Access key created', result);
+	await visit.reload();
 }

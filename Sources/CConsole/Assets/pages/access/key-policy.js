@@ -12,7 +12,7 @@ const WRITES = actions(`PutObject DeleteObject DeleteObjectVersion AbortMultipar
   PutObjectVersionAcl PutObjectTagging DeleteObjectTagging PutObjectVersionTagging
   DeleteObjectVersionTagging`);
 const BUCKET_READS = actions(
-  'GetBucketLocation GetBucketVersioning GetBucketObjectLockConfiguration',
+	'GetBucketLocation GetBucketVersioning GetBucketObjectLockConfiguration',
 );
 const LISTS = actions('ListBucket ListBucketVersions ListBucketMultipartUploads');
 
@@ -21,7 +21,7 @@ const LISTS = actions('ListBucket ListBucketVersions ListBucketMultipartUploads'
  * @returns {string} The pattern of the keys that begin with it.
  */
 export function objectPattern(prefix) {
-  return `${prefix.replace(/[*?$]/g, (character) => `\${${character}}`)}*`;
+	return `${prefix.replace(/[*?$]/g, (character) => `\${${character}}`)}*`;
 }
 
 /**
@@ -31,25 +31,25 @@ export function objectPattern(prefix) {
  * @returns {string}
  */
 export function bucketKeyPolicy(bucket, prefix, isReadOnly) {
-  const arn = `arn:aws:s3:::${bucket}`;
-  const keys = objectPattern(prefix);
-  /** @type {(Sid: string, Action: string[], Resource: string, Condition?: object) => object} */
-  const allow = (Sid, Action, Resource, Condition) => ({
-    Sid,
-    Effect: 'Allow',
-    Action,
-    Resource,
-    Condition,
-  });
-  const Statement = [
-    allow('Objects', isReadOnly ? READS : [...READS, ...WRITES], `${arn}/${keys}`),
-    allow('Bucket', BUCKET_READS, arn),
-    allow('List', LISTS, arn, prefix ? { StringLike: { 's3:prefix': keys } } : undefined),
-  ];
-  // Clients check that the bucket exists. HeadBucket counts as a listing of no keys.
-  if (prefix)
-    Statement.push(
-      allow('HeadBucket', ['s3:ListBucket'], arn, { StringEquals: { 's3:max-keys': '0' } }),
-    );
-  return JSON.stringify({ Version: POLICY_VERSION, Statement }, null, 2);
+	const arn = `arn:aws:s3:::${bucket}`;
+	const keys = objectPattern(prefix);
+	/** @type {(Sid: string, Action: string[], Resource: string, Condition?: object) => object} */
+	const allow = (Sid, Action, Resource, Condition) => ({
+		Sid,
+		Effect: 'Allow',
+		Action,
+		Resource,
+		Condition,
+	});
+	const Statement = [
+		allow('Objects', isReadOnly ? READS : [...READS, ...WRITES], `${arn}/${keys}`),
+		allow('Bucket', BUCKET_READS, arn),
+		allow('List', LISTS, arn, prefix ? { StringLike: { 's3:prefix': keys } } : undefined),
+	];
+	// Clients check that the bucket exists. HeadBucket counts as a listing of no keys.
+	if (prefix)
+		Statement.push(
+			allow('HeadBucket', ['s3:ListBucket'], arn, { StringEquals: { 's3:max-keys': '0' } }),
+		);
+	return JSON.stringify({ Version: POLICY_VERSION, Statement }, null, 2);
 }

@@ -25,9 +25,9 @@ const userOf = (key) => key.user ?? BUILT_IN_USER;
 
 /** @param {Key} key */
 function state(key) {
-  if (!key.isEnabled) return badge('Disabled');
-  if (key.isUserDisabled) return badge('User disabled');
-  return key.isExpired ? badge('Expired', 'warn') : badge('Active', 'ok');
+	if (!key.isEnabled) return badge('Disabled');
+	if (key.isUserDisabled) return badge('User disabled');
+	return key.isExpired ? badge('Expired', 'warn') : badge('Active', 'ok');
 }
 
 /**
@@ -35,22 +35,22 @@ function state(key) {
  * @param {Key} key
  */
 async function showPolicy({ signal }, key) {
-  /** @type {{policy?: string}} */
-  const { policy = '' } = await admin('GET', `${pathOf(key)}/policy`, { signal });
-  dialog(
-    { title: `Policy of ${key.id}`, wide: true },
-    h('p', { class: 'muted' }, 'To change it, create a new key and delete this one.'),
-    h(
-      'pre',
-      { class: 'policy-text', tabindex: 0 },
-      policy.split(/([\t\r\n])/).map((part, i) => (i % 2 ? part : visible(part))),
-    ),
-    h(
-      'div',
-      { class: 'form-actions' },
-      button('Copy', { icon: 'copy', onclick: () => copyText(policy) }),
-    ),
-  );
+	/** @type {{policy?: string}} */
+	const { policy = '' } = await admin('GET', `${pathOf(key)}/policy`, { signal });
+	dialog(
+		{ title: `Policy of ${key.id}`, wide: true },
+		h('p', { class: 'muted' }, 'To change it, create a new key and delete this one.'),
+		h(
+			'pre',
+			{ class: 'policy-text', tabindex: 0 },
+			policy.split(/([\t\r\n])/).map((part, i) => (i % 2 ? part : visible(part))),
+		),
+		h(
+			'div',
+			{ class: 'form-actions' },
+			button('Copy', { icon: 'copy', onclick: () => copyText(policy) }),
+		),
+	);
 }
 
 /**
@@ -58,30 +58,30 @@ async function showPolicy({ signal }, key) {
  * @param {Key} key
  */
 async function changeExpiry(visit, key) {
-  const expiry = expiryField({ initial: 'days', amount: 90, yearsMax: 100, mayLast: true });
-  const onsubmit = () => {
-    const expiresSeconds = expiry.read();
-    const path = `${pathOf(key)}/expiry`;
-    return expiresSeconds
-      ? admin('PUT', path, { body: { expiresSeconds } })
-      : admin('DELETE', path);
-  };
-  const end = key.expiresMilliseconds;
-  const now = h(
-    'p',
-    null,
-    `Current expiry: ${end ? dateTime(end) : 'never'}. The new one counts from now.`,
-  );
-  if (
-    !(await formDialog(
-      { title: `Expiry of ${key.id}`, submit: 'Save expiry', onsubmit },
-      now,
-      expiry.field,
-    ))
-  )
-    return;
-  toast('Saved the expiry.');
-  await visit.reload();
+	const expiry = expiryField({ initial: 'days', amount: 90, yearsMax: 100, mayLast: true });
+	const onsubmit = () => {
+		const expiresSeconds = expiry.read();
+		const path = `${pathOf(key)}/expiry`;
+		return expiresSeconds
+			? admin('PUT', path, { body: { expiresSeconds } })
+			: admin('DELETE', path);
+	};
+	const end = key.expiresMilliseconds;
+	const now = h(
+		'p',
+		null,
+		`Current expiry: ${end ? dateTime(end) : 'never'}. The new one counts from now.`,
+	);
+	if (
+		!(await formDialog(
+			{ title: `Expiry of ${key.id}`, submit: 'Save expiry', onsubmit },
+			now,
+			expiry.field,
+		))
+	)
+		return;
+	toast('Saved the expiry.');
+	await visit.reload();
 }
 
 /**
@@ -89,107 +89,107 @@ async function changeExpiry(visit, key) {
  * @param {Key} key
  */
 function actions(visit, key) {
-  const { id, lastUsedMilliseconds: used } = key;
-  const text = [
-    labelled(id, key.label),
-    h(
-      'p',
-      null,
-      'Its requests and shared links stop working at once. ',
-      used ? `It was last used ${ago(used)}.` : 'No use is recorded.',
-    ),
-  ];
-  const enable = async () => {
-    await admin('POST', `${pathOf(key)}/enable`);
-    toast(`Enabled ${id}.`);
-    await visit.reload();
-  };
-  const disable = () =>
-    confirmChange(visit, {
-      title: 'Disable this key?',
-      text,
-      submit: 'Disable key',
-      action: () => admin('POST', `${pathOf(key)}/disable`),
-      done: `Disabled ${id}.`,
-    });
-  const remove = () =>
-    confirmChange(visit, {
-      title: 'Delete this key permanently?',
-      text,
-      submit: 'Delete key',
-      action: () => admin('DELETE', pathOf(key)),
-      done: `Deleted ${id}.`,
-    });
-  return [
-    rowAction('Change expiry', 'clock', id, () => changeExpiry(visit, key)),
-    key.isEnabled
-      ? rowAction('Disable', 'ban', id, disable)
-      : rowAction('Enable', 'play', id, enable),
-    rowAction('Delete', 'trash', id, remove),
-  ];
+	const { id, lastUsedMilliseconds: used } = key;
+	const text = [
+		labelled(id, key.label),
+		h(
+			'p',
+			null,
+			'Its requests and shared links stop working at once. ',
+			used ? `It was last used ${ago(used)}.` : 'No use is recorded.',
+		),
+	];
+	const enable = async () => {
+		await admin('POST', `${pathOf(key)}/enable`);
+		toast(`Enabled ${id}.`);
+		await visit.reload();
+	};
+	const disable = () =>
+		confirmChange(visit, {
+			title: 'Disable this key?',
+			text,
+			submit: 'Disable key',
+			action: () => admin('POST', `${pathOf(key)}/disable`),
+			done: `Disabled ${id}.`,
+		});
+	const remove = () =>
+		confirmChange(visit, {
+			title: 'Delete this key permanently?',
+			text,
+			submit: 'Delete key',
+			action: () => admin('DELETE', pathOf(key)),
+			done: `Deleted ${id}.`,
+		});
+	return [
+		rowAction('Change expiry', 'clock', id, () => changeExpiry(visit, key)),
+		key.isEnabled
+			? rowAction('Disable', 'ban', id, disable)
+			: rowAction('Enable', 'play', id, enable),
+		rowAction('Delete', 'trash', id, remove),
+	];
 }
 
 /** @param {Visit} visit */
 async function list(visit) {
-  /** @type {{keys: Key[]}} */
-  const { keys: all } = await admin('GET', '/keys', { signal: visit.signal });
-  const user = visit.query.get('user');
-  const rows = all.filter((key) => !user || userOf(key) === user);
-  rows.sort((a, b) => b.createdMilliseconds - a.createdMilliseconds);
-  const scope =
-    user &&
-    h(
-      'p',
-      null,
-      'Keys of ',
-      userText(user),
-      ' · ',
-      h('a', { href: link(['access', 'keys']) }, 'Show all'),
-    );
-  if (rows.length === 0) {
-    const text = 'Give each application its own key. The root key is not listed here.';
-    return [scope, emptyState({ icon: 'key', title: 'No access keys', text })];
-  }
-  /** @param {Key} key */
-  const permissions = (key) => {
-    const onclick = () => showPolicy(visit, key);
-    if (!key.hasPolicy) return h('span', { class: 'muted' }, 'Full');
-    return button('Restricted', { icon: 'eye', name: `Restricted: policy of ${key.id}`, onclick });
-  };
-  /** @type {(key: Key) => Child} Phones have no room for the columns. */
-  const keyCell = (key) => [
-    labelled(key.id, key.label),
-    h(
-      'div',
-      { class: 'row phone-only' },
-      state(key),
-      userText(userOf(key)),
-      key.hasPolicy && permissions(key),
-    ),
-  ];
-  const table = pagedTable({
-    caption: 'Keys',
-    rows,
-    view: visit.view,
-    text: (key) => `${key.id} ${key.label} ${userOf(key)}`,
-    columns: [
-      { label: 'Key', cell: keyCell },
-      { label: 'User', secondary: true, cell: (key) => userText(userOf(key)) },
-      { label: 'State', secondary: true, cell: state },
-      { label: 'Permissions', secondary: true, cell: permissions },
-      { label: 'Last used', secondary: true, cell: (key) => when(key.lastUsedMilliseconds) },
-      { label: 'Expires', secondary: true, cell: (key) => when(key.expiresMilliseconds) },
-      { label: '', cell: (key) => actions(visit, key) },
-    ],
-  });
-  return [scope, table];
+	/** @type {{keys: Key[]}} */
+	const { keys: all } = await admin('GET', '/keys', { signal: visit.signal });
+	const user = visit.query.get('user');
+	const rows = all.filter((key) => !user || userOf(key) === user);
+	rows.sort((a, b) => b.createdMilliseconds - a.createdMilliseconds);
+	const scope =
+		user &&
+		h(
+			'p',
+			null,
+			'Keys of ',
+			userText(user),
+			' · ',
+			h('a', { href: link(['access', 'keys']) }, 'Show all'),
+		);
+	if (rows.length === 0) {
+		const text = 'Give each application its own key. The root key is not listed here.';
+		return [scope, emptyState({ icon: 'key', title: 'No access keys', text })];
+	}
+	/** @param {Key} key */
+	const permissions = (key) => {
+		const onclick = () => showPolicy(visit, key);
+		if (!key.hasPolicy) return h('span', { class: 'muted' }, 'Full');
+		return button('Restricted', { icon: 'eye', name: `Restricted: policy of ${key.id}`, onclick });
+	};
+	/** @type {(key: Key) => Child} Phones have no room for the columns. */
+	const keyCell = (key) => [
+		labelled(key.id, key.label),
+		h(
+			'div',
+			{ class: 'row phone-only' },
+			state(key),
+			userText(userOf(key)),
+			key.hasPolicy && permissions(key),
+		),
+	];
+	const table = pagedTable({
+		caption: 'Keys',
+		rows,
+		view: visit.view,
+		text: (key) => `${key.id} ${key.label} ${userOf(key)}`,
+		columns: [
+			{ label: 'Key', cell: keyCell },
+			{ label: 'User', secondary: true, cell: (key) => userText(userOf(key)) },
+			{ label: 'State', secondary: true, cell: state },
+			{ label: 'Permissions', secondary: true, cell: permissions },
+			{ label: 'Last used', secondary: true, cell: (key) => when(key.lastUsedMilliseconds) },
+			{ label: 'Expires', secondary: true, cell: (key) => when(key.expiresMilliseconds) },
+			{ label: '', cell: (key) => actions(visit, key) },
+		],
+	});
+	return [scope, table];
 }
 
 /** @type {import('./index.js').Section} */
 export const keys = {
-  label: 'Access keys',
-  subtitle: 'A key acts for one user. A policy can narrow it to a bucket or a prefix.',
-  createLabel: 'Create key',
-  create: (visit) => createKey(visit),
-  list,
+	label: 'Access keys',
+	subtitle: 'A key acts for one user. A policy can narrow it to a bucket or a prefix.',
+	createLabel: 'Create key',
+	create: (visit) => createKey(visit),
+	list,
 };

@@ -9,22 +9,22 @@ const UNITS = { minutes: 60, hours: 3600, days: 86400, years: 31557600 };
 
 /** @type {(milliseconds: number | undefined) => HTMLElement} */
 export const when = (milliseconds) =>
-  milliseconds === undefined
-    ? h('span', { class: 'muted' }, 'Never')
-    : h('span', { class: 'nowrap', title: dateTime(milliseconds) }, ago(milliseconds));
+	milliseconds === undefined
+		? h('span', { class: 'muted' }, 'Never')
+		: h('span', { class: 'nowrap', title: dateTime(milliseconds) }, ago(milliseconds));
 
 /** @type {(label: string, icon: string, subject: string, onclick: () => unknown) => HTMLElement} */
 export const rowAction = (label, icon, subject, onclick) =>
-  button(label, { kind: 'ghost', icon, iconOnly: true, name: `${label} ${subject}`, onclick });
+	button(label, { kind: 'ghost', icon, iconOnly: true, name: `${label} ${subject}`, onclick });
 
 /** @type {(id: string, label: string) => HTMLElement} */
 export const labelled = (id, label) =>
-  h(
-    'div',
-    { class: 'lines' },
-    label && h('strong', null, userText(label)),
-    h('span', { class: 'mono identifier' }, id),
-  );
+	h(
+		'div',
+		{ class: 'lines' },
+		label && h('strong', null, userText(label)),
+		h('span', { class: 'mono identifier' }, id),
+	);
 
 /**
  * Asks, runs an action and reloads the list.
@@ -32,27 +32,27 @@ export const labelled = (id, label) =>
  * @param {Parameters<typeof confirmAction>[0] & {done: string}} options
  */
 export async function confirmChange(visit, options) {
-  if (!(await confirmAction(options))) return;
-  toast(options.done);
-  await visit.reload();
+	if (!(await confirmAction(options))) return;
+	toast(options.done);
+	await visit.reload();
 }
 
 /** @returns {{field: HTMLElement, read: () => string}} */
 export function labelField() {
-  const input = textInput({ maxlength: 64 });
-  const read = () => {
-    const label = input.value.trim();
-    if (new TextEncoder().encode(label).length > 128)
-      throw new InputError(input, 'Use at most 128 bytes.');
-    if (/[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/u.test(label)) {
-      throw new InputError(input, 'A label must not contain control characters.');
-    }
-    return label;
-  };
-  return {
-    field: field({ label: 'Label', hint: 'Optional. Says what it is for.', control: input }),
-    read,
-  };
+	const input = textInput({ maxlength: 64 });
+	const read = () => {
+		const label = input.value.trim();
+		if (new TextEncoder().encode(label).length > 128)
+			throw new InputError(input, 'Use at most 128 bytes.');
+		if (/[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/u.test(label)) {
+			throw new InputError(input, 'A label must not contain control characters.');
+		}
+		return label;
+	};
+	return {
+		field: field({ label: 'Label', hint: 'Optional. Says what it is for.', control: input }),
+		read,
+	};
 }
 
 /**
@@ -60,31 +60,31 @@ export function labelField() {
  * @returns {{field: HTMLElement, read: () => number | undefined}} Seconds; undefined for never.
  */
 export function expiryField({ initial, amount, yearsMax, mayLast }) {
-  const units = Object.fromEntries(Object.keys(UNITS).map((name) => [name, `In ${name}`]));
-  const unit = select(mayLast ? { never: 'Never', ...units } : units, initial);
-  const input = numberInput(amount, 1);
-  input.required = true;
-  const read = () => {
-    if (unit.value === 'never') return undefined;
-    const seconds = input.valueAsNumber * UNITS[/** @type {keyof UNITS} */ (unit.value)];
-    if (seconds > yearsMax * UNITS.years)
-      throw new InputError(input, `The limit is ${yearsMax} years.`);
-    return seconds;
-  };
-  const amountField = shownFor(
-    unit,
-    Object.keys(UNITS),
-    field({ label: 'How many', control: input }),
-  );
-  return {
-    field: h(
-      'div',
-      { class: 'field-pair' },
-      field({ label: 'Expires', control: unit }),
-      amountField,
-    ),
-    read,
-  };
+	const units = Object.fromEntries(Object.keys(UNITS).map((name) => [name, `In ${name}`]));
+	const unit = select(mayLast ? { never: 'Never', ...units } : units, initial);
+	const input = numberInput(amount, 1);
+	input.required = true;
+	const read = () => {
+		if (unit.value === 'never') return undefined;
+		const seconds = input.valueAsNumber * UNITS[/** @type {keyof UNITS} */ (unit.value)];
+		if (seconds > yearsMax * UNITS.years)
+			throw new InputError(input, `The limit is ${yearsMax} years.`);
+		return seconds;
+	};
+	const amountField = shownFor(
+		unit,
+		Object.keys(UNITS),
+		field({ label: 'How many', control: input }),
+	);
+	return {
+		field: h(
+			'div',
+			{ class: 'field-pair' },
+			field({ label: 'Expires', control: unit }),
+			amountField,
+		),
+		read,
+	};
 }
 
 /**
@@ -93,17 +93,17 @@ export function expiryField({ initial, amount, yearsMax, mayLast }) {
  * @param {...Child} children
  */
 export function showOnce(title, ...children) {
-  const done = button('Done', { kind: 'primary', onclick: () => opened.close() });
-  const opened = dialog(
-    { title },
-    notice(
-      'warn',
-      'Copy the secret now',
-      'It is shown only once. If it is lost, create a new one.',
-    ),
-    children,
-    h('div', { class: 'form-actions' }, done),
-  );
-  // A stray Escape would discard the secret. Browsers let a second one through.
-  opened.element.addEventListener('cancel', (event) => event.preventDefault());
+	const done = button('Done', { kind: 'primary', onclick: () => opened.close() });
+	const opened = dialog(
+		{ title },
+		notice(
+			'warn',
+			'Copy the secret now',
+			'It is shown only once. If it is lost, create a new one.',
+		),
+		children,
+		h('div', { class: 'form-actions' }, done),
+	);
+	// A stray Escape would discard the secret. Browsers let a second one through.
+	opened.element.addEventListener('cancel', (event) => event.preventDefault());
 }

@@ -7,13 +7,13 @@ import { select } from '../../lib/inputs.js';
 import { pagedTable } from '../../lib/paged-table.js';
 import { badge, copyField, emptyState, field, formDialog } from '../../lib/ui.js';
 import {
-  confirmChange,
-  expiryField,
-  labelField,
-  labelled,
-  rowAction,
-  showOnce,
-  when,
+	confirmChange,
+	expiryField,
+	labelField,
+	labelled,
+	rowAction,
+	showOnce,
+	when,
 } from './parts.js';
 
 /** @typedef {import('./index.js').Visit} Visit */
@@ -29,89 +29,89 @@ const STATES = { valid: 'Valid', expired: 'Expired', revoked: 'Revoked' };
 
 /** @param {Visit} visit */
 async function create(visit) {
-  const label = labelField();
-  const role = select(ROLES);
-  const expiry = expiryField({ initial: 'hours', amount: 24, yearsMax: 10, mayLast: false });
-  /** @type {{token: string, expiresMilliseconds: number} | undefined} */
-  let created;
-  const onsubmit = async () => {
-    const body = { role: role.value, label: label.read(), expiresSeconds: expiry.read() };
-    created = await admin('POST', '/tokens', { body });
-  };
-  await formDialog(
-    { title: 'Create join token', submit: 'Create', onsubmit },
-    label.field,
-    field({
-      label: 'Admits',
-      hint: 'Any number of them, until it expires or is revoked.',
-      control: role,
-    }),
-    expiry.field,
-  );
-  if (!created) return;
-  const end = dateTime(created.expiresMilliseconds);
-  showOnce(
-    'Join token created',
-    copyField('Join token', created.token),
-    h(
-      'p',
-      null,
-      'Put it in a file that ',
-      h('code', null, 'JOIN_TOKEN_FILE'),
-      ` names on the new node. It expires on ${end}.`,
-    ),
-  );
-  await visit.reload();
+	const label = labelField();
+	const role = select(ROLES);
+	const expiry = expiryField({ initial: 'hours', amount: 24, yearsMax: 10, mayLast: false });
+	/** @type {{token: string, expiresMilliseconds: number} | undefined} */
+	let created;
+	const onsubmit = async () => {
+		const body = { role: role.value, label: label.read(), expiresSeconds: expiry.read() };
+		created = await admin('POST', '/tokens', { body });
+	};
+	await formDialog(
+		{ title: 'Create join token', submit: 'Create', onsubmit },
+		label.field,
+		field({
+			label: 'Admits',
+			hint: 'Any number of them, until it expires or is revoked.',
+			control: role,
+		}),
+		expiry.field,
+	);
+	if (!created) return;
+	const end = dateTime(created.expiresMilliseconds);
+	showOnce(
+		'Join token created',
+		copyField('Join token', created.token),
+		h(
+			'p',
+			null,
+			'Put it in a file that ',
+			h('code', null, 'JOIN_TOKEN_FILE'),
+			` names on the new node. It expires on ${end}.`,
+		),
+	);
+	await visit.reload();
 }
 
 /** @param {Visit} visit */
 async function list(visit) {
-  /** @type {{tokens: Token[]}} */
-  const { tokens: rows } = await admin('GET', '/tokens', { signal: visit.signal });
-  if (rows.length === 0) {
-    const text = 'Create one to add a storage node or a gateway.';
-    return emptyState({ icon: 'server', title: 'No join tokens', text });
-  }
-  /** @param {Token} token */
-  const revoke = ({ id, label }) =>
-    confirmChange(visit, {
-      title: 'Revoke this token?',
-      text: [
-        labelled(id, label),
-        h('p', null, 'It admits no more nodes. Those that have joined stay.'),
-      ],
-      submit: 'Revoke token',
-      action: () => admin('DELETE', `/tokens/${encodeURIComponent(id)}`),
-      done: `Revoked ${id}.`,
-    });
-  return pagedTable({
-    caption: 'Tokens',
-    rows: rows.reverse(),
-    view: visit.view,
-    text: (token) => `${token.id} ${token.label} ${token.role} ${token.state}`,
-    columns: [
-      { label: 'Token', cell: (token) => labelled(token.id, token.label) },
-      { label: 'Admits', secondary: true, cell: ({ role }) => ROLES[role] ?? role },
-      {
-        label: 'State',
-        cell: ({ state }) => badge(STATES[state] ?? state, state === 'valid' ? 'ok' : 'neutral'),
-      },
-      { label: 'Created', secondary: true, cell: (token) => when(token.createdMilliseconds) },
-      { label: 'Expires', secondary: true, cell: (token) => when(token.expiresMilliseconds) },
-      {
-        label: '',
-        cell: (token) =>
-          token.state === 'valid' && rowAction('Revoke', 'ban', token.id, () => revoke(token)),
-      },
-    ],
-  });
+	/** @type {{tokens: Token[]}} */
+	const { tokens: rows } = await admin('GET', '/tokens', { signal: visit.signal });
+	if (rows.length === 0) {
+		const text = 'Create one to add a storage node or a gateway.';
+		return emptyState({ icon: 'server', title: 'No join tokens', text });
+	}
+	/** @param {Token} token */
+	const revoke = ({ id, label }) =>
+		confirmChange(visit, {
+			title: 'Revoke this token?',
+			text: [
+				labelled(id, label),
+				h('p', null, 'It admits no more nodes. Those that have joined stay.'),
+			],
+			submit: 'Revoke token',
+			action: () => admin('DELETE', `/tokens/${encodeURIComponent(id)}`),
+			done: `Revoked ${id}.`,
+		});
+	return pagedTable({
+		caption: 'Tokens',
+		rows: rows.reverse(),
+		view: visit.view,
+		text: (token) => `${token.id} ${token.label} ${token.role} ${token.state}`,
+		columns: [
+			{ label: 'Token', cell: (token) => labelled(token.id, token.label) },
+			{ label: 'Admits', secondary: true, cell: ({ role }) => ROLES[role] ?? role },
+			{
+				label: 'State',
+				cell: ({ state }) => badge(STATES[state] ?? state, state === 'valid' ? 'ok' : 'neutral'),
+			},
+			{ label: 'Created', secondary: true, cell: (token) => when(token.createdMilliseconds) },
+			{ label: 'Expires', secondary: true, cell: (token) => when(token.expiresMilliseconds) },
+			{
+				label: '',
+				cell: (token) =>
+					token.state === 'valid' && rowAction('Revoke', 'ban', token.id, () => revoke(token)),
+			},
+		],
+	});
 }
 
 /** @type {import('./index.js').Section} */
 export const tokens = {
-  label: 'Join tokens',
-  subtitle: 'A join token lets new nodes join without CLUSTER_SECRET.',
-  createLabel: 'Create token',
-  create,
-  list,
+	label: 'Join tokens',
+	subtitle: 'A join token lets new nodes join without CLUSTER_SECRET.',
+	createLabel: 'Create token',
+	create,
+	list,
 };

@@ -19,51 +19,51 @@ import { confirmChange, rowAction } from './parts.js';
 
 /** @param {Visit} visit */
 async function create(visit) {
-  const name = textInput({ required: true });
-  const email = textInput({ inputmode: 'email' });
-  const reuse = checkInput(false);
-  const reuseField = checkbox({
-    label: 'Reuse the name',
-    hint: 'The new user inherits the objects and grants of the deleted one.',
-    control: reuse,
-  });
-  reuseField.hidden = true;
-  name.addEventListener('input', () => {
-    reuseField.hidden = true;
-    reuse.checked = false;
-  });
-  const onsubmit = async () => {
-    const body = {
-      name: name.value.trim(),
-      email: email.value.trim() || undefined,
-      reuseName: reuse.checked,
-    };
-    try {
-      await admin('POST', '/users', { body });
-    } catch (error) {
-      if (!(error instanceof ApiError)) throw error;
-      if (error.reason === 'InvalidEmail' || error.reason === 'EmailInUse')
-        throw new InputError(email, error.message);
-      if (error.reason !== 'NameOfDeletedUser') throw error;
-      reuseField.hidden = false;
-      throw new InputError(
-        name,
-        'A deleted user had this name. Choose another, or reuse it below.',
-      );
-    }
-    toast(`Created the user ${body.name}. It needs a key to sign in.`);
-  };
-  const isCreated = await formDialog(
-    { title: 'Create user', submit: 'Create', onsubmit, errorAt: name },
-    field({ label: 'Name', hint: 'Up to 64 letters, digits and . _ - + = @', control: name }),
-    reuseField,
-    field({
-      label: 'E-mail address',
-      hint: 'Optional. An ACL can name it; nothing is sent to it.',
-      control: email,
-    }),
-  );
-  if (isCreated) await visit.reload();
+	const name = textInput({ required: true });
+	const email = textInput({ inputmode: 'email' });
+	const reuse = checkInput(false);
+	const reuseField = checkbox({
+		label: 'Reuse the name',
+		hint: 'The new user inherits the objects and grants of the deleted one.',
+		control: reuse,
+	});
+	reuseField.hidden = true;
+	name.addEventListener('input', () => {
+		reuseField.hidden = true;
+		reuse.checked = false;
+	});
+	const onsubmit = async () => {
+		const body = {
+			name: name.value.trim(),
+			email: email.value.trim() || undefined,
+			reuseName: reuse.checked,
+		};
+		try {
+			await admin('POST', '/users', { body });
+		} catch (error) {
+			if (!(error instanceof ApiError)) throw error;
+			if (error.reason === 'InvalidEmail' || error.reason === 'EmailInUse')
+				throw new InputError(email, error.message);
+			if (error.reason !== 'NameOfDeletedUser') throw error;
+			reuseField.hidden = false;
+			throw new InputError(
+				name,
+				'A deleted user had this name. Choose another, or reuse it below.',
+			);
+		}
+		toast(`Created the user ${body.name}. It needs a key to sign in.`);
+	};
+	const isCreated = await formDialog(
+		{ title: 'Create user', submit: 'Create', onsubmit, errorAt: name },
+		field({ label: 'Name', hint: 'Up to 64 letters, digits and . _ - + = @', control: name }),
+		reuseField,
+		field({
+			label: 'E-mail address',
+			hint: 'Optional. An ACL can name it; nothing is sent to it.',
+			control: email,
+		}),
+	);
+	if (isCreated) await visit.reload();
 }
 
 /**
@@ -71,103 +71,103 @@ async function create(visit) {
  * @param {User} user
  */
 function actions(visit, { name, isEnabled, keyCount, bucketCount }) {
-  const path = `/users/${encodeURIComponent(name)}`;
-  const newKey = rowAction('Create a key for', 'key', name, () => createKey(visit, name));
-  newKey.title = 'Create a key';
-  if (name === BUILT_IN_USER) return newKey;
-  const enable = async () => {
-    await admin('POST', `${path}/enable`);
-    toast(`Enabled ${name}.`);
-    await visit.reload();
-  };
-  const disable = () =>
-    confirmChange(visit, {
-      title: `Disable ${name}?`,
-      text: 'All its keys and shared links stop working at once. What it has granted to others or made public stays accessible.',
-      submit: 'Disable user',
-      action: () => admin('POST', `${path}/disable`),
-      done: `Disabled ${name}.`,
-    });
-  const remove = () => {
-    if (bucketCount > 0)
-      throw new Error(
-        `${name} owns ${plural(bucketCount, 'bucket')}. Delete those first, or disable the user.`,
-      );
-    return confirmChange(visit, {
-      title: `Delete ${name}?`,
-      text: `This permanently deletes the user and its ${plural(keyCount, 'key')}.`,
-      submit: 'Delete user',
-      typed: name,
-      action: () => admin('DELETE', path),
-      done: `Deleted ${name}.`,
-    });
-  };
-  return [
-    isEnabled
-      ? rowAction('Disable', 'ban', name, disable)
-      : rowAction('Enable', 'play', name, enable),
-    rowAction('Delete', 'trash', name, remove),
-    newKey,
-  ];
+	const path = `/users/${encodeURIComponent(name)}`;
+	const newKey = rowAction('Create a key for', 'key', name, () => createKey(visit, name));
+	newKey.title = 'Create a key';
+	if (name === BUILT_IN_USER) return newKey;
+	const enable = async () => {
+		await admin('POST', `${path}/enable`);
+		toast(`Enabled ${name}.`);
+		await visit.reload();
+	};
+	const disable = () =>
+		confirmChange(visit, {
+			title: `Disable ${name}?`,
+			text: 'All its keys and shared links stop working at once. What it has granted to others or made public stays accessible.',
+			submit: 'Disable user',
+			action: () => admin('POST', `${path}/disable`),
+			done: `Disabled ${name}.`,
+		});
+	const remove = () => {
+		if (bucketCount > 0)
+			throw new Error(
+				`${name} owns ${plural(bucketCount, 'bucket')}. Delete those first, or disable the user.`,
+			);
+		return confirmChange(visit, {
+			title: `Delete ${name}?`,
+			text: `This permanently deletes the user and its ${plural(keyCount, 'key')}.`,
+			submit: 'Delete user',
+			typed: name,
+			action: () => admin('DELETE', path),
+			done: `Deleted ${name}.`,
+		});
+	};
+	return [
+		isEnabled
+			? rowAction('Disable', 'ban', name, disable)
+			: rowAction('Enable', 'play', name, enable),
+		rowAction('Delete', 'trash', name, remove),
+		newKey,
+	];
 }
 
 /** @param {Visit} visit */
 async function list(visit) {
-  /** @type {{users: User[]}} */
-  const { users: rows } = await admin('GET', '/users', { signal: visit.signal });
-  /** @type {(number: number, noun: string, user: User, href: string) => HTMLElement} */
-  const counted = (number, noun, user, href) =>
-    h('a', { href, 'aria-label': `${plural(number, noun)} of ${user.name}` }, count(number));
-  /** @param {User} user */
-  const nameCell = ({ name, email }) => {
-    const note = name === BUILT_IN_USER ? 'Built in; has the root key' : email;
-    return h(
-      'div',
-      { class: 'lines' },
-      h('strong', null, userText(name)),
-      note && h('span', { class: 'muted' }, userText(note)),
-    );
-  };
-  return pagedTable({
-    caption: 'Users',
-    rows,
-    view: visit.view,
-    text: (user) => `${user.name} ${user.email ?? ''}`,
-    columns: [
-      { label: 'User', cell: nameCell },
-      {
-        label: 'State',
-        cell: (user) => (user.isEnabled ? badge('Active', 'ok') : badge('Disabled')),
-      },
-      {
-        label: 'Keys',
-        numeric: true,
-        secondary: true,
-        cell: (user) =>
-          counted(user.keyCount, 'key', user, link(['access', 'keys'], { user: user.name })),
-      },
-      {
-        label: 'Buckets',
-        numeric: true,
-        secondary: true,
-        cell: (user) =>
-          counted(user.bucketCount, 'bucket', user, link(['buckets'], { owner: user.name })),
-      },
-      {
-        label: 'Created',
-        secondary: true,
-        cell: (user) => dateTime(user.createdMilliseconds ?? NaN),
-      },
-      { label: '', cell: (user) => actions(visit, user) },
-    ],
-  });
+	/** @type {{users: User[]}} */
+	const { users: rows } = await admin('GET', '/users', { signal: visit.signal });
+	/** @type {(number: number, noun: string, user: User, href: string) => HTMLElement} */
+	const counted = (number, noun, user, href) =>
+		h('a', { href, 'aria-label': `${plural(number, noun)} of ${user.name}` }, count(number));
+	/** @param {User} user */
+	const nameCell = ({ name, email }) => {
+		const note = name === BUILT_IN_USER ? 'Built in; has the root key' : email;
+		return h(
+			'div',
+			{ class: 'lines' },
+			h('strong', null, userText(name)),
+			note && h('span', { class: 'muted' }, userText(note)),
+		);
+	};
+	return pagedTable({
+		caption: 'Users',
+		rows,
+		view: visit.view,
+		text: (user) => `${user.name} ${user.email ?? ''}`,
+		columns: [
+			{ label: 'User', cell: nameCell },
+			{
+				label: 'State',
+				cell: (user) => (user.isEnabled ? badge('Active', 'ok') : badge('Disabled')),
+			},
+			{
+				label: 'Keys',
+				numeric: true,
+				secondary: true,
+				cell: (user) =>
+					counted(user.keyCount, 'key', user, link(['access', 'keys'], { user: user.name })),
+			},
+			{
+				label: 'Buckets',
+				numeric: true,
+				secondary: true,
+				cell: (user) =>
+					counted(user.bucketCount, 'bucket', user, link(['buckets'], { owner: user.name })),
+			},
+			{
+				label: 'Created',
+				secondary: true,
+				cell: (user) => dateTime(user.createdMilliseconds ?? NaN),
+			},
+			{ label: '', cell: (user) => actions(visit, user) },
+		],
+	});
 }
 
 /** @type {import('./index.js').Section} */
 export const users = {
-  label: 'Users',
-  subtitle: 'A user owns the buckets that it creates, and acts through its keys.',
-  createLabel: 'Create user',
-  create,
-  list,
+	label: 'Users',
+	subtitle: 'A user owns the buckets that it creates, and acts through its keys.',
+	createLabel: 'Create user',
+	create,
+	list,
 };

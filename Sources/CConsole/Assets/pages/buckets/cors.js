@@ -12,12 +12,12 @@ const valuesOf = (rule, name) => children(rule, name).map(textOf);
 
 /** @type {Record<string, [RegExp, string]>} What a line must match, and the remedy. */
 const SYNTAX = {
-  AllowedOrigin: [
-    /^(?!.*\*.*\*)(null|[^\sA-Z/]*\*[^\sA-Z/]*|[^\sA-Z/]+:\/\/[^\sA-Z/]+)$/,
-    'Use scheme://host in lowercase, without a path or a final slash, and with at most one *.',
-  ],
-  AllowedHeader: [/^[^\s,*]*\*?[^\s,*]*$/, 'Enter one name per line, with at most one *.'],
-  ExposeHeader: [/^[\w!#$%&'+.^`|~-]+$/, 'Enter one name per line, without wildcards.'],
+	AllowedOrigin: [
+		/^(?!.*\*.*\*)(null|[^\sA-Z/]*\*[^\sA-Z/]*|[^\sA-Z/]+:\/\/[^\sA-Z/]+)$/,
+		'Use scheme://host in lowercase, without a path or a final slash, and with at most one *.',
+	],
+	AllowedHeader: [/^[^\s,*]*\*?[^\s,*]*$/, 'Enter one name per line, with at most one *.'],
+	ExposeHeader: [/^[\w!#$%&'+.^`|~-]+$/, 'Enter one name per line, without wildcards.'],
 };
 
 /**
@@ -26,117 +26,117 @@ const SYNTAX = {
  * @param {string} placeholder
  */
 function linesInput(rule, name, placeholder) {
-  const stored = valuesOf(rule, name);
-  const input = codeInput(stored.join('\n'), 3, placeholder);
-  const write = () => {
-    const lines = input.value
-      .split('\n')
-      .map((line) => line.trim())
-      .filter(Boolean);
-    const [pattern, remedy] = SYNTAX[name];
-    const bad = lines.find((line) => !stored.includes(line) && !pattern.test(line));
-    if (bad) throw new InputError(input, `"${bad}" would never match. ${remedy}`);
-    return lines.map((line) => xml(name, line));
-  };
-  return { input, write };
+	const stored = valuesOf(rule, name);
+	const input = codeInput(stored.join('\n'), 3, placeholder);
+	const write = () => {
+		const lines = input.value
+			.split('\n')
+			.map((line) => line.trim())
+			.filter(Boolean);
+		const [pattern, remedy] = SYNTAX[name];
+		const bad = lines.find((line) => !stored.includes(line) && !pattern.test(line));
+		if (bad) throw new InputError(input, `"${bad}" would never match. ${remedy}`);
+		return lines.map((line) => xml(name, line));
+	};
+	return { input, write };
 }
 
 /** @type {import('./rule-list.js').RuleKind['editor']} */
 function editor(rule) {
-  const id = textInput({ value: childText(rule, 'ID'), maxlength: 255 });
-  const origins = linesInput(rule, 'AllowedOrigin', 'https://app.example.com');
-  const headers = linesInput(rule, 'AllowedHeader', '*');
-  const exposed = linesInput(rule, 'ExposeHeader', 'ETag');
-  const maxAge = numberInput(childText(rule, 'MaxAgeSeconds'), 0);
-  const stored = rule ? valuesOf(rule, 'AllowedMethod') : ['GET'];
-  const methods = new Map(
-    [...stored, ...METHODS].map((name) => [name, checkInput(stored.includes(name))]),
-  );
-  const boxes = [...new Set([...METHODS, ...stored])].map((label) =>
-    checkbox({ label, control: /** @type {HTMLInputElement} */ (methods.get(label)) }),
-  );
-  const write = () => {
-    const allowed = origins.write();
-    if (allowed.length === 0)
-      throw new InputError(origins.input, 'Enter at least one origin, or * for all.');
-    const chosen = [...methods].filter(([, box]) => box.checked);
-    if (chosen.length === 0)
-      throw new InputError([...methods.values()][0], 'Choose at least one method.');
-    return xml(
-      'CORSRule',
-      id.value && xml('ID', id.value),
-      allowed,
-      chosen.map(([name]) => xml('AllowedMethod', name)),
-      headers.write(),
-      exposed.write(),
-      maxAge.value && xml('MaxAgeSeconds', numberOf(maxAge)),
-    );
-  };
-  const fields = [
-    field({
-      label: 'Allowed origins',
-      hint: 'One per line. * matches any text.',
-      control: origins.input,
-    }),
-    h(
-      'fieldset',
-      { class: 'field' },
-      h('legend', null, 'Allowed methods'),
-      h('div', { class: 'check-row' }, boxes),
-      h('div', { class: 'field-error', 'aria-live': 'assertive' }),
-    ),
-    h(
-      'div',
-      { class: 'field-row' },
-      field({ label: 'Allowed request headers', hint: 'One per line.', control: headers.input }),
-      field({
-        label: 'Exposed response headers',
-        hint: 'Multipart uploads need ETag.',
-        control: exposed.input,
-      }),
-      field({ label: 'Preflight cache in seconds', hint: 'Optional.', control: maxAge }),
-      field({ label: 'Name', hint: 'Optional.', control: id }),
-    ),
-  ];
-  return { fields, write };
+	const id = textInput({ value: childText(rule, 'ID'), maxlength: 255 });
+	const origins = linesInput(rule, 'AllowedOrigin', 'https://app.example.com');
+	const headers = linesInput(rule, 'AllowedHeader', '*');
+	const exposed = linesInput(rule, 'ExposeHeader', 'ETag');
+	const maxAge = numberInput(childText(rule, 'MaxAgeSeconds'), 0);
+	const stored = rule ? valuesOf(rule, 'AllowedMethod') : ['GET'];
+	const methods = new Map(
+		[...stored, ...METHODS].map((name) => [name, checkInput(stored.includes(name))]),
+	);
+	const boxes = [...new Set([...METHODS, ...stored])].map((label) =>
+		checkbox({ label, control: /** @type {HTMLInputElement} */ (methods.get(label)) }),
+	);
+	const write = () => {
+		const allowed = origins.write();
+		if (allowed.length === 0)
+			throw new InputError(origins.input, 'Enter at least one origin, or * for all.');
+		const chosen = [...methods].filter(([, box]) => box.checked);
+		if (chosen.length === 0)
+			throw new InputError([...methods.values()][0], 'Choose at least one method.');
+		return xml(
+			'CORSRule',
+			id.value && xml('ID', id.value),
+			allowed,
+			chosen.map(([name]) => xml('AllowedMethod', name)),
+			headers.write(),
+			exposed.write(),
+			maxAge.value && xml('MaxAgeSeconds', numberOf(maxAge)),
+		);
+	};
+	const fields = [
+		field({
+			label: 'Allowed origins',
+			hint: 'One per line. * matches any text.',
+			control: origins.input,
+		}),
+		h(
+			'fieldset',
+			{ class: 'field' },
+			h('legend', null, 'Allowed methods'),
+			h('div', { class: 'check-row' }, boxes),
+			h('div', { class: 'field-error', 'aria-live': 'assertive' }),
+		),
+		h(
+			'div',
+			{ class: 'field-row' },
+			field({ label: 'Allowed request headers', hint: 'One per line.', control: headers.input }),
+			field({
+				label: 'Exposed response headers',
+				hint: 'Multipart uploads need ETag.',
+				control: exposed.input,
+			}),
+			field({ label: 'Preflight cache in seconds', hint: 'Optional.', control: maxAge }),
+			field({ label: 'Name', hint: 'Optional.', control: id }),
+		),
+	];
+	return { fields, write };
 }
 
 /** @param {Element} rule */
 function describe(rule) {
-  /** @type {(label: string, name: string) => Child} */
-  const line = (label, name) => {
-    const values = valuesOf(rule, name);
-    return (
-      values.length > 0 && [
-        h('span', { class: 'muted' }, `${label}: `),
-        userText(values.join(', ')),
-      ]
-    );
-  };
-  return [
-    line('Origins', 'AllowedOrigin'),
-    line('Methods', 'AllowedMethod'),
-    line('Request headers', 'AllowedHeader'),
-    line('Exposed headers', 'ExposeHeader'),
-    line('Preflight cache in seconds', 'MaxAgeSeconds'),
-  ];
+	/** @type {(label: string, name: string) => Child} */
+	const line = (label, name) => {
+		const values = valuesOf(rule, name);
+		return (
+			values.length > 0 && [
+				h('span', { class: 'muted' }, `${label}: `),
+				userText(values.join(', ')),
+			]
+		);
+	};
+	return [
+		line('Origins', 'AllowedOrigin'),
+		line('Methods', 'AllowedMethod'),
+		line('Request headers', 'AllowedHeader'),
+		line('Exposed headers', 'ExposeHeader'),
+		line('Preflight cache in seconds', 'MaxAgeSeconds'),
+	];
 }
 
 /** @type {import('./rule-list.js').RuleKind} */
 export const corsRules = {
-  heading: {
-    title: 'CORS rules',
-    subtitle: 'The first rule that matches applies. Rules grant no access.',
-  },
-  empty: {
-    icon: 'globe',
-    title: 'No CORS rules',
-    text: 'Web pages on other origins cannot call this bucket.',
-  },
-  resource: 'cors',
-  root: 'CORSConfiguration',
-  rule: 'CORSRule',
-  known: ['ID', 'AllowedMethod', 'MaxAgeSeconds', ...Object.keys(SYNTAX)],
-  describe,
-  editor,
+	heading: {
+		title: 'CORS rules',
+		subtitle: 'The first rule that matches applies. Rules grant no access.',
+	},
+	empty: {
+		icon: 'globe',
+		title: 'No CORS rules',
+		text: 'Web pages on other origins cannot call this bucket.',
+	},
+	resource: 'cors',
+	root: 'CORSConfiguration',
+	rule: 'CORSRule',
+	known: ['ID', 'AllowedMethod', 'MaxAgeSeconds', ...Object.keys(SYNTAX)],
+	describe,
+	editor,
 };

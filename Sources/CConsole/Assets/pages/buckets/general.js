@@ -9,16 +9,16 @@ import { usageSection } from './usage.js';
 
 /** @param {string} bucket */
 async function deleteBucket(bucket) {
-  const isDeleted = await confirmAction({
-    title: `Delete ${bucket}?`,
-    text: 'Its policy, rules and quota are deleted with it, and any user can then take the name.',
-    submit: 'Delete bucket',
-    typed: bucket,
-    action: () => s3({ method: 'DELETE', bucket }),
-  });
-  if (!isDeleted) return;
-  toast(`Deleted the bucket ${bucket}.`);
-  navigate(['buckets']);
+	const isDeleted = await confirmAction({
+		title: `Delete ${bucket}?`,
+		text: 'Its policy, rules and quota are deleted with it, and any user can then take the name.',
+		submit: 'Delete bucket',
+		typed: bucket,
+		action: () => s3({ method: 'DELETE', bucket }),
+	});
+	if (!isDeleted) return;
+	toast(`Deleted the bucket ${bucket}.`);
+	navigate(['buckets']);
 }
 
 /**
@@ -26,17 +26,17 @@ async function deleteBucket(bucket) {
  * @returns {Child}
  */
 export function generalSettings(scope) {
-  const onclick = () => deleteBucket(scope.bucket);
-  return [
-    session().isAdmin && usageSection(scope),
-    protectionCards(scope),
-    scope.may.DeleteBucket &&
-      card(
-        {
-          title: 'Delete',
-          subtitle: 'Only an empty bucket can be deleted. Old versions and delete markers count.',
-        },
-        button('Delete bucket', { kind: 'danger', icon: 'trash', onclick }),
-      ),
-  ];
+	const onclick = () => deleteBucket(scope.bucket);
+	return [
+		session().isAdmin && usageSection(scope),
+		protectionCards(scope),
+		scope.may.DeleteBucket &&
+			card(
+				{
+					title: 'Delete',
+					subtitle: 'Only an empty bucket can be deleted. Old versions and delete markers count.',
+				},
+				button('Delete bucket', { kind: 'danger', icon: 'trash', onclick }),
+			),
+	];
 }

@@ -14,27 +14,27 @@ import { hasSettings } from './sections.js';
  * @returns {HTMLElement}
  */
 export function bucketHeader(name, current, signal, actions) {
-  const header = pageHeader({
-    title: name,
-    crumbs: [{ label: 'Buckets', href: link(['buckets']) }],
-    actions,
-  });
-  const mark = h('span', { class: 'bucket-mark' });
-  header.querySelector('h1')?.append(mark);
-  void publicMark({ bucket: name, signal }, true).then((result) => replace(mark, result));
-  const items = [
-    { label: 'Objects', href: link(['buckets', name, 'objects']), current: current === 'objects' },
-    {
-      label: 'Settings',
-      href: link(['buckets', name, 'settings']),
-      current: current === 'settings',
-    },
-  ];
-  const bar = tabs(items, 'Bucket');
-  if (current === 'objects') {
-    const settings = bar.children[1];
-    settings.remove();
-    void hasSettings({ bucket: name, signal }).then((isShown) => isShown && bar.append(settings));
-  }
-  return h('div', { class: 'bucket-header' }, header, bar);
+	const header = pageHeader({
+		title: name,
+		crumbs: [{ label: 'Buckets', href: link(['buckets']) }],
+		actions,
+	});
+	const mark = h('span', { class: 'bucket-mark' });
+	header.querySelector('h1')?.append(mark);
+	void publicMark({ bucket: name, signal }, true).then((result) => replace(mark, result));
+	const items = [
+		{ label: 'Objects', href: link(['buckets', name, 'objects']), current: current === 'objects' },
+		{
+			label: 'Settings',
+			href: link(['buckets', name, 'settings']),
+			current: current === 'settings',
+		},
+	];
+	const bar = tabs(items, 'Bucket');
+	if (current === 'objects') {
+		const settings = bar.children[1];
+		settings.remove();
+		void hasSettings({ bucket: name, signal }).then((isShown) => isShown && bar.append(settings));
+	}
+	return h('div', { class: 'bucket-header' }, header, bar);
 }

@@ -8,30 +8,30 @@ import { children, childText, parseXml, xml } from '../../lib/xml.js';
 import { describeFilter, filterEditor } from './lifecycle-filter.js';
 
 const EXPIRATIONS = {
-  none: 'Keep',
-  Days: 'Expire after a number of days',
-  Date: 'Expire from a date on',
-  ExpiredObjectDeleteMarker: 'Keep; remove lone delete markers',
+	none: 'Keep',
+	Days: 'Expire after a number of days',
+	Date: 'Expire from a date on',
+	ExpiredObjectDeleteMarker: 'Keep; remove lone delete markers',
 };
 const NEEDS_PREFIX_ONLY =
-  'This action cannot be combined with a tag or size. Give it its own rule.';
+	'This action cannot be combined with a tag or size. Give it its own rule.';
 
 /** @param {Element | undefined} rule */
 function readActions(rule) {
-  const [expiration] = children(rule, 'Expiration');
-  const [noncurrent] = children(rule, 'NoncurrentVersionExpiration');
-  return {
-    kind: expiration?.firstElementChild?.tagName ?? 'none',
-    days: childText(expiration, 'Days'),
-    date: childText(expiration, 'Date')?.slice(0, 10),
-    removesMarkers: childText(expiration, 'ExpiredObjectDeleteMarker') === 'true',
-    oldDays: childText(noncurrent, 'NoncurrentDays'),
-    kept: childText(noncurrent, 'NewerNoncurrentVersions'),
-    abortDays: childText(
-      children(rule, 'AbortIncompleteMultipartUpload')[0],
-      'DaysAfterInitiation',
-    ),
-  };
+	const [expiration] = children(rule, 'Expiration');
+	const [noncurrent] = children(rule, 'NoncurrentVersionExpiration');
+	return {
+		kind: expiration?.firstElementChild?.tagName ?? 'none',
+		days: childText(expiration, 'Days'),
+		date: childText(expiration, 'Date')?.slice(0, 10),
+		removesMarkers: childText(expiration, 'ExpiredObjectDeleteMarker') === 'true',
+		oldDays: childText(noncurrent, 'NoncurrentDays'),
+		kept: childText(noncurrent, 'NewerNoncurrentVersions'),
+		abortDays: childText(
+			children(rule, 'AbortIncompleteMultipartUpload')[0],
+			'DaysAfterInitiation',
+		),
+	};
 }
 
 /**
@@ -39,136 +39,136 @@ function readActions(rule) {
  * @returns {Child[]}
  */
 function describe(rule) {
-  const { days, date, removesMarkers, oldDays, kept, abortDays } = readActions(rule);
-  const after = (/** @type {string | undefined} */ text) =>
-    text ? ` after ${plural(Number(text), 'day')}` : '';
-  return [
-    h('span', { class: 'muted' }, describeFilter(rule)),
-    days && `Expire current versions${after(days)}`,
-    date && `Expire current versions from ${date} on, new ones too`,
-    removesMarkers && 'Remove delete markers that have no versions left',
-    (oldDays || kept) &&
-      `Delete old versions${after(oldDays)}${kept ? `, keeping the newest ${kept}` : ''}`,
-    abortDays && `Abort unfinished uploads${after(abortDays)}`,
-  ];
+	const { days, date, removesMarkers, oldDays, kept, abortDays } = readActions(rule);
+	const after = (/** @type {string | undefined} */ text) =>
+		text ? ` after ${plural(Number(text), 'day')}` : '';
+	return [
+		h('span', { class: 'muted' }, describeFilter(rule)),
+		days && `Expire current versions${after(days)}`,
+		date && `Expire current versions from ${date} on, new ones too`,
+		removesMarkers && 'Remove delete markers that have no versions left',
+		(oldDays || kept) &&
+			`Delete old versions${after(oldDays)}${kept ? `, keeping the newest ${kept}` : ''}`,
+		abortDays && `Abort unfinished uploads${after(abortDays)}`,
+	];
 }
 
 /** @type {(title: string, ...content: Child[]) => HTMLElement} */
 const section = (title, ...content) =>
-  h('fieldset', { class: 'form-section' }, h('legend', null, title), content);
+	h('fieldset', { class: 'form-section' }, h('legend', null, title), content);
 
 /** @type {(...fields: Child[]) => HTMLElement} */
 const row = (...fields) => h('div', { class: 'field-row' }, fields);
 
 /** @param {Element | undefined} rule */
 function actionsEditor(rule) {
-  const stored = readActions(rule);
-  const kind = select(EXPIRATIONS, stored.kind in EXPIRATIONS ? stored.kind : 'none');
-  const days = numberInput(stored.days, 1);
-  const date = h('input', { type: 'date', max: '9999-12-31', value: stored.date });
-  const oldDays = numberInput(stored.oldDays, 1);
-  const kept = numberInput(stored.kept, 1, 100);
-  const abortDays = numberInput(stored.abortDays, 1);
-  /** @type {(name: string, input: HTMLInputElement) => import('../../lib/xml.js').Content} */
-  const optional = (name, input) => input.value && xml(name, numberOf(input));
-  /** @param {boolean} isNarrowed */
-  const expiration = (isNarrowed) => {
-    if (kind.value === 'ExpiredObjectDeleteMarker') {
-      if (isNarrowed) throw new InputError(kind, NEEDS_PREFIX_ONLY);
-      return xml(kind.value, 'true');
-    }
-    const input = kind.value === 'Days' ? days : date;
-    if (!input.value) throw new InputError(input, 'Enter when the objects expire.');
-    return xml(kind.value, input === days ? numberOf(days) : `${date.value}T00:00:00.000Z`);
-  };
-  /** @param {boolean} isNarrowed */
-  const write = (isNarrowed) => {
-    if (abortDays.value && isNarrowed) throw new InputError(abortDays, NEEDS_PREFIX_ONLY);
-    const old = [optional('NoncurrentDays', oldDays), optional('NewerNoncurrentVersions', kept)];
-    const actions = [
-      kind.value !== 'none' && xml('Expiration', expiration(isNarrowed)),
-      old.some(Boolean) && xml('NoncurrentVersionExpiration', old),
-      abortDays.value &&
-        xml('AbortIncompleteMultipartUpload', optional('DaysAfterInitiation', abortDays)),
-    ];
-    if (!actions.some(Boolean)) throw new InputError(kind, 'Give the rule at least one action.');
-    return actions;
-  };
-  const fields = [
-    row(
-      field({ label: 'Current versions', control: kind }),
-      shownFor(kind, ['Days'], field({ label: 'Days after writing', control: days })),
-      shownFor(kind, ['Date'], field({ label: 'Date (UTC)', control: date })),
-    ),
-    row(
-      field({ label: 'Delete old versions after (days)', control: oldDays }),
-      field({ label: 'Old versions to keep', control: kept }),
-      field({ label: 'Abort uploads after (days)', control: abortDays }),
-    ),
-  ];
-  return { fields, write, needsFilter: () => kept.value !== '' };
+	const stored = readActions(rule);
+	const kind = select(EXPIRATIONS, stored.kind in EXPIRATIONS ? stored.kind : 'none');
+	const days = numberInput(stored.days, 1);
+	const date = h('input', { type: 'date', max: '9999-12-31', value: stored.date });
+	const oldDays = numberInput(stored.oldDays, 1);
+	const kept = numberInput(stored.kept, 1, 100);
+	const abortDays = numberInput(stored.abortDays, 1);
+	/** @type {(name: string, input: HTMLInputElement) => import('../../lib/xml.js').Content} */
+	const optional = (name, input) => input.value && xml(name, numberOf(input));
+	/** @param {boolean} isNarrowed */
+	const expiration = (isNarrowed) => {
+		if (kind.value === 'ExpiredObjectDeleteMarker') {
+			if (isNarrowed) throw new InputError(kind, NEEDS_PREFIX_ONLY);
+			return xml(kind.value, 'true');
+		}
+		const input = kind.value === 'Days' ? days : date;
+		if (!input.value) throw new InputError(input, 'Enter when the objects expire.');
+		return xml(kind.value, input === days ? numberOf(days) : `${date.value}T00:00:00.000Z`);
+	};
+	/** @param {boolean} isNarrowed */
+	const write = (isNarrowed) => {
+		if (abortDays.value && isNarrowed) throw new InputError(abortDays, NEEDS_PREFIX_ONLY);
+		const old = [optional('NoncurrentDays', oldDays), optional('NewerNoncurrentVersions', kept)];
+		const actions = [
+			kind.value !== 'none' && xml('Expiration', expiration(isNarrowed)),
+			old.some(Boolean) && xml('NoncurrentVersionExpiration', old),
+			abortDays.value &&
+				xml('AbortIncompleteMultipartUpload', optional('DaysAfterInitiation', abortDays)),
+		];
+		if (!actions.some(Boolean)) throw new InputError(kind, 'Give the rule at least one action.');
+		return actions;
+	};
+	const fields = [
+		row(
+			field({ label: 'Current versions', control: kind }),
+			shownFor(kind, ['Days'], field({ label: 'Days after writing', control: days })),
+			shownFor(kind, ['Date'], field({ label: 'Date (UTC)', control: date })),
+		),
+		row(
+			field({ label: 'Delete old versions after (days)', control: oldDays }),
+			field({ label: 'Old versions to keep', control: kept }),
+			field({ label: 'Abort uploads after (days)', control: abortDays }),
+		),
+	];
+	return { fields, write, needsFilter: () => kept.value !== '' };
 }
 
 /** @type {import('./rule-list.js').RuleKind['editor']} */
 function editor(rule, otherIds) {
-  const id = textInput({ value: childText(rule, 'ID'), maxlength: 255 });
-  const status = select({ Enabled: 'Enabled', Disabled: 'Disabled' }, childText(rule, 'Status'));
-  const filter = filterEditor(rule);
-  const actions = actionsEditor(rule);
-  const write = () => {
-    if (!id.value.trim()) throw new InputError(id, 'Enter a name.');
-    if (otherIds.includes(id.value)) throw new InputError(id, 'Another rule has this name.');
-    return xml(
-      'Rule',
-      xml('ID', id.value),
-      filter.write(actions.needsFilter()),
-      xml('Status', status.value),
-      actions.write(filter.isNarrowed()),
-    );
-  };
-  const preview = h('div');
-  const showPreview = () => {
-    try {
-      const lines = describe(parseXml(String(write()))).map((line) => line && h('div', null, line));
-      const isOn = status.value === 'Enabled';
-      const title = isOn ? 'This applies to existing objects as soon as you save' : 'Once enabled';
-      replace(preview, notice(isOn ? 'warn' : 'neutral', title, lines));
-    } catch (error) {
-      // The form reports an incomplete rule when it is submitted.
-      if (!(error instanceof InputError)) throw error;
-      replace(preview);
-    }
-    preview.hidden = !preview.hasChildNodes();
-  };
-  showPreview();
-  const fields = h(
-    'div',
-    { class: 'form', oninput: showPreview },
-    row(field({ label: 'Name', control: id }), field({ label: 'Status', control: status })),
-    section('Objects (leave empty for all)', filter.fields),
-    section('Actions', actions.fields),
-    preview,
-  );
-  return { fields, write };
+	const id = textInput({ value: childText(rule, 'ID'), maxlength: 255 });
+	const status = select({ Enabled: 'Enabled', Disabled: 'Disabled' }, childText(rule, 'Status'));
+	const filter = filterEditor(rule);
+	const actions = actionsEditor(rule);
+	const write = () => {
+		if (!id.value.trim()) throw new InputError(id, 'Enter a name.');
+		if (otherIds.includes(id.value)) throw new InputError(id, 'Another rule has this name.');
+		return xml(
+			'Rule',
+			xml('ID', id.value),
+			filter.write(actions.needsFilter()),
+			xml('Status', status.value),
+			actions.write(filter.isNarrowed()),
+		);
+	};
+	const preview = h('div');
+	const showPreview = () => {
+		try {
+			const lines = describe(parseXml(String(write()))).map((line) => line && h('div', null, line));
+			const isOn = status.value === 'Enabled';
+			const title = isOn ? 'This applies to existing objects as soon as you save' : 'Once enabled';
+			replace(preview, notice(isOn ? 'warn' : 'neutral', title, lines));
+		} catch (error) {
+			// The form reports an incomplete rule when it is submitted.
+			if (!(error instanceof InputError)) throw error;
+			replace(preview);
+		}
+		preview.hidden = !preview.hasChildNodes();
+	};
+	showPreview();
+	const fields = h(
+		'div',
+		{ class: 'form', oninput: showPreview },
+		row(field({ label: 'Name', control: id }), field({ label: 'Status', control: status })),
+		section('Objects (leave empty for all)', filter.fields),
+		section('Actions', actions.fields),
+		preview,
+	);
+	return { fields, write };
 }
 
 /** @type {import('./rule-list.js').RuleKind} */
 export const lifecycleRules = {
-  heading: {
-    title: 'Lifecycle rules',
-    subtitle: 'They run daily, and within seconds of a change.',
-  },
-  empty: {
-    icon: 'clock',
-    title: 'No lifecycle rules',
-    text: 'A rule deletes objects, old versions or unfinished uploads as they age.',
-  },
-  resource: 'lifecycle',
-  root: 'LifecycleConfiguration',
-  rule: 'Rule',
-  known: `ID Status Filter And Prefix Tag Key Value ObjectSizeGreaterThan ObjectSizeLessThan
+	heading: {
+		title: 'Lifecycle rules',
+		subtitle: 'They run daily, and within seconds of a change.',
+	},
+	empty: {
+		icon: 'clock',
+		title: 'No lifecycle rules',
+		text: 'A rule deletes objects, old versions or unfinished uploads as they age.',
+	},
+	resource: 'lifecycle',
+	root: 'LifecycleConfiguration',
+	rule: 'Rule',
+	known: `ID Status Filter And Prefix Tag Key Value ObjectSizeGreaterThan ObjectSizeLessThan
     Expiration Days Date ExpiredObjectDeleteMarker NoncurrentVersionExpiration NoncurrentDays
     NewerNoncurrentVersions AbortIncompleteMultipartUpload DaysAfterInitiation`.split(/\s+/),
-  describe,
-  editor,
+	describe,
+	editor,
 };

@@ -28,13 +28,13 @@ const CHECKS_IN_FLIGHT = 4;
  * @returns {Promise<Listing>}
  */
 async function readPages(readPage) {
-  const all = await readPage();
-  for (let pages = 1; all.next && pages < PAGES_MAX; pages += 1) {
-    const page = await readPage(all.next);
-    all.buckets.push(...page.buckets);
-    all.next = page.next;
-  }
-  return all;
+	const all = await readPage();
+	for (let pages = 1; all.next && pages < PAGES_MAX; pages += 1) {
+		const page = await readPage(all.next);
+		all.buckets.push(...page.buckets);
+		all.next = page.next;
+	}
+	return all;
 }
 
 /**
@@ -43,33 +43,33 @@ async function readPages(readPage) {
  * @returns {Promise<Listing>}
  */
 async function readBuckets(owner, signal) {
-  if (session().isAdmin) {
-    try {
-      return await readPages(async (after = '') => {
-        const query = { after, ...(owner ? { owner } : {}) };
-        /** @type {{buckets: import('./usage.js').Usage[], next?: string}} */
-        const { buckets, next } = await admin('GET', '/buckets', { query, signal });
-        const rows = buckets.map((usage) => ({
-          name: usage.name,
-          created: usage.createdMilliseconds,
-          usage,
-        }));
-        return { buckets: rows, next };
-      });
-    } catch (error) {
-      // Until an upgrade is finalized there is no usage, and the root key owns every bucket.
-      if (owner || !hasCode(error, 'InvalidRequest')) throw error;
-    }
-  }
-  return readPages(async (after) => {
-    const query = { 'max-buckets': '1000', ...(after ? { 'continuation-token': after } : {}) };
-    const root = await s3Xml({ query, signal });
-    const buckets = children(children(root, 'Buckets')[0], 'Bucket').map((bucket) => ({
-      name: childText(bucket, 'Name') ?? '',
-      created: Date.parse(childText(bucket, 'CreationDate') ?? ''),
-    }));
-    return { buckets, next: childText(root, 'ContinuationToken') };
-  });
+	if (session().isAdmin) {
+		try {
+			return await readPages(async (after = '') => {
+				const query = { after, ...(owner ? { owner } : {}) };
+				/** @type {{buckets: import('./usage.js').Usage[], next?: string}} */
+				const { buckets, next } = await admin('GET', '/buckets', { query, signal });
+				const rows = buckets.map((usage) => ({
+					name: usage.name,
+					created: usage.createdMilliseconds,
+					usage,
+				}));
+				return { buckets: rows, next };
+			});
+		} catch (error) {
+			// Until an upgrade is finalized there is no usage, and the root key owns every bucket.
+			if (owner || !hasCode(error, 'InvalidRequest')) throw error;
+		}
+	}
+	return readPages(async (after) => {
+		const query = { 'max-buckets': '1000', ...(after ? { 'continuation-token': after } : {}) };
+		const root = await s3Xml({ query, signal });
+		const buckets = children(children(root, 'Buckets')[0], 'Bucket').map((bucket) => ({
+			name: childText(bucket, 'Name') ?? '',
+			created: Date.parse(childText(bucket, 'CreationDate') ?? ''),
+		}));
+		return { buckets, next: childText(root, 'ContinuationToken') };
+	});
 }
 
 /**
@@ -79,44 +79,44 @@ async function readBuckets(owner, signal) {
  * @returns {(bucket: Bucket) => HTMLElement}
  */
 function lazyCells(placeholder, produce) {
-  const lanes = Array.from({ length: CHECKS_IN_FLIGHT }, () => Promise.resolve());
-  /** @type {Map<string, HTMLElement | null>} */
-  const known = new Map();
-  let turn = 0;
-  return ({ name }) => {
-    const cell = h('span', null, known.get(name) ?? h('span', { class: 'muted' }, placeholder));
-    turn = (turn + 1) % lanes.length;
-    // A timer, so that the cell is on the page by then.
-    const ready = Promise.all([lanes[turn], new Promise((resolve) => setTimeout(resolve))]);
-    lanes[turn] = ready.then(async () => {
-      if (!cell.isConnected) return;
-      if (!known.has(name)) known.set(name, await produce(name));
-      replace(cell, known.get(name));
-    });
-    return cell;
-  };
+	const lanes = Array.from({ length: CHECKS_IN_FLIGHT }, () => Promise.resolve());
+	/** @type {Map<string, HTMLElement | null>} */
+	const known = new Map();
+	let turn = 0;
+	return ({ name }) => {
+		const cell = h('span', null, known.get(name) ?? h('span', { class: 'muted' }, placeholder));
+		turn = (turn + 1) % lanes.length;
+		// A timer, so that the cell is on the page by then.
+		const ready = Promise.all([lanes[turn], new Promise((resolve) => setTimeout(resolve))]);
+		lanes[turn] = ready.then(async () => {
+			if (!cell.isConnected) return;
+			if (!known.has(name)) known.set(name, await produce(name));
+			replace(cell, known.get(name));
+		});
+		return cell;
+	};
 }
 
 /** @param {Bucket} bucket */
 function nameCell({ name, usage }) {
-  // The root key cannot read another user's objects unless that is granted.
-  const section = usage && usage.owner !== BUILT_IN_USER ? 'settings' : 'objects';
-  const href = link(['buckets', name, section]);
-  return h(
-    'div',
-    { class: 'row' },
-    h('span', { class: 'bucket-name' }, icon('bucket'), h('a', { href }, userText(name))),
-    usage?.versioning === 'enabled' && badge(usage.hasObjectLock ? 'Object lock' : 'Versioned'),
-    usage && quotaShare(usage) >= 1 && badge('Quota reached', 'warn'),
-  );
+	// The root key cannot read another user's objects unless that is granted.
+	const section = usage && usage.owner !== BUILT_IN_USER ? 'settings' : 'objects';
+	const href = link(['buckets', name, section]);
+	return h(
+		'div',
+		{ class: 'row' },
+		h('span', { class: 'bucket-name' }, icon('bucket'), h('a', { href }, userText(name))),
+		usage?.versioning === 'enabled' && badge(usage.hasObjectLock ? 'Object lock' : 'Versioned'),
+		usage && quotaShare(usage) >= 1 && badge('Quota reached', 'warn'),
+	);
 }
 
 /** @type {(name: string, signal: AbortSignal) => Promise<HTMLElement | null>} */
 async function settingsLink(name, signal) {
-  if (!(await hasSettings({ bucket: name, signal }))) return null;
-  const href = link(['buckets', name, 'settings']);
-  const props = { href, class: 'button ghost icon-only', title: 'Settings' };
-  return h('a', { ...props, 'aria-label': `Settings of ${name}` }, icon('operations'));
+	if (!(await hasSettings({ bucket: name, signal }))) return null;
+	const href = link(['buckets', name, 'settings']);
+	const props = { href, class: 'button ghost icon-only', title: 'Settings' };
+	return h('a', { ...props, 'aria-label': `Settings of ${name}` }, icon('operations'));
 }
 
 /**
@@ -124,35 +124,35 @@ async function settingsLink(name, signal) {
  * @param {AbortSignal} signal
  */
 function bucketTable(rows, signal) {
-  /** @type {(bucket: Bucket) => string} */
-  const more = ({ usage }) => (usage?.isCounting ? '+' : '');
-  /** @type {import('../../lib/ui/layout.js').Column<Bucket>[]} */
-  const usageColumns = [
-    { label: 'Owner', secondary: true, cell: (row) => userText(row.usage?.owner ?? '') },
-    {
-      label: 'Objects',
-      numeric: true,
-      secondary: true,
-      cell: (row) => count(row.usage?.objects ?? 0) + more(row),
-    },
-    { label: 'Size', numeric: true, cell: (row) => bytes(row.usage?.bytes ?? 0) + more(row) },
-  ];
-  return pagedTable({
-    caption: 'Buckets',
-    rows,
-    view: { filter: '', page: 0 },
-    text: (row) => `${row.name} ${row.usage?.owner ?? ''}`,
-    columns: [
-      { label: 'Name', cell: nameCell },
-      {
-        label: 'Access',
-        cell: lazyCells('Checking…', (bucket) => publicMark({ bucket, signal }, false)),
-      },
-      ...(rows[0].usage ? usageColumns : []),
-      { label: 'Created', secondary: true, cell: (row) => dateTime(row.created) },
-      { label: '', cell: lazyCells('', (name) => settingsLink(name, signal)) },
-    ],
-  });
+	/** @type {(bucket: Bucket) => string} */
+	const more = ({ usage }) => (usage?.isCounting ? '+' : '');
+	/** @type {import('../../lib/ui/layout.js').Column<Bucket>[]} */
+	const usageColumns = [
+		{ label: 'Owner', secondary: true, cell: (row) => userText(row.usage?.owner ?? '') },
+		{
+			label: 'Objects',
+			numeric: true,
+			secondary: true,
+			cell: (row) => count(row.usage?.objects ?? 0) + more(row),
+		},
+		{ label: 'Size', numeric: true, cell: (row) => bytes(row.usage?.bytes ?? 0) + more(row) },
+	];
+	return pagedTable({
+		caption: 'Buckets',
+		rows,
+		view: { filter: '', page: 0 },
+		text: (row) => `${row.name} ${row.usage?.owner ?? ''}`,
+		columns: [
+			{ label: 'Name', cell: nameCell },
+			{
+				label: 'Access',
+				cell: lazyCells('Checking…', (bucket) => publicMark({ bucket, signal }, false)),
+			},
+			...(rows[0].usage ? usageColumns : []),
+			{ label: 'Created', secondary: true, cell: (row) => dateTime(row.created) },
+			{ label: '', cell: lazyCells('', (name) => settingsLink(name, signal)) },
+		],
+	});
 }
 
 /**
@@ -161,40 +161,40 @@ function bucketTable(rows, signal) {
  * @param {AbortSignal} signal
  */
 export async function renderList(main, query, signal) {
-  const owner = session().isAdmin ? query.get('owner') : null;
-  const may = await permittedActions({ bucket: ANY_NAME, isNew: true, signal }, CREATION);
-  const create = button('Create bucket', {
-    kind: 'primary',
-    icon: 'plus',
-    onclick: () => createBucket(may),
-  });
-  const open = button('Open by name', { onclick: openBucket });
-  const subtitle = owner && [
-    'Owned by ',
-    userText(owner),
-    ' · ',
-    h('a', { href: link(['buckets']) }, 'Show all'),
-  ];
-  const body = h('div', { class: 'stack' });
-  const actions = [!session().isAdmin && open, may.CreateBucket && create];
-  replace(main, pageHeader({ title: 'Buckets', subtitle, actions }), body);
-  load(body, signal, async () => {
-    try {
-      const { buckets, next } = await readBuckets(owner, signal);
-      if (buckets.length === 0) {
-        const text = 'A bucket holds objects, with its own access rules and versioning.';
-        return emptyState({ icon: 'bucket', title: 'No buckets yet', text });
-      }
-      const cut = `Only the first ${count(buckets.length)} buckets are listed.`;
-      return [next && notice('info', null, cut), bucketTable(buckets, signal)];
-    } catch (error) {
-      if (!hasCode(error, 'AccessDenied') || session().isAdmin) throw error;
-      return emptyState({
-        icon: 'lock',
-        title: 'This key cannot list buckets',
-        text: 'Open a bucket by its name. The administrator who issued the key knows which one.',
-        action: button('Open a bucket', { kind: 'primary', onclick: openBucket }),
-      });
-    }
-  });
+	const owner = session().isAdmin ? query.get('owner') : null;
+	const may = await permittedActions({ bucket: ANY_NAME, isNew: true, signal }, CREATION);
+	const create = button('Create bucket', {
+		kind: 'primary',
+		icon: 'plus',
+		onclick: () => createBucket(may),
+	});
+	const open = button('Open by name', { onclick: openBucket });
+	const subtitle = owner && [
+		'Owned by ',
+		userText(owner),
+		' · ',
+		h('a', { href: link(['buckets']) }, 'Show all'),
+	];
+	const body = h('div', { class: 'stack' });
+	const actions = [!session().isAdmin && open, may.CreateBucket && create];
+	replace(main, pageHeader({ title: 'Buckets', subtitle, actions }), body);
+	load(body, signal, async () => {
+		try {
+			const { buckets, next } = await readBuckets(owner, signal);
+			if (buckets.length === 0) {
+				const text = 'A bucket holds objects, with its own access rules and versioning.';
+				return emptyState({ icon: 'bucket', title: 'No buckets yet', text });
+			}
+			const cut = `Only the first ${count(buckets.length)} buckets are listed.`;
+			return [next && notice('info', null, cut), bucketTable(buckets, signal)];
+		} catch (error) {
+			if (!hasCode(error, 'AccessDenied') || session().isAdmin) throw error;
+			return emptyState({
+				icon: 'lock',
+				title: 'This key cannot list buckets',
+				text: 'Open a bucket by its name. The administrator who issued the key knows which one.',
+				action: button('Open a bucket', { kind: 'primary', onclick: openBucket }),
+			});
+		}
+	});
 }

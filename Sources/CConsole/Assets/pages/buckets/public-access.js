@@ -14,38 +14,38 @@ import { changedElsewhere, hasCode, readSetting } from './settings-api.js';
 /** @typedef {import('./settings-api.js').Scope} Scope */
 
 const BLOCKS = [
-  ['BlockPublicPolicy', 'Refuse a new public policy', 'A stored policy still applies.'],
-  [
-    'RestrictPublicBuckets',
-    'Disable a public policy',
-    'It then allows nothing, even to users that it names.',
-  ],
-  ['BlockPublicAcls', 'Refuse new public ACLs', 'Stored ACLs still apply.'],
-  ['IgnorePublicAcls', 'Ignore public ACLs', 'Those of the bucket and of its objects.'],
+	['BlockPublicPolicy', 'Refuse a new public policy', 'A stored policy still applies.'],
+	[
+		'RestrictPublicBuckets',
+		'Disable a public policy',
+		'It then allows nothing, even to users that it names.',
+	],
+	['BlockPublicAcls', 'Refuse new public ACLs', 'Stored ACLs still apply.'],
+	['IgnorePublicAcls', 'Ignore public ACLs', 'Those of the bucket and of its objects.'],
 ];
 
 /** @type {Record<import('./public-mark.js').Exposure, ['danger' | 'warn' | 'ok', string, string]>} */
 const EXPOSURES = {
-  public: [
-    'danger',
-    'This bucket is public',
-    'Its policy or ACL grants access to everyone. Remove that grant, or block public access below.',
-  ],
-  blocked: [
-    'warn',
-    'This bucket is public, but blocked',
-    'Its public grants apply again if the block is lifted.',
-  ],
-  private: [
-    'ok',
-    'This bucket is not public',
-    'An object can still be public through its own ACL, unless public ACLs are ignored.',
-  ],
+	public: [
+		'danger',
+		'This bucket is public',
+		'Its policy or ACL grants access to everyone. Remove that grant, or block public access below.',
+	],
+	blocked: [
+		'warn',
+		'This bucket is public, but blocked',
+		'Its public grants apply again if the block is lifted.',
+	],
+	private: [
+		'ok',
+		'This bucket is not public',
+		'An object can still be public through its own ACL, unless public ACLs are ignored.',
+	],
 };
 
 /** @type {(grant: Element) => boolean} */
 const isPublicGrant = (grant) =>
-  /\/(All|Authenticated)Users$/.test(childText(children(grant, 'Grantee')[0], 'URI') ?? '');
+	/\/(All|Authenticated)Users$/.test(childText(children(grant, 'Grantee')[0], 'URI') ?? '');
 
 /**
  * @param {Scope} scope
@@ -53,36 +53,36 @@ const isPublicGrant = (grant) =>
  * @returns {Promise<Child>} The ACL's public grants, if it has any.
  */
 async function publicGrants({ bucket, signal, may }, onchange) {
-  const request = { bucket, query: { acl: '' } };
-  /** @type {(acl: Element) => Element[]} */
-  const grantsOf = (acl) =>
-    children(children(acl, 'AccessControlList')[0], 'Grant').filter(isPublicGrant);
-  let grants;
-  try {
-    grants = grantsOf(await s3Xml({ ...request, signal }));
-  } catch (error) {
-    if (hasCode(error, 'AccessDenied'))
-      return h('p', { class: 'muted' }, 'This key may not read the ACL.');
-    throw error;
-  }
-  const action = async () => {
-    const acl = await s3Xml(request);
-    for (const grant of grantsOf(acl)) grant.remove();
-    await s3({ ...request, method: 'PUT', body: markup(acl) });
-    await onchange();
-  };
-  const submit = 'Remove public grants';
-  const onclick = () =>
-    confirmAction({ title: `${submit}?`, text: 'Grants to named users stay.', submit, action });
-  const permissions = [...new Set(grants.map((grant) => childText(grant, 'Permission')))].join(
-    ', ',
-  );
-  return (
-    grants.length > 0 && [
-      h('p', null, `The bucket's ACL has public grants: ${permissions}.`),
-      may.PutBucketAcl && button(submit, { onclick }),
-    ]
-  );
+	const request = { bucket, query: { acl: '' } };
+	/** @type {(acl: Element) => Element[]} */
+	const grantsOf = (acl) =>
+		children(children(acl, 'AccessControlList')[0], 'Grant').filter(isPublicGrant);
+	let grants;
+	try {
+		grants = grantsOf(await s3Xml({ ...request, signal }));
+	} catch (error) {
+		if (hasCode(error, 'AccessDenied'))
+			return h('p', { class: 'muted' }, 'This key may not read the ACL.');
+		throw error;
+	}
+	const action = async () => {
+		const acl = await s3Xml(request);
+		for (const grant of grantsOf(acl)) grant.remove();
+		await s3({ ...request, method: 'PUT', body: markup(acl) });
+		await onchange();
+	};
+	const submit = 'Remove public grants';
+	const onclick = () =>
+		confirmAction({ title: `${submit}?`, text: 'Grants to named users stay.', submit, action });
+	const permissions = [...new Set(grants.map((grant) => childText(grant, 'Permission')))].join(
+		', ',
+	);
+	return (
+		grants.length > 0 && [
+			h('p', null, `The bucket's ACL has public grants: ${permissions}.`),
+			may.PutBucketAcl && button(submit, { onclick }),
+		]
+	);
 }
 
 /**
@@ -90,44 +90,44 @@ async function publicGrants({ bucket, signal, may }, onchange) {
  * @param {() => Promise<unknown>} onchange
  */
 async function blockForm(scope, onchange) {
-  const stored = await readSetting(scope, 'publicAccessBlock');
-  const boxes = BLOCKS.map(([name]) => checkInput(childText(stored, name) === 'true'));
-  const onsubmit = async () => {
-    const current = await readSetting(scope, 'publicAccessBlock');
-    if ((current && markup(current)) !== (stored && markup(stored))) throw changedElsewhere();
-    const unknown = [...(stored?.children ?? [])].filter(
-      (child) => !BLOCKS.some(([name]) => name === child.tagName),
-    );
-    const content = [
-      ...BLOCKS.map(([name], i) => xml(name, String(boxes[i].checked))),
-      ...unknown.map((child) => markup(child)),
-    ].join('');
-    const body = stored
-      ? withContent(stored, content)
-      : xml('PublicAccessBlockConfiguration', new Xml(content));
-    await s3({
-      method: 'PUT',
-      bucket: scope.bucket,
-      query: { publicAccessBlock: '' },
-      body: String(body),
-    });
-    toast('Saved the public access block.');
-    await onchange();
-  };
-  return form(
-    { submit: 'Save block', onsubmit, readOnly: !scope.may.PutBucketPublicAccessBlock },
-    (await clusterBlocksPublicAccess(scope.signal)) &&
-      notice(
-        'info',
-        null,
-        "The cluster's BLOCK_PUBLIC_ACCESS applies all four, whatever is set here.",
-      ),
-    h(
-      'div',
-      { class: 'grid' },
-      BLOCKS.map(([, label, hint], i) => checkbox({ label, hint, control: boxes[i] })),
-    ),
-  );
+	const stored = await readSetting(scope, 'publicAccessBlock');
+	const boxes = BLOCKS.map(([name]) => checkInput(childText(stored, name) === 'true'));
+	const onsubmit = async () => {
+		const current = await readSetting(scope, 'publicAccessBlock');
+		if ((current && markup(current)) !== (stored && markup(stored))) throw changedElsewhere();
+		const unknown = [...(stored?.children ?? [])].filter(
+			(child) => !BLOCKS.some(([name]) => name === child.tagName),
+		);
+		const content = [
+			...BLOCKS.map(([name], i) => xml(name, String(boxes[i].checked))),
+			...unknown.map((child) => markup(child)),
+		].join('');
+		const body = stored
+			? withContent(stored, content)
+			: xml('PublicAccessBlockConfiguration', new Xml(content));
+		await s3({
+			method: 'PUT',
+			bucket: scope.bucket,
+			query: { publicAccessBlock: '' },
+			body: String(body),
+		});
+		toast('Saved the public access block.');
+		await onchange();
+	};
+	return form(
+		{ submit: 'Save block', onsubmit, readOnly: !scope.may.PutBucketPublicAccessBlock },
+		(await clusterBlocksPublicAccess(scope.signal)) &&
+			notice(
+				'info',
+				null,
+				"The cluster's BLOCK_PUBLIC_ACCESS applies all four, whatever is set here.",
+			),
+		h(
+			'div',
+			{ class: 'grid' },
+			BLOCKS.map(([, label, hint], i) => checkbox({ label, hint, control: boxes[i] })),
+		),
+	);
 }
 
 /**
@@ -136,38 +136,38 @@ async function blockForm(scope, onchange) {
  * @returns {Child}
  */
 export function accessSettings(scope, redrawMark) {
-  const { signal, may } = scope;
-  const refresh = () => {
-    redrawMark();
-    return exposure.reload();
-  };
-  /** @type {ReturnType<typeof settingCard>} */
-  const exposure = settingCard(
-    signal,
-    may.GetBucketPolicyStatus,
-    {
-      title: 'Public access',
-      subtitle: 'Whether the policy or the ACL opens the bucket to everyone.',
-    },
-    async () => [
-      notice(...EXPOSURES[await readExposure(scope)]),
-      await publicGrants(scope, refresh),
-    ],
-  );
-  const policy = settingCard(
-    signal,
-    may.GetBucketPolicy,
-    {
-      title: 'Bucket policy',
-      subtitle: "Grants access to other users, or denies it to anyone, in AWS's policy language.",
-    },
-    (reload) => policyForm(scope, () => Promise.all([reload(), refresh()])),
-  );
-  const block = settingCard(
-    signal,
-    may.GetBucketPublicAccessBlock,
-    { title: 'Block public access', subtitle: 'Overrides public grants without deleting them.' },
-    (reload) => blockForm(scope, () => Promise.all([reload(), refresh()])),
-  );
-  return [exposure.element, policy.element, block.element];
+	const { signal, may } = scope;
+	const refresh = () => {
+		redrawMark();
+		return exposure.reload();
+	};
+	/** @type {ReturnType<typeof settingCard>} */
+	const exposure = settingCard(
+		signal,
+		may.GetBucketPolicyStatus,
+		{
+			title: 'Public access',
+			subtitle: 'Whether the policy or the ACL opens the bucket to everyone.',
+		},
+		async () => [
+			notice(...EXPOSURES[await readExposure(scope)]),
+			await publicGrants(scope, refresh),
+		],
+	);
+	const policy = settingCard(
+		signal,
+		may.GetBucketPolicy,
+		{
+			title: 'Bucket policy',
+			subtitle: "Grants access to other users, or denies it to anyone, in AWS's policy language.",
+		},
+		(reload) => policyForm(scope, () => Promise.all([reload(), refresh()])),
+	);
+	const block = settingCard(
+		signal,
+		may.GetBucketPublicAccessBlock,
+		{ title: 'Block public access', subtitle: 'Overrides public grants without deleting them.' },
+		(reload) => blockForm(scope, () => Promise.all([reload(), refresh()])),
+	);
+	return [exposure.element, policy.element, block.element];
 }

@@ -6,16 +6,16 @@ import { h, userText } from '../../lib/dom.js';
 import { codeInput } from '../../lib/inputs.js';
 import { pagedTable } from '../../lib/paged-table.js';
 import {
-  badge,
-  button,
-  confirmAction,
-  emptyState,
-  field,
-  formDialog,
-  InputError,
-  notice,
-  table,
-  toast,
+	badge,
+	button,
+	confirmAction,
+	emptyState,
+	field,
+	formDialog,
+	InputError,
+	notice,
+	table,
+	toast,
 } from '../../lib/ui.js';
 import { children, childText, parseXml, Xml, xml } from '../../lib/xml.js';
 import { isSame, markup, withContent } from './markup.js';
@@ -50,17 +50,17 @@ const UNFILTERED_RULES_MAX = 10;
  * @param {Xml | undefined} replacement Undefined deletes `old`.
  */
 async function changeRule(scope, kind, old, replacement) {
-  const current = await readSetting(scope, kind.resource);
-  const parts = [...(current?.children ?? [])].map((child) => markup(child));
-  const index = old ? parts.indexOf(markup(old)) : parts.length;
-  if (index < 0) throw changedElsewhere();
-  parts.splice(index, 1, ...(replacement ? [String(replacement)] : []));
-  const request = { bucket: scope.bucket, query: { [kind.resource]: '' } };
-  const content = parts.join('');
-  const body = String(current ? withContent(current, content) : xml(kind.root, new Xml(content)));
-  await s3(
-    parts.length > 0 ? { ...request, method: 'PUT', body } : { ...request, method: 'DELETE' },
-  );
+	const current = await readSetting(scope, kind.resource);
+	const parts = [...(current?.children ?? [])].map((child) => markup(child));
+	const index = old ? parts.indexOf(markup(old)) : parts.length;
+	if (index < 0) throw changedElsewhere();
+	parts.splice(index, 1, ...(replacement ? [String(replacement)] : []));
+	const request = { bucket: scope.bucket, query: { [kind.resource]: '' } };
+	const content = parts.join('');
+	const body = String(current ? withContent(current, content) : xml(kind.root, new Xml(content)));
+	await s3(
+		parts.length > 0 ? { ...request, method: 'PUT', body } : { ...request, method: 'DELETE' },
+	);
 }
 
 /**
@@ -69,23 +69,23 @@ async function changeRule(scope, kind, old, replacement) {
  * @returns {RuleEditor}
  */
 function xmlEditor(kind, rule) {
-  const input = codeInput(markup(rule, ''), 16);
-  const write = () => {
-    let root;
-    try {
-      root = parseXml(input.value);
-    } catch {
-      throw new InputError(input, 'This is not well-formed XML. Check that each tag is closed.');
-    }
-    if (root.tagName !== kind.rule) throw new InputError(input, `Enter one ${kind.rule} element.`);
-    return new Xml(markup(root));
-  };
-  const text = 'This rule has parts that the form would lose, so it is shown as XML.';
-  return {
-    fields: [notice('info', null, text), field({ label: 'Rule XML', control: input })],
-    write,
-    errorAt: input,
-  };
+	const input = codeInput(markup(rule, ''), 16);
+	const write = () => {
+		let root;
+		try {
+			root = parseXml(input.value);
+		} catch {
+			throw new InputError(input, 'This is not well-formed XML. Check that each tag is closed.');
+		}
+		if (root.tagName !== kind.rule) throw new InputError(input, `Enter one ${kind.rule} element.`);
+		return new Xml(markup(root));
+	};
+	const text = 'This rule has parts that the form would lose, so it is shown as XML.';
+	return {
+		fields: [notice('info', null, text), field({ label: 'Rule XML', control: input })],
+		write,
+		errorAt: input,
+	};
 }
 
 /**
@@ -95,16 +95,16 @@ function xmlEditor(kind, rule) {
  * @returns {RuleEditor} The kind's form, unless it cannot reproduce the rule.
  */
 function editorFor(kind, rule, rules) {
-  const otherIds = rules
-    .filter((other) => other !== rule)
-    .map((other) => childText(other, 'ID') ?? '');
-  const editor = kind.editor(rule, otherIds);
-  try {
-    if (!rule || isSame(rule, editor.write())) return editor;
-  } catch (error) {
-    if (!rule || !(error instanceof InputError)) throw error;
-  }
-  return xmlEditor(kind, rule);
+	const otherIds = rules
+		.filter((other) => other !== rule)
+		.map((other) => childText(other, 'ID') ?? '');
+	const editor = kind.editor(rule, otherIds);
+	try {
+		if (!rule || isSame(rule, editor.write())) return editor;
+	} catch (error) {
+		if (!rule || !(error instanceof InputError)) throw error;
+	}
+	return xmlEditor(kind, rule);
 }
 
 /**
@@ -113,16 +113,16 @@ function editorFor(kind, rule, rules) {
  * @param {string} name
  */
 function summary(kind, rule, name) {
-  const names = new Set([...rule.querySelectorAll('*')].map((element) => element.tagName));
-  const unknown = [...names].filter((each) => !kind.known.includes(each));
-  const isDisabled = childText(rule, 'Status') === 'Disabled';
-  return h(
-    'div',
-    { class: 'lines' },
-    h('div', { class: 'row' }, h('strong', null, userText(name)), isDisabled && badge('Disabled')),
-    kind.describe(rule).map((line) => line && h('div', null, line)),
-    unknown.length > 0 && h('div', { class: 'muted' }, `Also has: ${unknown.join(', ')}`),
-  );
+	const names = new Set([...rule.querySelectorAll('*')].map((element) => element.tagName));
+	const unknown = [...names].filter((each) => !kind.known.includes(each));
+	const isDisabled = childText(rule, 'Status') === 'Disabled';
+	return h(
+		'div',
+		{ class: 'lines' },
+		h('div', { class: 'row' }, h('strong', null, userText(name)), isDisabled && badge('Disabled')),
+		kind.describe(rule).map((line) => line && h('div', null, line)),
+		unknown.length > 0 && h('div', { class: 'muted' }, `Also has: ${unknown.join(', ')}`),
+	);
 }
 
 /**
@@ -132,59 +132,59 @@ function summary(kind, rule, name) {
  * @returns {Child}
  */
 export function ruleList(scope, kind, isEditable) {
-  const view = { filter: '', page: 0 };
-  return settingCard(scope.signal, true, kind.heading, async (reload) => {
-    const rules = children(await readSetting(scope, kind.resource), kind.rule);
-    /** @type {(rule: Element) => string} */
-    const nameOf = (rule) => childText(rule, 'ID') || `Rule ${rules.indexOf(rule) + 1}`;
-    /** @param {Element} [rule] */
-    const edit = async (rule) => {
-      const { fields, write, errorAt } = editorFor(kind, rule, rules);
-      const onsubmit = () => changeRule(scope, kind, rule, write());
-      const title = rule ? 'Edit rule' : 'Add rule';
-      if (
-        !(await formDialog({ title, submit: 'Save rule', wide: true, onsubmit, errorAt }, fields))
-      )
-        return;
-      toast('Saved the rule.');
-      await reload();
-    };
-    /** @param {Element} rule */
-    const remove = async (rule) => {
-      const action = () => changeRule(scope, kind, rule, undefined);
-      const text = summary(kind, rule, nameOf(rule));
-      if (await confirmAction({ title: 'Delete this rule?', text, submit: 'Delete rule', action }))
-        await reload();
-    };
-    /** @type {(label: string, icon: string, rule: Element, act: typeof remove) => HTMLElement} */
-    const action = (label, icon, rule, act) =>
-      button(label, {
-        kind: 'ghost',
-        icon,
-        iconOnly: true,
-        name: `${label} ${nameOf(rule)}`,
-        onclick: () => act(rule),
-      });
-    const add =
-      isEditable && button('Add rule', { kind: 'primary', icon: 'plus', onclick: () => edit() });
-    if (rules.length === 0) return emptyState({ ...kind.empty, action: add });
-    /** @type {import('../../lib/ui/layout.js').Column<Element>[]} */
-    const columns = [
-      { label: 'Rule', cell: (rule) => summary(kind, rule, nameOf(rule)) },
-      {
-        label: '',
-        cell: (rule) => [
-          action('Edit', 'edit', rule, edit),
-          action('Delete', 'trash', rule, remove),
-        ],
-      },
-    ];
-    if (!isEditable) columns.pop();
-    const list = { caption: 'Rules', columns, rows: rules };
-    const isLong = rules.length > UNFILTERED_RULES_MAX;
-    return [
-      isLong ? pagedTable({ ...list, view, text: (rule) => rule.textContent ?? '' }) : table(list),
-      add,
-    ];
-  }).element;
+	const view = { filter: '', page: 0 };
+	return settingCard(scope.signal, true, kind.heading, async (reload) => {
+		const rules = children(await readSetting(scope, kind.resource), kind.rule);
+		/** @type {(rule: Element) => string} */
+		const nameOf = (rule) => childText(rule, 'ID') || `Rule ${rules.indexOf(rule) + 1}`;
+		/** @param {Element} [rule] */
+		const edit = async (rule) => {
+			const { fields, write, errorAt } = editorFor(kind, rule, rules);
+			const onsubmit = () => changeRule(scope, kind, rule, write());
+			const title = rule ? 'Edit rule' : 'Add rule';
+			if (
+				!(await formDialog({ title, submit: 'Save rule', wide: true, onsubmit, errorAt }, fields))
+			)
+				return;
+			toast('Saved the rule.');
+			await reload();
+		};
+		/** @param {Element} rule */
+		const remove = async (rule) => {
+			const action = () => changeRule(scope, kind, rule, undefined);
+			const text = summary(kind, rule, nameOf(rule));
+			if (await confirmAction({ title: 'Delete this rule?', text, submit: 'Delete rule', action }))
+				await reload();
+		};
+		/** @type {(label: string, icon: string, rule: Element, act: typeof remove) => HTMLElement} */
+		const action = (label, icon, rule, act) =>
+			button(label, {
+				kind: 'ghost',
+				icon,
+				iconOnly: true,
+				name: `${label} ${nameOf(rule)}`,
+				onclick: () => act(rule),
+			});
+		const add =
+			isEditable && button('Add rule', { kind: 'primary', icon: 'plus', onclick: () => edit() });
+		if (rules.length === 0) return emptyState({ ...kind.empty, action: add });
+		/** @type {import('../../lib/ui/layout.js').Column<Element>[]} */
+		const columns = [
+			{ label: 'Rule', cell: (rule) => summary(kind, rule, nameOf(rule)) },
+			{
+				label: '',
+				cell: (rule) => [
+					action('Edit', 'edit', rule, edit),
+					action('Delete', 'trash', rule, remove),
+				],
+			},
+		];
+		if (!isEditable) columns.pop();
+		const list = { caption: 'Rules', columns, rows: rules };
+		const isLong = rules.length > UNFILTERED_RULES_MAX;
+		return [
+			isLong ? pagedTable({ ...list, view, text: (rule) => rule.textContent ?? '' }) : table(list),
+			add,
+		];
+	}).element;
 }

@@ -11,18 +11,18 @@ const ACTIONS = `DeleteBucket GetBucketVersioning PutBucketVersioning PutBucketA
 
 /** @param {import('./settings-api.js').Visit} visit */
 export async function readSections(visit) {
-  const may = await permittedActions(visit, ACTIONS);
-  const seesProtection = may.GetBucketVersioning || may.GetBucketObjectLockConfiguration;
-  const shown = {
-    general: session().isAdmin || seesProtection || may.DeleteBucket,
-    policy: may.GetBucketPolicy || may.GetBucketPolicyStatus || may.GetBucketPublicAccessBlock,
-    lifecycle: may.GetLifecycleConfiguration,
-    cors: may.GetBucketCORS,
-  };
-  return { may, names: Object.entries(shown).flatMap(([name, isShown]) => (isShown ? name : [])) };
+	const may = await permittedActions(visit, ACTIONS);
+	const seesProtection = may.GetBucketVersioning || may.GetBucketObjectLockConfiguration;
+	const shown = {
+		general: session().isAdmin || seesProtection || may.DeleteBucket,
+		policy: may.GetBucketPolicy || may.GetBucketPolicyStatus || may.GetBucketPublicAccessBlock,
+		lifecycle: may.GetLifecycleConfiguration,
+		cors: may.GetBucketCORS,
+	};
+	return { may, names: Object.entries(shown).flatMap(([name, isShown]) => (isShown ? name : [])) };
 }
 
 /** @param {import('./settings-api.js').Visit} visit */
 export async function hasSettings(visit) {
-  return session().isAdmin || (await readSections(visit)).names.length > 0;
+	return session().isAdmin || (await readSections(visit)).names.length > 0;
 }

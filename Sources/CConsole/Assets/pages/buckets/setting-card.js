@@ -12,18 +12,18 @@ import { hasCode } from './settings-api.js';
  * @returns {{element?: HTMLElement, reload: () => Promise<void>}}
  */
 export function settingCard(signal, isReadable, heading, produce) {
-  if (!isReadable) return { reload: async () => {} };
-  const body = h('div', { class: 'stack' });
-  /** @type {() => Promise<void>} */
-  const reload = load(body, signal, async () => {
-    try {
-      return await produce(() => reload());
-    } catch (error) {
-      if (!hasCode(error, 'AccessDenied')) throw error;
-      const remedy =
-        "Sign in with an unrestricted key of the bucket's owner, or have the owner grant it.";
-      return notice('neutral', 'This key may not read this setting', remedy);
-    }
-  });
-  return { element: card(heading, body), reload };
+	if (!isReadable) return { reload: async () => {} };
+	const body = h('div', { class: 'stack' });
+	/** @type {() => Promise<void>} */
+	const reload = load(body, signal, async () => {
+		try {
+			return await produce(() => reload());
+		} catch (error) {
+			if (!hasCode(error, 'AccessDenied')) throw error;
+			const remedy =
+				"Sign in with an unrestricted key of the bucket's owner, or have the owner grant it.";
+			return notice('neutral', 'This key may not read this setting', remedy);
+		}
+	});
+	return { element: card(heading, body), reload };
 }

@@ -6,11 +6,11 @@ import { ApiError, s3Xml } from '../../lib/api.js';
 /** @typedef {Visit & {may: Record<string, boolean>}} Scope With the key's permitted actions. */
 
 const UNSET = new Set([
-  'NoSuchBucketPolicy',
-  'NoSuchCORSConfiguration',
-  'NoSuchLifecycleConfiguration',
-  'NoSuchPublicAccessBlockConfiguration',
-  'ObjectLockConfigurationNotFoundError',
+	'NoSuchBucketPolicy',
+	'NoSuchCORSConfiguration',
+	'NoSuchLifecycleConfiguration',
+	'NoSuchPublicAccessBlockConfiguration',
+	'ObjectLockConfigurationNotFoundError',
 ]);
 
 /**
@@ -19,7 +19,7 @@ const UNSET = new Set([
  * @returns {error is ApiError}
  */
 export function hasCode(error, code) {
-  return error instanceof ApiError && error.code === code;
+	return error instanceof ApiError && error.code === code;
 }
 
 /**
@@ -28,12 +28,12 @@ export function hasCode(error, code) {
  * @returns {Promise<T | undefined>} Undefined if the bucket does not have the setting.
  */
 export async function unlessUnset(request) {
-  try {
-    return await request;
-  } catch (error) {
-    if (error instanceof ApiError && UNSET.has(error.code)) return undefined;
-    throw error;
-  }
+	try {
+		return await request;
+	} catch (error) {
+		if (error instanceof ApiError && UNSET.has(error.code)) return undefined;
+		throw error;
+	}
 }
 
 /**
@@ -42,12 +42,12 @@ export async function unlessUnset(request) {
  * @returns {Promise<Element | undefined>}
  */
 export function readSetting({ bucket, signal }, resource) {
-  return unlessUnset(s3Xml({ bucket, query: { [resource]: '' }, signal }));
+	return unlessUnset(s3Xml({ bucket, query: { [resource]: '' }, signal }));
 }
 
 /** @returns {Error} Reported instead of overwriting a change that the editor has not shown. */
 export function changedElsewhere() {
-  return new Error(
-    'This setting was changed elsewhere, so nothing was saved. Reload the page and repeat your change.',
-  );
+	return new Error(
+		'This setting was changed elsewhere, so nothing was saved. Reload the page and repeat your change.',
+	);
 }

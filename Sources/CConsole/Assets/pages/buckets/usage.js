@@ -18,8 +18,8 @@ export const BUILT_IN_USER = 'dstorage';
 
 /** @type {(usage: Usage) => {bytes: number, objects: number}} What the quota counts. */
 const charged = (usage) => ({
-  bytes: usage.bytes + usage.noncurrentBytes + usage.uploadBytes,
-  objects: usage.objects + usage.noncurrentVersions,
+	bytes: usage.bytes + usage.noncurrentBytes + usage.uploadBytes,
+	objects: usage.objects + usage.noncurrentVersions,
 });
 
 /** @type {(used: number, limit: number | undefined) => number} */
@@ -30,8 +30,8 @@ const share = (used, limit) => (limit === 0 ? 1 : used / (limit ?? Infinity));
  * @returns {number} The used part of the tighter limit: 1 or more when it is reached.
  */
 export function quotaShare(usage) {
-  const used = charged(usage);
-  return Math.max(share(used.bytes, usage.quota.bytes), share(used.objects, usage.quota.objects));
+	const used = charged(usage);
+	return Math.max(share(used.bytes, usage.quota.bytes), share(used.objects, usage.quota.objects));
 }
 
 /**
@@ -39,13 +39,13 @@ export function quotaShare(usage) {
  * @param {'bytes' | 'objects'} kind
  */
 function meter(usage, kind) {
-  const [used, limit] = [charged(usage)[kind], usage.quota[kind]];
-  if (limit === undefined) return 'No limit while this is empty.';
-  const format = kind === 'bytes' ? bytes : count;
-  const part = share(used, limit);
-  const tone = part >= 1 ? 'danger' : part >= 0.9 ? 'warn' : 'info';
-  const bar = progress({ label: `Used ${kind}`, value: part, max: 1, tone });
-  return h('div', { class: 'meter' }, bar, `${format(used)} of ${format(limit)} used`);
+	const [used, limit] = [charged(usage)[kind], usage.quota[kind]];
+	if (limit === undefined) return 'No limit while this is empty.';
+	const format = kind === 'bytes' ? bytes : count;
+	const part = share(used, limit);
+	const tone = part >= 1 ? 'danger' : part >= 0.9 ? 'warn' : 'info';
+	const bar = progress({ label: `Used ${kind}`, value: part, max: 1, tone });
+	return h('div', { class: 'meter' }, bar, `${format(used)} of ${format(limit)} used`);
 }
 
 /**
@@ -53,33 +53,33 @@ function meter(usage, kind) {
  * @param {() => Promise<void>} reload
  */
 function quotaCard(usage, reload) {
-  const size = sizeInput('Size limit', usage.quota.bytes);
-  const objects = numberInput(usage.quota.objects, 0, Number.MAX_SAFE_INTEGER);
-  const path = `/buckets/${encodeURIComponent(usage.name)}`;
-  const onsubmit = async () => {
-    // The request replaces all limits, also those that a later version may add.
-    const body = { ...usage.quota, bytes: size.read(), objects: numberOf(objects) };
-    const { quota } = await admin('GET', path);
-    const entries = (/** @type {object} */ limits) => String(Object.entries(limits).sort());
-    if (entries(quota) !== entries(usage.quota)) throw changedElsewhere();
-    await admin('PUT', `${path}/quota`, { body });
-    toast('Saved the quota.');
-    await reload();
-  };
-  const fields = [
-    field({ label: 'Size limit', hint: meter(usage, 'bytes'), control: size.control }),
-    field({ label: 'Object limit', hint: meter(usage, 'objects'), control: objects }),
-  ];
-  return card(
-    { title: 'Quota', subtitle: 'Old versions count, and so does the size of unfinished uploads.' },
-    quotaShare(usage) >= 1 &&
-      notice(
-        'warn',
-        'The quota is reached',
-        'Writes that exceed it fail. Delete objects or raise the limit.',
-      ),
-    form({ submit: 'Save quota', onsubmit }, h('div', { class: 'field-row' }, fields)),
-  );
+	const size = sizeInput('Size limit', usage.quota.bytes);
+	const objects = numberInput(usage.quota.objects, 0, Number.MAX_SAFE_INTEGER);
+	const path = `/buckets/${encodeURIComponent(usage.name)}`;
+	const onsubmit = async () => {
+		// The request replaces all limits, also those that a later version may add.
+		const body = { ...usage.quota, bytes: size.read(), objects: numberOf(objects) };
+		const { quota } = await admin('GET', path);
+		const entries = (/** @type {object} */ limits) => String(Object.entries(limits).sort());
+		if (entries(quota) !== entries(usage.quota)) throw changedElsewhere();
+		await admin('PUT', `${path}/quota`, { body });
+		toast('Saved the quota.');
+		await reload();
+	};
+	const fields = [
+		field({ label: 'Size limit', hint: meter(usage, 'bytes'), control: size.control }),
+		field({ label: 'Object limit', hint: meter(usage, 'objects'), control: objects }),
+	];
+	return card(
+		{ title: 'Quota', subtitle: 'Old versions count, and so does the size of unfinished uploads.' },
+		quotaShare(usage) >= 1 &&
+			notice(
+				'warn',
+				'The quota is reached',
+				'Writes that exceed it fail. Delete objects or raise the limit.',
+			),
+		form({ submit: 'Save quota', onsubmit }, h('div', { class: 'field-row' }, fields)),
+	);
 }
 
 /**
@@ -87,36 +87,36 @@ function quotaCard(usage, reload) {
  * @returns {HTMLElement}
  */
 export function usageSection({ bucket, signal }) {
-  const section = h('div', { class: 'stack' });
-  /** @type {() => Promise<void>} */
-  const reload = load(section, signal, async () => {
-    /** @type {Usage} */
-    const usage = await admin('GET', `/buckets/${encodeURIComponent(bucket)}`, { signal });
-    const old = `${bytes(usage.noncurrentBytes)}, ${plural(usage.deleteMarkers, 'delete marker')}`;
-    const stats = [
-      stat({ label: 'Size', value: bytes(usage.bytes), hint: plural(usage.objects, 'object') }),
-      stat({ label: 'Old versions', value: count(usage.noncurrentVersions), hint: old }),
-      stat({
-        label: 'Unfinished uploads',
-        value: count(usage.uploads),
-        hint: bytes(usage.uploadBytes),
-      }),
-      stat({
-        label: 'Owner',
-        value: userText(usage.owner),
-        hint: `Since ${dateTime(usage.createdMilliseconds)}`,
-      }),
-    ];
-    return [
-      usage.isCounting &&
-        notice(
-          'info',
-          null,
-          'Objects from before the upgrade are still being counted, so these are lower bounds.',
-        ),
-      h('div', { class: 'stats' }, stats),
-      quotaCard(usage, reload),
-    ];
-  });
-  return section;
+	const section = h('div', { class: 'stack' });
+	/** @type {() => Promise<void>} */
+	const reload = load(section, signal, async () => {
+		/** @type {Usage} */
+		const usage = await admin('GET', `/buckets/${encodeURIComponent(bucket)}`, { signal });
+		const old = `${bytes(usage.noncurrentBytes)}, ${plural(usage.deleteMarkers, 'delete marker')}`;
+		const stats = [
+			stat({ label: 'Size', value: bytes(usage.bytes), hint: plural(usage.objects, 'object') }),
+			stat({ label: 'Old versions', value: count(usage.noncurrentVersions), hint: old }),
+			stat({
+				label: 'Unfinished uploads',
+				value: count(usage.uploads),
+				hint: bytes(usage.uploadBytes),
+			}),
+			stat({
+				label: 'Owner',
+				value: userText(usage.owner),
+				hint: `Since ${dateTime(usage.createdMilliseconds)}`,
+			}),
+		];
+		return [
+			usage.isCounting &&
+				notice(
+					'info',
+					null,
+					'Objects from before the upgrade are still being counted, so these are lower bounds.',
+				),
+			h('div', { class: 'stats' }, stats),
+			quotaCard(usage, reload),
+		];
+	});
+	return section;
 }

@@ -25,17 +25,17 @@ const nameOf = ({ prefix }, { key }) => key.slice(prefix.length) || '(folder obj
  * @returns {HTMLElement}
  */
 function nameCell(folder, entry) {
-  const { bucket } = folder;
-  const { kind, key } = entry;
-  const href = kind === 'folder' ? folderLink(bucket, key) : objectLink({ bucket, key });
-  const symbol = kind === 'folder' ? 'folder' : IMAGE_NAME.test(key) ? 'image' : 'file';
-  return h(
-    'div',
-    { class: `entry is-${kind}` },
-    icon(symbol),
-    h('a', { href }, userText(nameOf(folder, entry))),
-    kind === 'marker' && badge('Deleted', 'warn'),
-  );
+	const { bucket } = folder;
+	const { kind, key } = entry;
+	const href = kind === 'folder' ? folderLink(bucket, key) : objectLink({ bucket, key });
+	const symbol = kind === 'folder' ? 'folder' : IMAGE_NAME.test(key) ? 'image' : 'file';
+	return h(
+		'div',
+		{ class: `entry is-${kind}` },
+		icon(symbol),
+		h('a', { href }, userText(nameOf(folder, entry))),
+		kind === 'marker' && badge('Deleted', 'warn'),
+	);
 }
 
 /**
@@ -45,27 +45,27 @@ function nameCell(folder, entry) {
  * @returns {HTMLElement | null}
  */
 function rowActions(folder, entry, remove) {
-  if (entry.kind === 'marker') return null;
-  const address = { bucket: folder.bucket, key: entry.key };
-  /** @type {(label: string, icon: string, onclick: () => unknown) => HTMLElement} */
-  const action = (label, icon, onclick) =>
-    button(label, {
-      kind: 'ghost',
-      icon,
-      iconOnly: true,
-      name: `${label} ${nameOf(folder, entry)}`,
-      onclick,
-    });
-  return h(
-    'div',
-    { class: 'actions' },
-    entry.kind === 'object' &&
-      entry.may.read && [
-        action('Download', 'download', () => download(address)),
-        action('Share', 'link', () => share(address)),
-      ],
-    entry.may.remove && action('Delete', 'trash', () => remove([entry])),
-  );
+	if (entry.kind === 'marker') return null;
+	const address = { bucket: folder.bucket, key: entry.key };
+	/** @type {(label: string, icon: string, onclick: () => unknown) => HTMLElement} */
+	const action = (label, icon, onclick) =>
+		button(label, {
+			kind: 'ghost',
+			icon,
+			iconOnly: true,
+			name: `${label} ${nameOf(folder, entry)}`,
+			onclick,
+		});
+	return h(
+		'div',
+		{ class: 'actions' },
+		entry.kind === 'object' &&
+			entry.may.read && [
+				action('Download', 'download', () => download(address)),
+				action('Share', 'link', () => share(address)),
+			],
+		entry.may.remove && action('Delete', 'trash', () => remove([entry])),
+	);
 }
 
 /**
@@ -75,66 +75,66 @@ function rowActions(folder, entry, remove) {
  * @returns {HTMLElement[]}
  */
 export function folderTable({ folder, entries, selected, pages, versioning, reload }) {
-  /** @param {Entry[]} doomed */
-  const remove = async (doomed) => {
-    const isDone = await confirmDelete(folder.bucket, doomed, await versioning);
-    if (isDone) for (const entry of doomed) selected.delete(idOf(entry));
-    // A deletion that failed or was cancelled may have removed some objects.
-    await reload();
-  };
-  const summary = h('div', { class: 'row' });
-  const footer = h('div', { class: 'row folder-footer' }, summary, pages);
-  const all = h('input', { type: 'checkbox', 'aria-label': 'Select all on this page' });
-  const selectable = entries.filter(({ kind, may }) => kind !== 'marker' && may.remove);
-  const boxes = new Map(
-    selectable.map((entry) => {
-      const box = h('input', {
-        type: 'checkbox',
-        'aria-label': visible(`Select ${nameOf(folder, entry)}`),
-      });
-      box.addEventListener('change', () => select([entry], box.checked));
-      return [entry, box];
-    }),
-  );
-  /** @type {(changed: Entry[], isOn: boolean) => void} */
-  const select = (changed, isOn) => {
-    for (const entry of changed) selected[isOn ? 'add' : 'delete'](idOf(entry));
-    for (const [entry, box] of boxes) box.checked = selected.has(idOf(entry));
-    const chosen = selectable.filter((entry) => selected.has(idOf(entry)));
-    all.checked = chosen.length > 0 && chosen.length === selectable.length;
-    all.indeterminate = chosen.length > 0 && !all.checked;
-    footer.classList.toggle('has-selection', chosen.length > 0);
-    const onclick = () => remove(chosen);
-    replace(
-      summary,
-      chosen.length === 0
-        ? h(
-            'span',
-            { class: 'muted' },
-            `${plural(entries.length, 'item')}${pages ? ' on this page' : ''}`,
-          )
-        : [
-            `${count(chosen.length)} selected`,
-            button('Delete selected', { kind: 'danger', small: true, onclick }),
-          ],
-    );
-  };
-  all.addEventListener('change', () => select(selectable, all.checked));
-  select([], false);
+	/** @param {Entry[]} doomed */
+	const remove = async (doomed) => {
+		const isDone = await confirmDelete(folder.bucket, doomed, await versioning);
+		if (isDone) for (const entry of doomed) selected.delete(idOf(entry));
+		// A deletion that failed or was cancelled may have removed some objects.
+		await reload();
+	};
+	const summary = h('div', { class: 'row' });
+	const footer = h('div', { class: 'row folder-footer' }, summary, pages);
+	const all = h('input', { type: 'checkbox', 'aria-label': 'Select all on this page' });
+	const selectable = entries.filter(({ kind, may }) => kind !== 'marker' && may.remove);
+	const boxes = new Map(
+		selectable.map((entry) => {
+			const box = h('input', {
+				type: 'checkbox',
+				'aria-label': visible(`Select ${nameOf(folder, entry)}`),
+			});
+			box.addEventListener('change', () => select([entry], box.checked));
+			return [entry, box];
+		}),
+	);
+	/** @type {(changed: Entry[], isOn: boolean) => void} */
+	const select = (changed, isOn) => {
+		for (const entry of changed) selected[isOn ? 'add' : 'delete'](idOf(entry));
+		for (const [entry, box] of boxes) box.checked = selected.has(idOf(entry));
+		const chosen = selectable.filter((entry) => selected.has(idOf(entry)));
+		all.checked = chosen.length > 0 && chosen.length === selectable.length;
+		all.indeterminate = chosen.length > 0 && !all.checked;
+		footer.classList.toggle('has-selection', chosen.length > 0);
+		const onclick = () => remove(chosen);
+		replace(
+			summary,
+			chosen.length === 0
+				? h(
+						'span',
+						{ class: 'muted' },
+						`${plural(entries.length, 'item')}${pages ? ' on this page' : ''}`,
+					)
+				: [
+						`${count(chosen.length)} selected`,
+						button('Delete selected', { kind: 'danger', small: true, onclick }),
+					],
+		);
+	};
+	all.addEventListener('change', () => select(selectable, all.checked));
+	select([], false);
 
-  /** @type {import('../../lib/ui/layout.js').Column<Entry>[]} */
-  const columns = [
-    { label: all, cell: (entry) => boxes.get(entry) },
-    { label: 'Name', cell: (entry) => nameCell(folder, entry) },
-    { label: 'Size', numeric: true, cell: ({ kind, size }) => kind === 'object' && bytes(size) },
-    {
-      label: 'Modified',
-      numeric: true,
-      secondary: true,
-      cell: ({ kind, modified }) => kind !== 'folder' && dateTime(modified),
-    },
-    { label: '', secondary: true, cell: (entry) => rowActions(folder, entry, remove) },
-  ];
-  if (selectable.length === 0) columns.shift();
-  return [table({ caption: 'Objects', columns, rows: entries }), footer];
+	/** @type {import('../../lib/ui/layout.js').Column<Entry>[]} */
+	const columns = [
+		{ label: all, cell: (entry) => boxes.get(entry) },
+		{ label: 'Name', cell: (entry) => nameCell(folder, entry) },
+		{ label: 'Size', numeric: true, cell: ({ kind, size }) => kind === 'object' && bytes(size) },
+		{
+			label: 'Modified',
+			numeric: true,
+			secondary: true,
+			cell: ({ kind, modified }) => kind !== 'folder' && dateTime(modified),
+		},
+		{ label: '', secondary: true, cell: (entry) => rowActions(folder, entry, remove) },
+	];
+	if (selectable.length === 0) columns.shift();
+	return [table({ caption: 'Objects', columns, rows: entries }), footer];
 }

@@ -5,14 +5,14 @@ import { h, userText } from '../../lib/dom.js';
 import { icon } from '../../lib/icons.js';
 import { permitted } from '../../lib/permissions.js';
 import {
-  button,
-  checkbox,
-  emptyState,
-  errorState,
-  field,
-  formDialog,
-  InputError,
-  load,
+	button,
+	checkbox,
+	emptyState,
+	errorState,
+	field,
+	formDialog,
+	InputError,
+	load,
 } from '../../lib/ui.js';
 import { bucketHeader } from '../buckets/header.js';
 import { folderTable } from './folder-table.js';
@@ -32,20 +32,20 @@ const REFRESH_MILLISECONDS = 1000;
 
 /** @param {Folder} folder */
 function createFolder({ bucket, prefix }) {
-  const name = h('input', { required: true, autocomplete: 'off', spellcheck: false });
-  const onsubmit = async () => {
-    const path = name.value.trim().replace(/\/$/, '');
-    if (path.split('/').some((part) => /^\.{0,2}$/.test(part))) {
-      throw new InputError(name, 'A folder name cannot be empty, "." or "..".');
-    }
-    const key = `${prefix}${path}/`;
-    await s3({ method: 'PUT', bucket, key, body: '' });
-    location.hash = folderLink(bucket, key);
-  };
-  return formDialog(
-    { title: 'New folder', submit: 'Create', onsubmit, errorAt: name },
-    field({ label: 'Name', control: name }),
-  );
+	const name = h('input', { required: true, autocomplete: 'off', spellcheck: false });
+	const onsubmit = async () => {
+		const path = name.value.trim().replace(/\/$/, '');
+		if (path.split('/').some((part) => /^\.{0,2}$/.test(part))) {
+			throw new InputError(name, 'A folder name cannot be empty, "." or "..".');
+		}
+		const key = `${prefix}${path}/`;
+		await s3({ method: 'PUT', bucket, key, body: '' });
+		location.hash = folderLink(bucket, key);
+	};
+	return formDialog(
+		{ title: 'New folder', submit: 'Create', onsubmit, errorAt: name },
+		field({ label: 'Name', control: name }),
+	);
 }
 
 /**
@@ -54,17 +54,17 @@ function createFolder({ bucket, prefix }) {
  * @returns {HTMLElement}
  */
 function emptyFolder({ search, cursors }, mayUpload) {
-  if (cursors.length > 0) return emptyState({ icon: 'folder', title: 'Nothing on this page' });
-  if (search) {
-    const text = [
-      'No name here begins with “',
-      userText(search),
-      '”. Upper and lower case differ.',
-    ];
-    return emptyState({ icon: 'search', title: 'No matches', text });
-  }
-  const text = mayUpload && 'Drop files or folders here to upload them.';
-  return emptyState({ icon: mayUpload ? 'upload' : 'folder', title: 'This folder is empty', text });
+	if (cursors.length > 0) return emptyState({ icon: 'folder', title: 'Nothing on this page' });
+	if (search) {
+		const text = [
+			'No name here begins with “',
+			userText(search),
+			'”. Upper and lower case differ.',
+		];
+		return emptyState({ icon: 'search', title: 'No matches', text });
+	}
+	const text = mayUpload && 'Drop files or folders here to upload them.';
+	return emptyState({ icon: mayUpload ? 'upload' : 'folder', title: 'This folder is empty', text });
 }
 
 /**
@@ -74,21 +74,21 @@ function emptyFolder({ search, cursors }, mayUpload) {
  * @returns {Promise<import('./listing.js').Page>} Folders first, without the folder's own object.
  */
 async function readPage({ bucket, prefix }, { search, cursors, withDeleted }, signal) {
-  const listing = {
-    bucket,
-    prefix: prefix + search,
-    delimiter: '/',
-    limit: PAGE_SIZE,
-    cursor: cursors.at(-1),
-    signal,
-  };
-  const { entries, next } = await (withDeleted ? listWithDeleted : listObjects)(listing);
-  const folders = entries.filter(({ kind }) => kind === 'folder');
-  // The folder's own object is shown only if it has content, or versions that may need deleting.
-  const objects = entries.filter(
-    ({ kind, key, size }) => kind !== 'folder' && (key !== prefix || size > 0 || withDeleted),
-  );
-  return { entries: [...folders, ...objects], next };
+	const listing = {
+		bucket,
+		prefix: prefix + search,
+		delimiter: '/',
+		limit: PAGE_SIZE,
+		cursor: cursors.at(-1),
+		signal,
+	};
+	const { entries, next } = await (withDeleted ? listWithDeleted : listObjects)(listing);
+	const folders = entries.filter(({ kind }) => kind === 'folder');
+	// The folder's own object is shown only if it has content, or versions that may need deleting.
+	const objects = entries.filter(
+		({ kind, key, size }) => kind !== 'folder' && (key !== prefix || size > 0 || withDeleted),
+	);
+	return { entries: [...folders, ...objects], next };
 }
 
 /**
@@ -97,10 +97,10 @@ async function readPage({ bucket, prefix }, { search, cursors, withDeleted }, si
  * @returns {HTMLElement}
  */
 function deniedState({ status, code, message, remedy }, { withDeleted }) {
-  const hint = withDeleted
-    ? 'Turn off “Show deleted”, which needs the permission to list versions.'
-    : 'If your key is limited to a folder, type its path, such as logs/, into the search and press Enter.';
-  return errorState(new ApiError(status, code, message, `${hint} ${remedy}`));
+	const hint = withDeleted
+		? 'Turn off “Show deleted”, which needs the permission to list versions.'
+		: 'If your key is limited to a folder, type its path, such as logs/, into the search and press Enter.';
+	return errorState(new ApiError(status, code, message, `${hint} ${remedy}`));
 }
 
 /**
@@ -111,34 +111,34 @@ function deniedState({ status, code, message, remedy }, { withDeleted }) {
  * @returns {HTMLElement} Enter on a path with a slash opens that folder.
  */
 function searchBox({ bucket, prefix }, value, onsearch, signal) {
-  const label = 'Search by prefix';
-  const input = h('input', {
-    type: 'search',
-    value,
-    placeholder: label,
-    'aria-label': label,
-    autocapitalize: 'off',
-    spellcheck: false,
-  });
-  let timer = 0;
-  const search = () => signal.aborted || onsearch(input.value);
-  input.addEventListener('input', () => {
-    clearTimeout(timer);
-    timer = setTimeout(search, SEARCH_MILLISECONDS);
-  });
-  /** @param {Event} event */
-  const onsubmit = (event) => {
-    event.preventDefault();
-    clearTimeout(timer);
-    if (!input.value.includes('/')) search();
-    else {
-      const target = folderLink(bucket, prefix + input.value);
-      // A search has put this address there already, and setting it again would do nothing.
-      history.replaceState(null, '', folderLink(bucket, prefix));
-      location.hash = target;
-    }
-  };
-  return h('form', { class: 'search', role: 'search', onsubmit }, icon('search'), input);
+	const label = 'Search by prefix';
+	const input = h('input', {
+		type: 'search',
+		value,
+		placeholder: label,
+		'aria-label': label,
+		autocapitalize: 'off',
+		spellcheck: false,
+	});
+	let timer = 0;
+	const search = () => signal.aborted || onsearch(input.value);
+	input.addEventListener('input', () => {
+		clearTimeout(timer);
+		timer = setTimeout(search, SEARCH_MILLISECONDS);
+	});
+	/** @param {Event} event */
+	const onsubmit = (event) => {
+		event.preventDefault();
+		clearTimeout(timer);
+		if (!input.value.includes('/')) search();
+		else {
+			const target = folderLink(bucket, prefix + input.value);
+			// A search has put this address there already, and setting it again would do nothing.
+			history.replaceState(null, '', folderLink(bucket, prefix));
+			location.hash = target;
+		}
+	};
+	return h('form', { class: 'search', role: 'search', onsubmit }, icon('search'), input);
 }
 
 /**
@@ -147,22 +147,22 @@ function searchBox({ bucket, prefix }, value, onsearch, signal) {
  * @param {AbortSignal} signal
  */
 function followUploads({ bucket, prefix }, reload, signal) {
-  let isStale = false;
-  let isRefreshing = false;
-  /** @param {Event} event */
-  const onstored = async (event) => {
-    const { detail } = /** @type {CustomEvent<import('./paths.js').Address>} */ (event);
-    isStale ||= detail.bucket === bucket && detail.key.startsWith(prefix);
-    if (isRefreshing) return;
-    isRefreshing = true;
-    while (isStale && !signal.aborted) {
-      isStale = false;
-      await reload();
-      await new Promise((resolve) => setTimeout(resolve, REFRESH_MILLISECONDS));
-    }
-    isRefreshing = false;
-  };
-  queueEvents.addEventListener('stored', onstored, { signal });
+	let isStale = false;
+	let isRefreshing = false;
+	/** @param {Event} event */
+	const onstored = async (event) => {
+		const { detail } = /** @type {CustomEvent<import('./paths.js').Address>} */ (event);
+		isStale ||= detail.bucket === bucket && detail.key.startsWith(prefix);
+		if (isRefreshing) return;
+		isRefreshing = true;
+		while (isStale && !signal.aborted) {
+			isStale = false;
+			await reload();
+			await new Promise((resolve) => setTimeout(resolve, REFRESH_MILLISECONDS));
+		}
+		isRefreshing = false;
+	};
+	queueEvents.addEventListener('stored', onstored, { signal });
 }
 
 /**
@@ -172,60 +172,60 @@ function followUploads({ bucket, prefix }, reload, signal) {
  * @param {AbortSignal} signal
  */
 export async function renderFolder(main, folder, search, signal) {
-  const { bucket, prefix } = folder;
-  const [may] = await permitted({ bucket, signal }, [folderNeeds(prefix, PAGE_SIZE)]);
-  /** @type {View} Kept in the history, so that Back returns to the same page. */
-  let view = { cursors: [], withDeleted: false, ...history.state?.folder, search };
-  /** @type {Set<string>} */
-  const selected = new Set();
-  const content = h('div', { class: 'stack folder' });
+	const { bucket, prefix } = folder;
+	const [may] = await permitted({ bucket, signal }, [folderNeeds(prefix, PAGE_SIZE)]);
+	/** @type {View} Kept in the history, so that Back returns to the same page. */
+	let view = { cursors: [], withDeleted: false, ...history.state?.folder, search };
+	/** @type {Set<string>} */
+	const selected = new Set();
+	const content = h('div', { class: 'stack folder' });
 
-  /** @param {Partial<View>} change */
-  const show = async (change) => {
-    view = { ...view, cursors: [], ...change };
-    selected.clear();
-    history.replaceState({ folder: view }, '', folderLink(bucket, prefix + view.search));
-    await reload();
-    if (change.cursors && !signal.aborted) window.scrollTo(0, 0);
-  };
-  const reload = load(content, signal, async () => {
-    const shown = view;
-    try {
-      const { entries, next } = await readPage(folder, shown, signal);
-      const pages = pager(shown.cursors, next, (cursors) => show({ cursors }));
-      if (entries.length === 0) return [emptyFolder(shown, may.upload), pages];
-      const rights = await permitted({ bucket, signal }, entries.map(entryNeeds));
-      const rows = entries.map((entry, i) => ({ ...entry, may: rights[i] }));
-      return folderTable({ folder, entries: rows, selected, pages, versioning, reload });
-    } catch (error) {
-      if (error instanceof ApiError && error.code === 'AccessDenied')
-        return deniedState(error, shown);
-      throw error;
-    }
-  });
+	/** @param {Partial<View>} change */
+	const show = async (change) => {
+		view = { ...view, cursors: [], ...change };
+		selected.clear();
+		history.replaceState({ folder: view }, '', folderLink(bucket, prefix + view.search));
+		await reload();
+		if (change.cursors && !signal.aborted) window.scrollTo(0, 0);
+	};
+	const reload = load(content, signal, async () => {
+		const shown = view;
+		try {
+			const { entries, next } = await readPage(folder, shown, signal);
+			const pages = pager(shown.cursors, next, (cursors) => show({ cursors }));
+			if (entries.length === 0) return [emptyFolder(shown, may.upload), pages];
+			const rights = await permitted({ bucket, signal }, entries.map(entryNeeds));
+			const rows = entries.map((entry, i) => ({ ...entry, may: rights[i] }));
+			return folderTable({ folder, entries: rows, selected, pages, versioning, reload });
+		} catch (error) {
+			if (error instanceof ApiError && error.code === 'AccessDenied')
+				return deniedState(error, shown);
+			throw error;
+		}
+	});
 
-  const toggle = h('input', { type: 'checkbox', checked: view.withDeleted });
-  toggle.addEventListener('change', () => show({ withDeleted: toggle.checked }));
-  const deleted = h(
-    'div',
-    { hidden: !view.withDeleted },
-    checkbox({ label: 'Show deleted', control: toggle }),
-  );
-  const versioning = readVersioning(bucket, signal);
-  void versioning.then((state) => {
-    deleted.hidden &&= state === 'Off' || !may.listDeleted;
-  });
-  const newFolder = button('New folder', { icon: 'plus', onclick: () => createFolder(folder) });
-  const toolbar = h(
-    'div',
-    { class: 'toolbar folder-tools' },
-    pathBar(bucket, prefix),
-    deleted,
-    searchBox(folder, search, (text) => show({ search: text }), signal),
-    button('Refresh', { icon: 'refresh', iconOnly: true, onclick: () => reload() }),
-  );
-  const actions = [may.createFolder && newFolder, may.upload && uploadButtons(folder)];
-  main.append(bucketHeader(bucket, 'objects', signal, actions), toolbar, content);
-  if (may.upload) main.append(dropZone(folder, signal));
-  followUploads(folder, reload, signal);
+	const toggle = h('input', { type: 'checkbox', checked: view.withDeleted });
+	toggle.addEventListener('change', () => show({ withDeleted: toggle.checked }));
+	const deleted = h(
+		'div',
+		{ hidden: !view.withDeleted },
+		checkbox({ label: 'Show deleted', control: toggle }),
+	);
+	const versioning = readVersioning(bucket, signal);
+	void versioning.then((state) => {
+		deleted.hidden &&= state === 'Off' || !may.listDeleted;
+	});
+	const newFolder = button('New folder', { icon: 'plus', onclick: () => createFolder(folder) });
+	const toolbar = h(
+		'div',
+		{ class: 'toolbar folder-tools' },
+		pathBar(bucket, prefix),
+		deleted,
+		searchBox(folder, search, (text) => show({ search: text }), signal),
+		button('Refresh', { icon: 'refresh', iconOnly: true, onclick: () => reload() }),
+	);
+	const actions = [may.createFolder && newFolder, may.upload && uploadButtons(folder)];
+	main.append(bucketHeader(bucket, 'objects', signal, actions), toolbar, content);
+	if (may.upload) main.append(dropZone(folder, signal));
+	followUploads(folder, reload, signal);
 }

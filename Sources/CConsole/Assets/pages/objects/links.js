@@ -21,19 +21,19 @@ const LIFETIMES = { '15 minutes': 900, '1 hour': 3600, '1 day': 86_400, '7 days'
  * @returns {string}
  */
 function objectUrl({ bucket, key, version }, seconds, isAttachment) {
-  // A bidirectional control could disguise the file's extension.
-  const name = baseName(key).replace(/[\p{Cc}\p{Bidi_Control}/\\]/gu, '_');
-  const attachment = {
-    'response-content-disposition': `attachment; filename*=UTF-8''${uriEncode(name)}`,
-    // Otherwise the browser would decompress an object that has a Content-Encoding.
-    'response-content-encoding': 'identity',
-  };
-  return presign({
-    bucket,
-    key,
-    seconds,
-    query: { versionId: version, ...(isAttachment && attachment) },
-  });
+	// A bidirectional control could disguise the file's extension.
+	const name = baseName(key).replace(/[\p{Cc}\p{Bidi_Control}/\\]/gu, '_');
+	const attachment = {
+		'response-content-disposition': `attachment; filename*=UTF-8''${uriEncode(name)}`,
+		// Otherwise the browser would decompress an object that has a Content-Encoding.
+		'response-content-encoding': 'identity',
+	};
+	return presign({
+		bucket,
+		key,
+		seconds,
+		query: { versionId: version, ...(isAttachment && attachment) },
+	});
 }
 
 /**
@@ -41,8 +41,8 @@ function objectUrl({ bucket, key, version }, seconds, isAttachment) {
  * @param {Address} address
  */
 export async function download(address) {
-  await headObject(address);
-  h('a', { href: objectUrl(address, DOWNLOAD_SECONDS, true), download: '' }).click();
+	await headObject(address);
+	h('a', { href: objectUrl(address, DOWNLOAD_SECONDS, true), download: '' }).click();
 }
 
 /**
@@ -50,35 +50,35 @@ export async function download(address) {
  * @param {Address} address
  */
 export async function share(address) {
-  await headObject(address);
-  const options = Object.entries(LIFETIMES).map(([label, value]) => h('option', { value }, label));
-  const lifetime = h('select', { value: LIFETIMES['1 hour'] }, options);
-  const attachment = h('input', { type: 'checkbox' });
-  const result = h('div', { class: 'stack' });
-  const update = () => {
-    const seconds = Number(lifetime.value);
-    const subject = address.version ? 'this version' : 'the object, and what later replaces it,';
-    replace(
-      result,
-      copyField('Link', objectUrl(address, seconds, attachment.checked)),
-      h(
-        'p',
-        { class: 'muted' },
-        `Anyone with the link can read ${subject} until ${dateTime(serverNow() + seconds * 1000)}. `,
-        session().isAdmin
-          ? 'Signing out does not end it; only changing the root key does.'
-          : 'Signing out does not end it; disabling your access key does.',
-        session().token && ' It also ends when your temporary credentials expire.',
-      ),
-    );
-  };
-  lifetime.addEventListener('change', update);
-  attachment.addEventListener('change', update);
-  update();
-  dialog(
-    { title: ['Share ', userText(baseName(address.key))] },
-    field({ label: 'Expires after', control: lifetime }),
-    checkbox({ label: 'Save as a file instead of opening', control: attachment }),
-    result,
-  );
+	await headObject(address);
+	const options = Object.entries(LIFETIMES).map(([label, value]) => h('option', { value }, label));
+	const lifetime = h('select', { value: LIFETIMES['1 hour'] }, options);
+	const attachment = h('input', { type: 'checkbox' });
+	const result = h('div', { class: 'stack' });
+	const update = () => {
+		const seconds = Number(lifetime.value);
+		const subject = address.version ? 'this version' : 'the object, and what later replaces it,';
+		replace(
+			result,
+			copyField('Link', objectUrl(address, seconds, attachment.checked)),
+			h(
+				'p',
+				{ class: 'muted' },
+				`Anyone with the link can read ${subject} until ${dateTime(serverNow() + seconds * 1000)}. `,
+				session().isAdmin
+					? 'Signing out does not end it; only changing the root key does.'
+					: 'Signing out does not end it; disabling your access key does.',
+				session().token && ' It also ends when your temporary credentials expire.',
+			),
+		);
+	};
+	lifetime.addEventListener('change', update);
+	attachment.addEventListener('change', update);
+	update();
+	dialog(
+		{ title: ['Share ', userText(baseName(address.key))] },
+		field({ label: 'Expires after', control: lifetime }),
+		checkbox({ label: 'Save as a file instead of opening', control: attachment }),
+		result,
+	);
 }

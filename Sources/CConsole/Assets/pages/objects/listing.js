@@ -21,10 +21,10 @@ import { children, childText } from '../../lib/xml.js';
 
 /** @type {Record<string, Entry['kind']>} */
 const KINDS = {
-  CommonPrefixes: 'folder',
-  Contents: 'object',
-  Version: 'object',
-  DeleteMarker: 'marker',
+	CommonPrefixes: 'folder',
+	Contents: 'object',
+	Version: 'object',
+	DeleteMarker: 'marker',
 };
 
 /** @type {(text: string | undefined) => string | undefined} */
@@ -36,19 +36,19 @@ const decode = (text) => text && decodeURIComponent(text.replaceAll('+', ' '));
  * @returns {Promise<{root: Element, entries: Entry[]}>}
  */
 async function list({ bucket, prefix, delimiter, limit, signal }, own) {
-  const query = { ...own, prefix, delimiter, 'max-keys': limit, 'encoding-type': 'url' };
-  const root = await s3Xml({ bucket, query, signal });
-  const entries = [...root.children]
-    .filter((element) => element.localName in KINDS)
-    .map((element) => ({
-      key: decode(childText(element, 'Key') ?? childText(element, 'Prefix')) ?? '',
-      kind: KINDS[element.localName],
-      size: Number(childText(element, 'Size') ?? 0),
-      modified: Date.parse(childText(element, 'LastModified') ?? ''),
-      version: childText(element, 'VersionId'),
-      isLatest: children(element, 'IsLatest')[0]?.textContent !== 'false',
-    }));
-  return { root, entries };
+	const query = { ...own, prefix, delimiter, 'max-keys': limit, 'encoding-type': 'url' };
+	const root = await s3Xml({ bucket, query, signal });
+	const entries = [...root.children]
+		.filter((element) => element.localName in KINDS)
+		.map((element) => ({
+			key: decode(childText(element, 'Key') ?? childText(element, 'Prefix')) ?? '',
+			kind: KINDS[element.localName],
+			size: Number(childText(element, 'Size') ?? 0),
+			modified: Date.parse(childText(element, 'LastModified') ?? ''),
+			version: childText(element, 'VersionId'),
+			isLatest: children(element, 'IsLatest')[0]?.textContent !== 'false',
+		}));
+	return { root, entries };
 }
 
 /**
@@ -56,11 +56,11 @@ async function list({ bucket, prefix, delimiter, limit, signal }, own) {
  * @returns {Promise<Page>}
  */
 export async function listObjects(listing) {
-  const { root, entries } = await list(listing, {
-    'list-type': 2,
-    'continuation-token': listing.cursor,
-  });
-  return { entries, next: childText(root, 'NextContinuationToken') };
+	const { root, entries } = await list(listing, {
+		'list-type': 2,
+		'continuation-token': listing.cursor,
+	});
+	return { entries, next: childText(root, 'NextContinuationToken') };
 }
 
 /**
@@ -70,9 +70,9 @@ export async function listObjects(listing) {
  * @returns {Promise<Page>}
  */
 export async function listWithDeleted(listing) {
-  const { root, entries } = await list(listing, { versions: '', 'key-marker': listing.cursor });
-  const latest = entries.filter((entry) => entry.isLatest);
-  return { entries: latest, next: decode(childText(root, 'NextKeyMarker')) };
+	const { root, entries } = await list(listing, { versions: '', 'key-marker': listing.cursor });
+	const latest = entries.filter((entry) => entry.isLatest);
+	return { entries: latest, next: decode(childText(root, 'NextKeyMarker')) };
 }
 
 /**
@@ -81,14 +81,14 @@ export async function listWithDeleted(listing) {
  * @returns {Promise<Page>}
  */
 export async function listVersions(listing) {
-  const { prefix: key, cursor } = listing;
-  const markers = cursor ? { 'key-marker': key, 'version-id-marker': cursor } : {};
-  const { root, entries } = await list(listing, { versions: '', ...markers });
-  const hasMore = decode(childText(root, 'NextKeyMarker')) === key;
-  return {
-    entries: entries.filter((entry) => entry.key === key),
-    next: hasMore ? childText(root, 'NextVersionIdMarker') : undefined,
-  };
+	const { prefix: key, cursor } = listing;
+	const markers = cursor ? { 'key-marker': key, 'version-id-marker': cursor } : {};
+	const { root, entries } = await list(listing, { versions: '', ...markers });
+	const hasMore = decode(childText(root, 'NextKeyMarker')) === key;
+	return {
+		entries: entries.filter((entry) => entry.key === key),
+		next: hasMore ? childText(root, 'NextVersionIdMarker') : undefined,
+	};
 }
 
 /**
@@ -97,11 +97,11 @@ export async function listVersions(listing) {
  * @returns {Promise<Versioning>} `Unknown` if the request fails, as it does for most restricted keys.
  */
 export async function readVersioning(bucket, signal) {
-  try {
-    const status = childText(await s3Xml({ bucket, query: { versioning: '' }, signal }), 'Status');
-    return status === 'Enabled' || status === 'Suspended' ? status : 'Off';
-  } catch (error) {
-    if (error instanceof ApiError) return 'Unknown';
-    throw error;
-  }
+	try {
+		const status = childText(await s3Xml({ bucket, query: { versioning: '' }, signal }), 'Status');
+		return status === 'Enabled' || status === 'Suspended' ? status : 'Off';
+	} catch (error) {
+		if (error instanceof ApiError) return 'Unknown';
+		throw error;
+	}
 }

@@ -25,12 +25,12 @@ import { PAGE_SIZE, versionsCard } from './versions.js';
  * @returns {Promise<Headers | ApiError>} An object that cannot be read may still have versions.
  */
 async function headOrRefusal(address, signal) {
-  try {
-    return await headObject(address, signal);
-  } catch (error) {
-    if (error instanceof ApiError && error.status >= 400 && error.status < 500) return error;
-    throw error;
-  }
+	try {
+		return await headObject(address, signal);
+	} catch (error) {
+		if (error instanceof ApiError && error.status >= 400 && error.status < 500) return error;
+		throw error;
+	}
 }
 
 /**
@@ -39,54 +39,54 @@ async function headOrRefusal(address, signal) {
  * @param {AbortSignal} signal
  */
 export function renderObject(main, address, signal) {
-  const { bucket, key, version } = address;
-  const actions = h('div', { class: 'actions' });
-  const content = h('div', { class: 'stack' });
-  const toolbar = h('div', { class: 'toolbar' }, pathBar(bucket, key), actions);
-  main.append(bucketHeader(bucket, 'objects', signal), toolbar, content);
-  const showCurrent = () => signal.aborted || navigate(['buckets', bucket, 'objects'], { key });
+	const { bucket, key, version } = address;
+	const actions = h('div', { class: 'actions' });
+	const content = h('div', { class: 'stack' });
+	const toolbar = h('div', { class: 'toolbar' }, pathBar(bucket, key), actions);
+	main.append(bucketHeader(bucket, 'objects', signal), toolbar, content);
+	const showCurrent = () => signal.aborted || navigate(['buckets', bucket, 'objects'], { key });
 
-  load(content, signal, async () => {
-    const [head, versioning, [may]] = await Promise.all([
-      headOrRefusal(address, signal),
-      readVersioning(bucket, signal),
-      permitted({ bucket, signal }, [objectNeeds(address, PAGE_SIZE)]),
-    ]);
-    const versions =
-      versioning !== 'Off' &&
-      may.listVersions &&
-      versionsCard(address, versioning, showCurrent, signal);
-    const remove = async () => {
-      const isDeleted = await confirmDelete(bucket, [{ key, kind: 'object' }], versioning);
-      if (isDeleted && !signal.aborted) location.hash = folderLink(bucket, parentOf(key));
-    };
-    const deleteButton =
-      !version && may.remove && button('Delete', { icon: 'trash', onclick: remove });
-    if (head instanceof ApiError) {
-      replace(actions, head.status === 400 && deleteButton);
-      return [card({}, errorState(head)), versions];
-    }
-    replace(
-      actions,
-      deleteButton,
-      button('Share', { icon: 'link', onclick: () => share(address) }),
-      button('Download', { kind: 'primary', icon: 'download', onclick: () => download(address) }),
-    );
-    const current = h('a', { href: objectLink({ bucket, key }) }, 'Show the current version');
-    return [
-      version && notice('info', null, 'You are looking at a specific version. ', current),
-      h(
-        'div',
-        { class: 'object-layout' },
-        h('div', { class: 'stack' }, previewCard(address, head, signal), versions),
-        h(
-          'div',
-          { class: 'stack' },
-          detailsCard(address, head, signal),
-          metadataCard(address, head, may.copy, showCurrent),
-          may.readTags && tagsCard(address, may.editTags, signal),
-        ),
-      ),
-    ];
-  });
+	load(content, signal, async () => {
+		const [head, versioning, [may]] = await Promise.all([
+			headOrRefusal(address, signal),
+			readVersioning(bucket, signal),
+			permitted({ bucket, signal }, [objectNeeds(address, PAGE_SIZE)]),
+		]);
+		const versions =
+			versioning !== 'Off' &&
+			may.listVersions &&
+			versionsCard(address, versioning, showCurrent, signal);
+		const remove = async () => {
+			const isDeleted = await confirmDelete(bucket, [{ key, kind: 'object' }], versioning);
+			if (isDeleted && !signal.aborted) location.hash = folderLink(bucket, parentOf(key));
+		};
+		const deleteButton =
+			!version && may.remove && button('Delete', { icon: 'trash', onclick: remove });
+		if (head instanceof ApiError) {
+			replace(actions, head.status === 400 && deleteButton);
+			return [card({}, errorState(head)), versions];
+		}
+		replace(
+			actions,
+			deleteButton,
+			button('Share', { icon: 'link', onclick: () => share(address) }),
+			button('Download', { kind: 'primary', icon: 'download', onclick: () => download(address) }),
+		);
+		const current = h('a', { href: objectLink({ bucket, key }) }, 'Show the current version');
+		return [
+			version && notice('info', null, 'You are looking at a specific version. ', current),
+			h(
+				'div',
+				{ class: 'object-layout' },
+				h('div', { class: 'stack' }, previewCard(address, head, signal), versions),
+				h(
+					'div',
+					{ class: 'stack' },
+					detailsCard(address, head, signal),
+					metadataCard(address, head, may.copy, showCurrent),
+					may.readTags && tagsCard(address, may.editTags, signal),
+				),
+			),
+		];
+	});
 }

@@ -11,21 +11,21 @@ import { button } from '../../lib/ui.js';
  * @returns {HTMLElement | null} Null if there is only one page.
  */
 export function pager(cursors, next, go) {
-  if (cursors.length === 0 && !next) return null;
-  /** @type {(label: string, icon: string, target: string[] | null) => HTMLElement} */
-  const step = (label, icon, target) =>
-    button(label, {
-      icon,
-      iconOnly: true,
-      small: true,
-      disabled: !target,
-      onclick: () => target && go(target),
-    });
-  return h(
-    'div',
-    { class: 'row pager' },
-    step('Previous page', 'chevron-left', cursors.length > 0 ? cursors.slice(0, -1) : null),
-    h('span', { class: 'muted' }, `Page ${count(cursors.length + 1)}`),
-    step('Next page', 'chevron-right', next ? [...cursors, next] : null),
-  );
+	if (cursors.length === 0 && !next) return null;
+	/** @type {(label: string, icon: string, target: string[] | null) => HTMLElement} */
+	const step = (label, icon, target) =>
+		button(label, {
+			icon,
+			iconOnly: true,
+			small: true,
+			disabled: !target,
+			onclick: () => target && go(target),
+		});
+	return h(
+		'div',
+		{ class: 'row pager' },
+		step('Previous page', 'chevron-left', cursors.length > 0 ? cursors.slice(0, -1) : null),
+		h('span', { class: 'muted' }, `Page ${count(cursors.length + 1)}`),
+		step('Next page', 'chevron-right', next ? [...cursors, next] : null),
+	);
 }

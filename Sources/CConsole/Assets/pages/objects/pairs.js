@@ -11,12 +11,12 @@ import { button, InputError } from '../../lib/ui.js';
  * @returns {HTMLElement}
  */
 export function pairList(pairs, none) {
-  if (pairs.length === 0) return h('p', { class: 'muted' }, none);
-  const rows = pairs.map(([name, value]) => [
-    h('dt', null, userText(name)),
-    h('dd', null, userText(value)),
-  ]);
-  return h('dl', { class: 'facts pairs' }, rows);
+	if (pairs.length === 0) return h('p', { class: 'muted' }, none);
+	const rows = pairs.map(([name, value]) => [
+		h('dt', null, userText(name)),
+		h('dd', null, userText(value)),
+	]);
+	return h('dl', { class: 'facts pairs' }, rows);
 }
 
 /**
@@ -25,65 +25,65 @@ export function pairList(pairs, none) {
  * @returns {{element: HTMLElement, read: () => Pair[]}} `read` throws an `InputError`.
  */
 export function pairEditor({ noun, pairs, max, checkName }) {
-  /** @type {Set<{name: HTMLInputElement, value: HTMLInputElement, initial: string, shown: string}>} */
-  const rows = new Set();
-  const list = h('div', { class: 'pair-rows' });
-  /** @type {(label: string, value: string) => HTMLInputElement} */
-  const input = (label, value) =>
-    h('input', {
-      value,
-      placeholder: label,
-      'aria-label': `${label} of ${noun}`,
-      autocapitalize: 'off',
-      spellcheck: false,
-    });
-  /** @param {Pair} pair */
-  const addRow = ([text, initial]) => {
-    const [name, value] = [input('Name', text), input('Value', initial)];
-    // An input drops line breaks, so a value that was not edited is kept as it was.
-    const row = { name, value, initial, shown: value.value };
-    const onclick = () => {
-      rows.delete(row);
-      element.remove();
-      add.disabled = false;
-      add.focus();
-    };
-    const remove = button(`Remove ${noun}`, {
-      kind: 'ghost',
-      icon: 'close',
-      iconOnly: true,
-      onclick,
-    });
-    const error = h('div', { class: 'field-error', 'aria-live': 'assertive' });
-    const element = h(
-      'div',
-      { class: 'field' },
-      h('div', { class: 'input-group' }, name, value, remove),
-      error,
-    );
-    list.append(element);
-    add.disabled = rows.add(row).size >= max;
-    return name;
-  };
-  const add = button(`Add ${noun}`, {
-    icon: 'plus',
-    small: true,
-    onclick: () => addRow(['', '']).focus(),
-  });
-  for (const pair of pairs) addRow(pair);
-  if (pairs.length === 0) addRow(['', '']);
+	/** @type {Set<{name: HTMLInputElement, value: HTMLInputElement, initial: string, shown: string}>} */
+	const rows = new Set();
+	const list = h('div', { class: 'pair-rows' });
+	/** @type {(label: string, value: string) => HTMLInputElement} */
+	const input = (label, value) =>
+		h('input', {
+			value,
+			placeholder: label,
+			'aria-label': `${label} of ${noun}`,
+			autocapitalize: 'off',
+			spellcheck: false,
+		});
+	/** @param {Pair} pair */
+	const addRow = ([text, initial]) => {
+		const [name, value] = [input('Name', text), input('Value', initial)];
+		// An input drops line breaks, so a value that was not edited is kept as it was.
+		const row = { name, value, initial, shown: value.value };
+		const onclick = () => {
+			rows.delete(row);
+			element.remove();
+			add.disabled = false;
+			add.focus();
+		};
+		const remove = button(`Remove ${noun}`, {
+			kind: 'ghost',
+			icon: 'close',
+			iconOnly: true,
+			onclick,
+		});
+		const error = h('div', { class: 'field-error', 'aria-live': 'assertive' });
+		const element = h(
+			'div',
+			{ class: 'field' },
+			h('div', { class: 'input-group' }, name, value, remove),
+			error,
+		);
+		list.append(element);
+		add.disabled = rows.add(row).size >= max;
+		return name;
+	};
+	const add = button(`Add ${noun}`, {
+		icon: 'plus',
+		small: true,
+		onclick: () => addRow(['', '']).focus(),
+	});
+	for (const pair of pairs) addRow(pair);
+	if (pairs.length === 0) addRow(['', '']);
 
-  const read = () => {
-    /** @type {Map<string, string>} */
-    const result = new Map();
-    for (const { name, value, initial, shown } of rows) {
-      if (!name.value && !value.value) continue;
-      if (!name.value) throw new InputError(name, 'Enter a name.');
-      const problem = result.has(name.value) ? 'This name is used twice.' : checkName?.(name.value);
-      if (problem) throw new InputError(name, problem);
-      result.set(name.value, value.value === shown ? initial : value.value);
-    }
-    return [...result];
-  };
-  return { element: h('div', { class: 'stack' }, list, add), read };
+	const read = () => {
+		/** @type {Map<string, string>} */
+		const result = new Map();
+		for (const { name, value, initial, shown } of rows) {
+			if (!name.value && !value.value) continue;
+			if (!name.value) throw new InputError(name, 'Enter a name.');
+			const problem = result.has(name.value) ? 'This name is used twice.' : checkName?.(name.value);
+			if (problem) throw new InputError(name, problem);
+			result.set(name.value, value.value === shown ? initial : value.value);
+		}
+		return [...result];
+	};
+	return { element: h('div', { class: 'stack' }, list, add), read };
 }

@@ -17,7 +17,7 @@ export const folderLink = (bucket, prefix) => link(['buckets', bucket, 'objects'
 
 /** @type {(address: Address) => string} */
 export const objectLink = ({ bucket, key, version }) =>
-  link(['buckets', bucket, 'objects'], { key, version });
+	link(['buckets', bucket, 'objects'], { key, version });
 
 /**
  * @param {string} bucket
@@ -25,15 +25,15 @@ export const objectLink = ({ bucket, key, version }) =>
  * @returns {HTMLElement} Links to the folders above it.
  */
 export function pathBar(bucket, path) {
-  const steps = [{ label: bucket, prefix: '' }];
-  for (const match of path.matchAll(/[^/]*\/|[^/]+$/g)) {
-    const prefix = path.slice(0, match.index + match[0].length);
-    steps.push({ label: match[0].replace(/\/$/, '') || '(no name)', prefix });
-  }
-  const items = steps.map(({ label, prefix }) =>
-    prefix === path
-      ? h('li', { 'aria-current': 'location' }, userText(label))
-      : h('li', null, h('a', { href: folderLink(bucket, prefix) }, userText(label))),
-  );
-  return h('nav', { class: 'crumbs path', 'aria-label': 'Path' }, h('ol', null, items));
+	const steps = [{ label: bucket, prefix: '' }];
+	for (const match of path.matchAll(/[^/]*\/|[^/]+$/g)) {
+		const prefix = path.slice(0, match.index + match[0].length);
+		steps.push({ label: match[0].replace(/\/$/, '') || '(no name)', prefix });
+	}
+	const items = steps.map(({ label, prefix }) =>
+		prefix === path
+			? h('li', { 'aria-current': 'location' }, userText(label))
+			: h('li', null, h('a', { href: folderLink(bucket, prefix) }, userText(label))),
+	);
+	return h('nav', { class: 'crumbs path', 'aria-label': 'Path' }, h('ol', null, items));
 }

@@ -22,21 +22,21 @@ const noPreview = (text) => emptyState({ icon: 'file', title: 'No preview', text
  * @returns {Promise<{content: Blob, isCut: boolean}>}
  */
 async function readStart({ bucket, key, version }, head, limit, signal) {
-  // A range of a compressed object cannot be decompressed.
-  /** @type {Record<string, string>} */
-  const headers = head.has('content-encoding') ? {} : { range: `bytes=0-${limit}` };
-  const response = await s3({ bucket, key, query: { versionId: version }, headers, signal });
-  const reader = response.body?.getReader();
-  const chunks = [];
-  let size = 0;
-  while (reader && size <= limit) {
-    const { done, value } = await reader.read();
-    if (done) break;
-    chunks.push(value);
-    size += value.length;
-  }
-  await reader?.cancel();
-  return { content: new Blob(chunks).slice(0, limit), isCut: size > limit };
+	// A range of a compressed object cannot be decompressed.
+	/** @type {Record<string, string>} */
+	const headers = head.has('content-encoding') ? {} : { range: `bytes=0-${limit}` };
+	const response = await s3({ bucket, key, query: { versionId: version }, headers, signal });
+	const reader = response.body?.getReader();
+	const chunks = [];
+	let size = 0;
+	while (reader && size <= limit) {
+		const { done, value } = await reader.read();
+		if (done) break;
+		chunks.push(value);
+		size += value.length;
+	}
+	await reader?.cancel();
+	return { content: new Blob(chunks).slice(0, limit), isCut: size > limit };
 }
 
 /**
@@ -45,12 +45,12 @@ async function readStart({ bucket, key, version }, head, limit, signal) {
  * @returns {string | undefined} One of a fixed set of image types.
  */
 function imageType(key, contentType) {
-  const declared = /^image\/(avif|bmp|gif|jpeg|png|svg|webp)\b/i.exec(contentType);
-  const named = /octet-stream/i.test(contentType)
-    ? /\.(avif|bmp|gif|jpe?g|png|svg|webp)$/i.exec(key)
-    : null;
-  const format = (declared ?? named)?.[1].toLowerCase().replace('jpg', 'jpeg');
-  return format === 'svg' ? SVG : format && `image/${format}`;
+	const declared = /^image\/(avif|bmp|gif|jpeg|png|svg|webp)\b/i.exec(contentType);
+	const named = /octet-stream/i.test(contentType)
+		? /\.(avif|bmp|gif|jpe?g|png|svg|webp)$/i.exec(key)
+		: null;
+	const format = (declared ?? named)?.[1].toLowerCase().replace('jpg', 'jpeg');
+	return format === 'svg' ? SVG : format && `image/${format}`;
 }
 
 /**
@@ -61,18 +61,18 @@ function imageType(key, contentType) {
  * @returns {Promise<string>}
  */
 async function imageUrl(image, signal) {
-  signal.throwIfAborted();
-  if (image.type !== SVG) {
-    const url = URL.createObjectURL(image);
-    signal.addEventListener('abort', () => URL.revokeObjectURL(url));
-    return url;
-  }
-  const reader = new FileReader();
-  return new Promise((resolve, reject) => {
-    reader.onload = () => resolve(String(reader.result));
-    reader.onerror = () => reject(reader.error);
-    reader.readAsDataURL(image);
-  });
+	signal.throwIfAborted();
+	if (image.type !== SVG) {
+		const url = URL.createObjectURL(image);
+		signal.addEventListener('abort', () => URL.revokeObjectURL(url));
+		return url;
+	}
+	const reader = new FileReader();
+	return new Promise((resolve, reject) => {
+		reader.onload = () => resolve(String(reader.result));
+		reader.onerror = () => reject(reader.error);
+		reader.readAsDataURL(image);
+	});
 }
 
 /**
@@ -81,12 +81,12 @@ async function imageUrl(image, signal) {
  * @returns {Promise<Child>}
  */
 async function imagePreview(content, signal) {
-  const image = h('img', { alt: 'Preview', src: await imageUrl(content, signal) });
-  const frame = h('div', { class: 'preview-image' }, image);
-  image.addEventListener('error', () =>
-    frame.replaceWith(noPreview('The content is not an image that this browser can show.')),
-  );
-  return frame;
+	const image = h('img', { alt: 'Preview', src: await imageUrl(content, signal) });
+	const frame = h('div', { class: 'preview-image' }, image);
+	image.addEventListener('error', () =>
+		frame.replaceWith(noPreview('The content is not an image that this browser can show.')),
+	);
+	return frame;
 }
 
 /**
@@ -94,20 +94,20 @@ async function imagePreview(content, signal) {
  * @returns {Promise<Child>}
  */
 async function textPreview({ content, isCut }) {
-  const text = await content.text();
-  const undecodable = text.split('\ufffd').length - 1;
-  if (text.includes('\0') || undecodable > 1 + text.length / 20) {
-    return noPreview('Only images and text can be previewed. Download the object to open it.');
-  }
-  const shown = text.replaceAll('\r\n', '\n').replace(/[^\n\t]+/g, visible);
-  return [
-    h(
-      'pre',
-      { class: 'preview-text', tabindex: 0, role: 'region', 'aria-label': 'Content' },
-      shown,
-    ),
-    isCut && h('p', { class: 'muted' }, `Only the first ${bytes(TEXT_BYTES_MAX)} are shown.`),
-  ];
+	const text = await content.text();
+	const undecodable = text.split('\ufffd').length - 1;
+	if (text.includes('\0') || undecodable > 1 + text.length / 20) {
+		return noPreview('Only images and text can be previewed. Download the object to open it.');
+	}
+	const shown = text.replaceAll('\r\n', '\n').replace(/[^\n\t]+/g, visible);
+	return [
+		h(
+			'pre',
+			{ class: 'preview-text', tabindex: 0, role: 'region', 'aria-label': 'Content' },
+			shown,
+		),
+		isCut && h('p', { class: 'muted' }, `Only the first ${bytes(TEXT_BYTES_MAX)} are shown.`),
+	];
 }
 
 /**
@@ -117,19 +117,19 @@ async function textPreview({ content, isCut }) {
  * @returns {HTMLElement}
  */
 export function previewCard(address, head, signal) {
-  const size = Number(head.get('content-length'));
-  const type = imageType(address.key, head.get('content-type') ?? '');
-  const container = h('div', { class: 'stack' });
-  load(container, signal, async () => {
-    if (size === 0) return noPreview('The object is empty.');
-    if (!type) return textPreview(await readStart(address, head, TEXT_BYTES_MAX, signal));
-    const start =
-      size <= IMAGE_BYTES_MAX && (await readStart(address, head, IMAGE_BYTES_MAX, signal));
-    if (!start || start.isCut)
-      return noPreview(
-        `The image is larger than ${bytes(IMAGE_BYTES_MAX)}. Download it to open it.`,
-      );
-    return imagePreview(new Blob([start.content], { type }), signal);
-  });
-  return card({ title: 'Preview' }, container);
+	const size = Number(head.get('content-length'));
+	const type = imageType(address.key, head.get('content-type') ?? '');
+	const container = h('div', { class: 'stack' });
+	load(container, signal, async () => {
+		if (size === 0) return noPreview('The object is empty.');
+		if (!type) return textPreview(await readStart(address, head, TEXT_BYTES_MAX, signal));
+		const start =
+			size <= IMAGE_BYTES_MAX && (await readStart(address, head, IMAGE_BYTES_MAX, signal));
+		if (!start || start.isCut)
+			return noPreview(
+				`The image is larger than ${bytes(IMAGE_BYTES_MAX)}. Download it to open it.`,
+			);
+		return imagePreview(new Blob([start.content], { type }), signal);
+	});
+	return card({ title: 'Preview' }, container);
 }

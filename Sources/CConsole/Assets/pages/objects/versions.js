@@ -27,35 +27,35 @@ export const PAGE_SIZE = 20;
  * @returns {Promise<boolean>}
  */
 function confirmRestore(bucket, { key, version, modified }, versioning) {
-  const action = async () => {
-    const source = { bucket, key, version };
-    await copyOntoKey(source, await headObject(source));
-    toast('Version restored.');
-  };
-  const isSafe = versioning === 'Enabled';
-  const text = [
-    h(
-      'p',
-      null,
-      `A copy of the version from ${dateTime(modified)} becomes the current `,
-      userText(key),
-      '. It keeps the metadata and tags, but not the ACL or lock.',
-    ),
-    h(
-      'p',
-      null,
-      isSafe
-        ? 'The other versions stay.'
-        : 'While versioning is suspended, this permanently replaces the version “null”.',
-    ),
-  ];
-  return confirmAction({
-    title: 'Restore this version?',
-    text,
-    submit: 'Restore',
-    danger: !isSafe,
-    action,
-  });
+	const action = async () => {
+		const source = { bucket, key, version };
+		await copyOntoKey(source, await headObject(source));
+		toast('Version restored.');
+	};
+	const isSafe = versioning === 'Enabled';
+	const text = [
+		h(
+			'p',
+			null,
+			`A copy of the version from ${dateTime(modified)} becomes the current `,
+			userText(key),
+			'. It keeps the metadata and tags, but not the ACL or lock.',
+		),
+		h(
+			'p',
+			null,
+			isSafe
+				? 'The other versions stay.'
+				: 'While versioning is suspended, this permanently replaces the version “null”.',
+		),
+	];
+	return confirmAction({
+		title: 'Restore this version?',
+		text,
+		submit: 'Restore',
+		danger: !isSafe,
+		action,
+	});
 }
 
 /**
@@ -66,64 +66,64 @@ function confirmRestore(bucket, { key, version, modified }, versioning) {
  * @returns {HTMLElement}
  */
 function versionTable({ bucket, key, version: shown }, rows, versioning, onchange) {
-  /** @param {Entry} entry */
-  const when = ({ kind, version, modified, isLatest, may }) => {
-    const href = objectLink({ bucket, key, version: isLatest ? undefined : version });
-    const isShown = shown ? shown === version : isLatest;
-    return h(
-      'div',
-      { class: 'row' },
-      kind === 'marker' || isShown || !(may.read || isLatest)
-        ? dateTime(modified)
-        : h('a', { href }, dateTime(modified)),
-      kind === 'marker' ? badge('Delete marker', 'warn') : isLatest && badge('Current', 'ok'),
-    );
-  };
-  /** @param {Entry} entry */
-  const actions = (entry) => {
-    const { kind, version, isLatest, may } = entry;
-    /** @type {(label: string, icon: string, onclick: () => unknown) => HTMLElement} */
-    const action = (label, icon, onclick) =>
-      button(label, {
-        kind: 'ghost',
-        icon,
-        iconOnly: true,
-        name: `${label} version ${version}`,
-        onclick,
-      });
-    const restore = async () => (await confirmRestore(bucket, entry, versioning)) && onchange();
-    return h(
-      'div',
-      { class: 'actions' },
-      kind === 'object' && !isLatest && may.copy && action('Restore', 'history', restore),
-      kind === 'object' &&
-        may.read &&
-        action('Download', 'download', () => download({ bucket, key, version })),
-      may.remove &&
-        action(
-          'Delete',
-          'trash',
-          async () => (await confirmDeleteVersion(bucket, entry)) && onchange(),
-        ),
-    );
-  };
-  /** @type {import('../../lib/ui/layout.js').Column<Entry>[]} */
-  const columns = [
-    { label: 'Written', cell: when },
-    {
-      label: 'ID',
-      secondary: true,
-      cell: ({ version = '' }) => h('span', { class: 'mono', title: version }, version.slice(-8)),
-    },
-    {
-      label: 'Size',
-      numeric: true,
-      secondary: true,
-      cell: ({ kind, size }) => kind === 'object' && bytes(size),
-    },
-    { label: '', cell: actions },
-  ];
-  return table({ caption: 'Versions', columns, rows });
+	/** @param {Entry} entry */
+	const when = ({ kind, version, modified, isLatest, may }) => {
+		const href = objectLink({ bucket, key, version: isLatest ? undefined : version });
+		const isShown = shown ? shown === version : isLatest;
+		return h(
+			'div',
+			{ class: 'row' },
+			kind === 'marker' || isShown || !(may.read || isLatest)
+				? dateTime(modified)
+				: h('a', { href }, dateTime(modified)),
+			kind === 'marker' ? badge('Delete marker', 'warn') : isLatest && badge('Current', 'ok'),
+		);
+	};
+	/** @param {Entry} entry */
+	const actions = (entry) => {
+		const { kind, version, isLatest, may } = entry;
+		/** @type {(label: string, icon: string, onclick: () => unknown) => HTMLElement} */
+		const action = (label, icon, onclick) =>
+			button(label, {
+				kind: 'ghost',
+				icon,
+				iconOnly: true,
+				name: `${label} version ${version}`,
+				onclick,
+			});
+		const restore = async () => (await confirmRestore(bucket, entry, versioning)) && onchange();
+		return h(
+			'div',
+			{ class: 'actions' },
+			kind === 'object' && !isLatest && may.copy && action('Restore', 'history', restore),
+			kind === 'object' &&
+				may.read &&
+				action('Download', 'download', () => download({ bucket, key, version })),
+			may.remove &&
+				action(
+					'Delete',
+					'trash',
+					async () => (await confirmDeleteVersion(bucket, entry)) && onchange(),
+				),
+		);
+	};
+	/** @type {import('../../lib/ui/layout.js').Column<Entry>[]} */
+	const columns = [
+		{ label: 'Written', cell: when },
+		{
+			label: 'ID',
+			secondary: true,
+			cell: ({ version = '' }) => h('span', { class: 'mono', title: version }, version.slice(-8)),
+		},
+		{
+			label: 'Size',
+			numeric: true,
+			secondary: true,
+			cell: ({ kind, size }) => kind === 'object' && bytes(size),
+		},
+		{ label: '', cell: actions },
+	];
+	return table({ caption: 'Versions', columns, rows });
 }
 
 /**
@@ -134,37 +134,37 @@ function versionTable({ bucket, key, version: shown }, rows, versioning, onchang
  * @returns {HTMLElement}
  */
 export function versionsCard(address, versioning, onchange, signal) {
-  const content = h('div', { class: 'stack' });
-  /** @type {string[]} */
-  let cursors = [];
-  /** @param {string[]} target */
-  const go = (target) => {
-    cursors = target;
-    return reload();
-  };
-  /** @type {() => Promise<void>} */
-  const reload = load(content, signal, async () => {
-    const listing = {
-      bucket: address.bucket,
-      prefix: address.key,
-      limit: PAGE_SIZE,
-      cursor: cursors.at(-1),
-      signal,
-    };
-    try {
-      const { entries, next } = await listVersions(listing);
-      const needs = entries.map(({ version }) => versionNeeds({ ...address, version }));
-      const rights = await permitted(listing, needs);
-      const rows = entries.map((entry, i) => ({ ...entry, may: rights[i] }));
-      const list =
-        entries.length > 0
-          ? versionTable(address, rows, versioning, onchange)
-          : h('p', { class: 'muted' }, 'No versions.');
-      return [list, pager(cursors, next, go)];
-    } catch (error) {
-      if (!(error instanceof ApiError) || error.code !== 'AccessDenied') throw error;
-      return h('p', { class: 'muted' }, `This key may not list versions. ${error.remedy}`);
-    }
-  });
-  return card({ title: 'Versions' }, content);
+	const content = h('div', { class: 'stack' });
+	/** @type {string[]} */
+	let cursors = [];
+	/** @param {string[]} target */
+	const go = (target) => {
+		cursors = target;
+		return reload();
+	};
+	/** @type {() => Promise<void>} */
+	const reload = load(content, signal, async () => {
+		const listing = {
+			bucket: address.bucket,
+			prefix: address.key,
+			limit: PAGE_SIZE,
+			cursor: cursors.at(-1),
+			signal,
+		};
+		try {
+			const { entries, next } = await listVersions(listing);
+			const needs = entries.map(({ version }) => versionNeeds({ ...address, version }));
+			const rights = await permitted(listing, needs);
+			const rows = entries.map((entry, i) => ({ ...entry, may: rights[i] }));
+			const list =
+				entries.length > 0
+					? versionTable(address, rows, versioning, onchange)
+					: h('p', { class: 'muted' }, 'No versions.');
+			return [list, pager(cursors, next, go)];
+		} catch (error) {
+			if (!(error instanceof ApiError) || error.code !== 'AccessDenied') throw error;
+			return h('p', { class: 'muted' }, `This key may not list versions. ${error.remedy}`);
+		}
+	});
+	return card({ title: 'Versions' }, content);
 }

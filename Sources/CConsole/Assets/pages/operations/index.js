@@ -13,15 +13,15 @@ import { upgradeCard } from './upgrade.js';
  * @param {Route} route
  */
 export function render(main, { signal }) {
-  replace(
-    main,
-    pageHeader({
-      title: 'Operations',
-      subtitle: 'Retire nodes, verify data, back up and upgrade.',
-    }),
-    nodesCard(signal),
-    h('div', { class: 'operations-pair' }, scrubCard(signal), fsckCard(signal)),
-    backupsCard(signal),
-    upgradeCard(signal),
-  );
+	replace(
+		main,
+		pageHeader({
+			title: 'Operations',
+			subtitle: 'Retire nodes, verify data, back up and upgrade.',
+		}),
+		nodesCard(signal),
+		h('div', { class: 'operations-pair' }, scrubCard(signal), fsckCard(signal)),
+		backupsCard(signal),
+		upgradeCard(signal),
+	);
 }

@@ -16,36 +16,36 @@ const TONES = { up: 'ok', suspect: 'warn', down: 'danger' };
  * @returns {HTMLElement}
  */
 export function nodesCard(signal) {
-  const { element, refresh } = live(signal, '/status', view);
+	const { element, refresh } = live(signal, '/status', view);
 
-  /** @type {(status: {nodes: ClusterNode[], isStale?: boolean}) => Child} */
-  function view({ nodes, isStale }) {
-    if (isStale) {
-      const text = 'Nodes cannot be changed without a quorum. The overview says how to restore it.';
-      return notice('danger', 'The cluster has no leader', text);
-    }
-    return table({
-      caption: 'Nodes',
-      rows: nodes.filter((node) => node.membership !== 'left'),
-      columns: [
-        { label: 'Node', cell: (node) => h('strong', null, userText(node.label)) },
-        { label: 'Role', cell: (node) => node.role, secondary: true },
-        { label: 'Zone', cell: (node) => userText(node.zone), secondary: true },
-        { label: 'State', cell: state },
-        {
-          label: 'Partitions',
-          cell: (node) => (node.role === 'storage' ? count(node.partitions) : '—'),
-          numeric: true,
-          secondary: true,
-        },
-        { label: '', cell: (node) => actions(node, refresh) },
-      ],
-    });
-  }
+	/** @type {(status: {nodes: ClusterNode[], isStale?: boolean}) => Child} */
+	function view({ nodes, isStale }) {
+		if (isStale) {
+			const text = 'Nodes cannot be changed without a quorum. The overview says how to restore it.';
+			return notice('danger', 'The cluster has no leader', text);
+		}
+		return table({
+			caption: 'Nodes',
+			rows: nodes.filter((node) => node.membership !== 'left'),
+			columns: [
+				{ label: 'Node', cell: (node) => h('strong', null, userText(node.label)) },
+				{ label: 'Role', cell: (node) => node.role, secondary: true },
+				{ label: 'Zone', cell: (node) => userText(node.zone), secondary: true },
+				{ label: 'State', cell: state },
+				{
+					label: 'Partitions',
+					cell: (node) => (node.role === 'storage' ? count(node.partitions) : '—'),
+					numeric: true,
+					secondary: true,
+				},
+				{ label: '', cell: (node) => actions(node, refresh) },
+			],
+		});
+	}
 
-  const subtitle =
-    'To retire a node: drain it if it stores data, stop its process, then remove it.';
-  return card({ title: 'Nodes', subtitle }, element);
+	const subtitle =
+		'To retire a node: drain it if it stores data, stop its process, then remove it.';
+	return card({ title: 'Nodes', subtitle }, element);
 }
 
 /**
@@ -53,15 +53,15 @@ export function nodesCard(signal) {
  * @returns {HTMLElement}
  */
 function state({ state, membership, partitions }) {
-  const drain =
-    partitions > 0 ? badge(`draining, ${count(partitions)} left`, 'info') : badge('drained');
-  return h(
-    'div',
-    { class: 'operations-badges' },
-    badge(state, TONES[state]),
-    membership === 'draining' && drain,
-    membership === 'lost' && badge('lost', 'danger'),
-  );
+	const drain =
+		partitions > 0 ? badge(`draining, ${count(partitions)} left`, 'info') : badge('drained');
+	return h(
+		'div',
+		{ class: 'operations-badges' },
+		badge(state, TONES[state]),
+		membership === 'draining' && drain,
+		membership === 'lost' && badge('lost', 'danger'),
+	);
 }
 
 /**
@@ -70,20 +70,20 @@ function state({ state, membership, partitions }) {
  * @returns {HTMLElement}
  */
 function actions(node, refresh) {
-  /** @type {(label: string, run: (node: ClusterNode) => Promise<unknown>) => HTMLElement} */
-  const action = (label, run) =>
-    button(label, {
-      small: true,
-      name: `${label} ${node.label}`,
-      onclick: () => run(node).then(refresh),
-    });
-  return h(
-    'div',
-    { class: 'operations-actions' },
-    node.role === 'storage' && node.membership === 'member' && action('Drain', drain),
-    node.membership === 'draining' && action('Undrain', undrain),
-    (node.state === 'down' || node.state === 'stopped') && action('Remove', remove),
-  );
+	/** @type {(label: string, run: (node: ClusterNode) => Promise<unknown>) => HTMLElement} */
+	const action = (label, run) =>
+		button(label, {
+			small: true,
+			name: `${label} ${node.label}`,
+			onclick: () => run(node).then(refresh),
+		});
+	return h(
+		'div',
+		{ class: 'operations-actions' },
+		node.role === 'storage' && node.membership === 'member' && action('Drain', drain),
+		node.membership === 'draining' && action('Undrain', undrain),
+		(node.state === 'down' || node.state === 'stopped') && action('Remove', remove),
+	);
 }
 
 /**
@@ -92,33 +92,33 @@ function actions(node, refresh) {
  * @param {string} outcome
  */
 async function change(node, action, outcome) {
-  await admin('POST', `/nodes/${node.id}/${action}`);
-  toast(`${node.label} ${outcome}`);
+	await admin('POST', `/nodes/${node.id}/${action}`);
+	toast(`${node.label} ${outcome}`);
 }
 
 /** @param {ClusterNode} node */
 function drain(node) {
-  return confirmAction({
-    title: `Drain ${node.label}`,
-    text: 'Its copies move to the other storage nodes. Keep it running until it is drained. You can undrain it at any time.',
-    submit: 'Drain',
-    danger: false,
-    action: () => change(node, 'drain', 'is draining.'),
-  });
+	return confirmAction({
+		title: `Drain ${node.label}`,
+		text: 'Its copies move to the other storage nodes. Keep it running until it is drained. You can undrain it at any time.',
+		submit: 'Drain',
+		danger: false,
+		action: () => change(node, 'drain', 'is draining.'),
+	});
 }
 
 /** @param {ClusterNode} node */
 function undrain(node) {
-  return change(node, 'undrain', 'takes its share of the partitions again.');
+	return change(node, 'undrain', 'takes its share of the partitions again.');
 }
 
 /** @param {ClusterNode} node */
 function remove(node) {
-  return confirmAction({
-    title: `Remove ${node.label}`,
-    text: 'This is permanent: the node cannot rejoin with its present data directory. The cluster refuses if it still needs the node.',
-    submit: 'Remove',
-    typed: node.label,
-    action: () => change(node, 'remove', 'was removed.'),
-  });
+	return confirmAction({
+		title: `Remove ${node.label}`,
+		text: 'This is permanent: the node cannot rejoin with its present data directory. The cluster refuses if it still needs the node.',
+		submit: 'Remove',
+		typed: node.label,
+		action: () => change(node, 'remove', 'was removed.'),
+	});
 }

@@ -20,25 +20,25 @@ import { live } from './live.js';
  * @returns {HTMLElement}
  */
 export function scrubCard(signal) {
-  const { element, refresh } = live(signal, '/scrub', view);
-  const start = async () => {
-    /** @type {{nodes: Scrub[]}} */
-    const { nodes } = await admin('POST', '/scrub');
-    const missed = nodes.filter(({ state }) => state === 'down' || state === 'unsupported');
-    const names = missed.map(({ label }) => label).join(', ');
-    if (missed.length === 0) toast('The scrub has started.');
-    else
-      toast(`The scrub did not start on ${names}. Start or upgrade them, and try again.`, 'danger');
-    await refresh();
-  };
-  return card(
-    {
-      title: 'Scrub',
-      subtitle: 'Reads every copy and replaces corrupt ones.',
-      actions: button('Start scrub', { icon: 'play', onclick: start }),
-    },
-    element,
-  );
+	const { element, refresh } = live(signal, '/scrub', view);
+	const start = async () => {
+		/** @type {{nodes: Scrub[]}} */
+		const { nodes } = await admin('POST', '/scrub');
+		const missed = nodes.filter(({ state }) => state === 'down' || state === 'unsupported');
+		const names = missed.map(({ label }) => label).join(', ');
+		if (missed.length === 0) toast('The scrub has started.');
+		else
+			toast(`The scrub did not start on ${names}. Start or upgrade them, and try again.`, 'danger');
+		await refresh();
+	};
+	return card(
+		{
+			title: 'Scrub',
+			subtitle: 'Reads every copy and replaces corrupt ones.',
+			actions: button('Start scrub', { icon: 'play', onclick: start }),
+		},
+		element,
+	);
 }
 
 /**
@@ -46,28 +46,28 @@ export function scrubCard(signal) {
  * @returns {HTMLElement}
  */
 function view({ nodes }) {
-  return table({
-    caption: 'Scrub by node',
-    rows: nodes,
-    columns: [
-      { label: 'Node', cell: ({ label }) => userText(label) },
-      { label: 'Scrub', cell: state },
-      { label: 'Corrupt copies', cell: corrupt, numeric: true },
-    ],
-  });
+	return table({
+		caption: 'Scrub by node',
+		rows: nodes,
+		columns: [
+			{ label: 'Node', cell: ({ label }) => userText(label) },
+			{ label: 'Scrub', cell: state },
+			{ label: 'Corrupt copies', cell: corrupt, numeric: true },
+		],
+	});
 }
 
 /** @type {(scrub: Scrub) => Child} */
 function state({ label, state, percent = 0, last }) {
-  if (state === 'down') return badge('no response', 'danger');
-  if (state === 'unsupported') return badge('needs an upgrade', 'warn');
-  if (state === 'idle') return last ? `Finished ${ago(last.finishedMilliseconds)}` : 'Not run yet';
-  const bar = progress({ label: `Scrub of ${label}`, value: percent });
-  return h('div', { class: 'operations-progress' }, bar, `${percent} %`);
+	if (state === 'down') return badge('no response', 'danger');
+	if (state === 'unsupported') return badge('needs an upgrade', 'warn');
+	if (state === 'idle') return last ? `Finished ${ago(last.finishedMilliseconds)}` : 'Not run yet';
+	const bar = progress({ label: `Scrub of ${label}`, value: percent });
+	return h('div', { class: 'operations-progress' }, bar, `${percent} %`);
 }
 
 /** @type {(scrub: Scrub) => Child} */
 function corrupt({ corruptChunks }) {
-  if (corruptChunks === undefined) return '—';
-  return corruptChunks > 0 ? badge(count(corruptChunks), 'danger') : '0';
+	if (corruptChunks === undefined) return '—';
+	return corruptChunks > 0 ? badge(count(corruptChunks), 'danger') : '0';
 }

@@ -10,9 +10,9 @@ import { stat } from '../../lib/ui.js';
  * @returns {Child}
  */
 export function withCommands(text) {
-  return visible(text)
-    .split(/`([^`]+)`/)
-    .map((part, i) => (i % 2 === 1 ? h('code', null, part) : part));
+	return visible(text)
+		.split(/`([^`]+)`/)
+		.map((part, i) => (i % 2 === 1 ? h('code', null, part) : part));
 }
 
 /**
@@ -20,20 +20,20 @@ export function withCommands(text) {
  * @returns {{tone: string, symbol: string, title: string, text: string}}
  */
 function verdict({ health, isStale, failuresTolerated: spare }) {
-  if (health.isHealthy) {
-    const text = 'Every range has a leader, and every partition is complete.';
-    return { tone: 'ok', symbol: 'ok', title: 'The cluster is healthy', text };
-  }
-  if (isStale || (spare?.coordinators ?? 0) < 0) {
-    const text = 'Requests fail until this gateway reaches a majority of the coordinators.';
-    return { tone: 'danger', symbol: 'error', title: 'The cluster has no quorum', text };
-  }
-  if ((spare?.storageNodes ?? 0) < 0) {
-    const text = 'Too many storage nodes are down. Start them again, with their disks.';
-    return { tone: 'danger', symbol: 'error', title: 'Some objects cannot be read', text };
-  }
-  const title = `${plural(health.problems.length, 'problem needs', 'problems need')} attention`;
-  return { tone: 'warn', symbol: 'alert', title, text: '' };
+	if (health.isHealthy) {
+		const text = 'Every range has a leader, and every partition is complete.';
+		return { tone: 'ok', symbol: 'ok', title: 'The cluster is healthy', text };
+	}
+	if (isStale || (spare?.coordinators ?? 0) < 0) {
+		const text = 'Requests fail until this gateway reaches a majority of the coordinators.';
+		return { tone: 'danger', symbol: 'error', title: 'The cluster has no quorum', text };
+	}
+	if ((spare?.storageNodes ?? 0) < 0) {
+		const text = 'Too many storage nodes are down. Start them again, with their disks.';
+		return { tone: 'danger', symbol: 'error', title: 'Some objects cannot be read', text };
+	}
+	const title = `${plural(health.problems.length, 'problem needs', 'problems need')} attention`;
+	return { tone: 'warn', symbol: 'alert', title, text: '' };
 }
 
 /**
@@ -41,21 +41,21 @@ function verdict({ health, isStale, failuresTolerated: spare }) {
  * @returns {HTMLElement}
  */
 export function healthPanel(status) {
-  const { tone, symbol, title, text } = verdict(status);
-  const problems = status.health.problems.map((problem) =>
-    h(
-      'li',
-      null,
-      h('p', { class: 'problem' }, withCommands(problem.text)),
-      problem.remedy && h('p', { class: 'muted' }, withCommands(problem.remedy)),
-    ),
-  );
-  return h(
-    'section',
-    { class: `card health tone-${tone}`, 'aria-label': 'Health' },
-    h('header', null, icon(symbol), h('h2', null, title), text && h('p', { class: 'muted' }, text)),
-    problems.length > 0 && h('ul', null, problems),
-  );
+	const { tone, symbol, title, text } = verdict(status);
+	const problems = status.health.problems.map((problem) =>
+		h(
+			'li',
+			null,
+			h('p', { class: 'problem' }, withCommands(problem.text)),
+			problem.remedy && h('p', { class: 'muted' }, withCommands(problem.remedy)),
+		),
+	);
+	return h(
+		'section',
+		{ class: `card health tone-${tone}`, 'aria-label': 'Health' },
+		h('header', null, icon(symbol), h('h2', null, title), text && h('p', { class: 'muted' }, text)),
+		problems.length > 0 && h('ul', null, problems),
+	);
 }
 
 /**
@@ -65,11 +65,11 @@ export function healthPanel(status) {
  * @returns {HTMLElement}
  */
 function tolerance(label, spare, consequence) {
-  if (spare === undefined) return stat({ label, value: '—', hint: 'Not known now' });
-  if (spare < 0)
-    return stat({ label, value: 'Exceeded', hint: 'Too many are down', tone: 'danger' });
-  const value = spare === 0 ? 'None can fail' : `${count(spare)} can fail`;
-  return stat({ label, value, hint: `without ${consequence}`, tone: spare ? undefined : 'warn' });
+	if (spare === undefined) return stat({ label, value: '—', hint: 'Not known now' });
+	if (spare < 0)
+		return stat({ label, value: 'Exceeded', hint: 'Too many are down', tone: 'danger' });
+	const value = spare === 0 ? 'None can fail' : `${count(spare)} can fail`;
+	return stat({ label, value, hint: `without ${consequence}`, tone: spare ? undefined : 'warn' });
 }
 
 /**
@@ -77,17 +77,17 @@ function tolerance(label, spare, consequence) {
  * @returns {HTMLElement}
  */
 function lastBackup(backup) {
-  const label = 'Last backup';
-  if (!backup) return stat({ label, value: '—', hint: 'Not known now' });
-  const tone = backup.problems.length > 0 ? 'warn' : undefined;
-  if (backup.ageSeconds === undefined) {
-    return stat({ label, value: 'Never', hint: 'Start one in Operations', tone });
-  }
-  // Whole minutes, so that the figure does not change with every poll.
-  const minutes = Math.floor(backup.ageSeconds / 60);
-  const value = minutes === 0 ? 'Just now' : `${duration(minutes * 60)} ago`;
-  const size = backup.lastGood?.bytes;
-  return stat({ label, value, hint: size ? `${bytes(size)} of metadata` : 'Metadata only', tone });
+	const label = 'Last backup';
+	if (!backup) return stat({ label, value: '—', hint: 'Not known now' });
+	const tone = backup.problems.length > 0 ? 'warn' : undefined;
+	if (backup.ageSeconds === undefined) {
+		return stat({ label, value: 'Never', hint: 'Start one in Operations', tone });
+	}
+	// Whole minutes, so that the figure does not change with every poll.
+	const minutes = Math.floor(backup.ageSeconds / 60);
+	const value = minutes === 0 ? 'Just now' : `${duration(minutes * 60)} ago`;
+	const size = backup.lastGood?.bytes;
+	return stat({ label, value, hint: size ? `${bytes(size)} of metadata` : 'Metadata only', tone });
 }
 
 /**
@@ -95,19 +95,19 @@ function lastBackup(backup) {
  * @returns {HTMLElement[]}
  */
 export function figures({ usage, space, failuresTolerated, backup }) {
-  return [
-    stat({
-      label: 'Stored',
-      value: usage ? bytes(usage.bytes) : '—',
-      hint: usage ? `in ${plural(usage.objects, 'object')}` : 'Not known now',
-    }),
-    stat({
-      label: 'Space for objects',
-      value: space ? bytes(space.usableBytes) : '—',
-      hint: space ? `${bytes(space.freeBytes)} free on disks` : 'Not known now',
-    }),
-    tolerance('Storage nodes', failuresTolerated?.storageNodes, 'losing data'),
-    tolerance('Coordinators', failuresTolerated?.coordinators, 'losing the quorum'),
-    lastBackup(backup),
-  ];
+	return [
+		stat({
+			label: 'Stored',
+			value: usage ? bytes(usage.bytes) : '—',
+			hint: usage ? `in ${plural(usage.objects, 'object')}` : 'Not known now',
+		}),
+		stat({
+			label: 'Space for objects',
+			value: space ? bytes(space.usableBytes) : '—',
+			hint: space ? `${bytes(space.freeBytes)} free on disks` : 'Not known now',
+		}),
+		tolerance('Storage nodes', failuresTolerated?.storageNodes, 'losing data'),
+		tolerance('Coordinators', failuresTolerated?.coordinators, 'losing the quorum'),
+		lastBackup(backup),
+	];
 }

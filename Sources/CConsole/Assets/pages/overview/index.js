@@ -18,10 +18,10 @@ const STATUS_MILLISECONDS = 2000;
  * @returns {Promise<Status>}
  */
 async function fetchStatus(signal) {
-  const status = await admin('GET', '/status', { signal, timeout: TIMEOUT_MILLISECONDS });
-  if (status.health) return status;
-  const message = 'An older gateway responded, which does not report health.';
-  throw new ApiError(200, 'OldGateway', message, 'Finish the upgrade, or run "dstnode status".');
+	const status = await admin('GET', '/status', { signal, timeout: TIMEOUT_MILLISECONDS });
+	if (status.health) return status;
+	const message = 'An older gateway responded, which does not report health.';
+	throw new ApiError(200, 'OldGateway', message, 'Finish the upgrade, or run "dstnode status".');
 }
 
 /**
@@ -29,35 +29,35 @@ async function fetchStatus(signal) {
  * @param {Route} route
  */
 export function render(main, { signal }) {
-  const subtitle = h('span', null, 'Cluster status');
-  const health = h('div', { 'aria-live': 'polite' }, loadingState());
-  const stats = h('div', { class: 'stats' });
-  const nodes = h('div');
-  const redundancy = h('div');
-  const side = h('div', { class: 'stack' }, maintenanceCard(signal), redundancy);
-  const columns = h('div', { class: 'overview-columns' }, nodes, side);
-  const details = h('div', { class: 'stack', hidden: true }, stats, trafficCard(signal), columns);
-  replace(main, pageHeader({ title: 'Overview', subtitle }), health, details);
+	const subtitle = h('span', null, 'Cluster status');
+	const health = h('div', { 'aria-live': 'polite' }, loadingState());
+	const stats = h('div', { class: 'stats' });
+	const nodes = h('div');
+	const redundancy = h('div');
+	const side = h('div', { class: 'stack' }, maintenanceCard(signal), redundancy);
+	const columns = h('div', { class: 'overview-columns' }, nodes, side);
+	const details = h('div', { class: 'stack', hidden: true }, stats, trafficCard(signal), columns);
+	replace(main, pageHeader({ title: 'Overview', subtitle }), health, details);
 
-  const refresh = async () => {
-    try {
-      const status = await fetchStatus(signal);
-      const present = status.nodes.filter((node) => node.membership !== 'left');
-      const copies = plural(status.replicationFactor, 'copy', 'copies');
-      const layout = status.erasure ? 'or erasure coding' : 'of each object';
-      const summary = ` · ${plural(present.length, 'node')} · ${copies} ${layout}`;
-      redraw(subtitle, userText(status.name), summary);
-      redraw(health, healthPanel(status));
-      redraw(stats, figures(status));
-      redraw(nodes, nodesCard(present, status));
-      redraw(redundancy, redundancyCard(status));
-      details.hidden = false;
-    } catch (error) {
-      if (signal.aborted) return;
-      // The last known state is withdrawn: "healthy" must not outlast the contact.
-      redraw(health, errorState(error, refresh));
-      details.hidden = true;
-    }
-  };
-  poll(signal, STATUS_MILLISECONDS, refresh);
+	const refresh = async () => {
+		try {
+			const status = await fetchStatus(signal);
+			const present = status.nodes.filter((node) => node.membership !== 'left');
+			const copies = plural(status.replicationFactor, 'copy', 'copies');
+			const layout = status.erasure ? 'or erasure coding' : 'of each object';
+			const summary = ` · ${plural(present.length, 'node')} · ${copies} ${layout}`;
+			redraw(subtitle, userText(status.name), summary);
+			redraw(health, healthPanel(status));
+			redraw(stats, figures(status));
+			redraw(nodes, nodesCard(present, status));
+			redraw(redundancy, redundancyCard(status));
+			details.hidden = false;
+		} catch (error) {
+			if (signal.aborted) return;
+			// The last known state is withdrawn: "healthy" must not outlast the contact.
+			redraw(health, errorState(error, refresh));
+			details.hidden = true;
+		}
+	};
+	poll(signal, STATUS_MILLISECONDS, refresh);
 }

@@ -15,18 +15,18 @@ const byName = new Intl.Collator('en', { numeric: true }).compare;
  * @returns {HTMLElement}
  */
 function freeSpace({ label, state, capacityBytes, freeBytes }) {
-  const used = Math.max(0, 1 - freeBytes / capacityBytes);
-  const fullness = used >= NEARLY_FULL ? 'warn' : 'info';
-  return h(
-    'div',
-    { class: 'node-space' },
-    progress({
-      label: `Space used on ${visible(label)}`,
-      value: Math.round(used * 100),
-      tone: state === 'up' ? fullness : 'neutral',
-    }),
-    h('span', { class: 'muted' }, `${bytes(freeBytes)} free of ${bytes(capacityBytes)}`),
-  );
+	const used = Math.max(0, 1 - freeBytes / capacityBytes);
+	const fullness = used >= NEARLY_FULL ? 'warn' : 'info';
+	return h(
+		'div',
+		{ class: 'node-space' },
+		progress({
+			label: `Space used on ${visible(label)}`,
+			value: Math.round(used * 100),
+			tone: state === 'up' ? fullness : 'neutral',
+		}),
+		h('span', { class: 'muted' }, `${bytes(freeBytes)} free of ${bytes(capacityBytes)}`),
+	);
 }
 
 /**
@@ -35,28 +35,28 @@ function freeSpace({ label, state, capacityBytes, freeBytes }) {
  * @returns {HTMLElement}
  */
 function nodeRow(node, isLeader) {
-  return h(
-    'li',
-    { class: 'node', 'aria-label': visible(node.label) },
-    h(
-      'div',
-      { class: 'node-name', title: visible(`${node.address}, version ${node.version}`) },
-      h('strong', null, userText(node.label)),
-      h('span', { class: 'muted' }, node.role, isLeader && ', leader'),
-      node.disk && h('span', { class: 'muted' }, userText(node.disk)),
-    ),
-    h(
-      'div',
-      { class: 'node-marks' },
-      node.problems.length > 0 && badge(plural(node.problems.length, 'problem'), 'warn'),
-      node.isLowOnSpace && badge('low on space', 'warn'),
-      node.membership !== 'member' &&
-        badge(node.membership, node.membership === 'lost' ? 'danger' : 'info'),
-      badge(node.state, STATE_TONES[node.state]),
-    ),
-    // A node in the state `unknown` is reported with no free space.
-    node.capacityBytes > 0 && node.state !== 'unknown' && freeSpace(node),
-  );
+	return h(
+		'li',
+		{ class: 'node', 'aria-label': visible(node.label) },
+		h(
+			'div',
+			{ class: 'node-name', title: visible(`${node.address}, version ${node.version}`) },
+			h('strong', null, userText(node.label)),
+			h('span', { class: 'muted' }, node.role, isLeader && ', leader'),
+			node.disk && h('span', { class: 'muted' }, userText(node.disk)),
+		),
+		h(
+			'div',
+			{ class: 'node-marks' },
+			node.problems.length > 0 && badge(plural(node.problems.length, 'problem'), 'warn'),
+			node.isLowOnSpace && badge('low on space', 'warn'),
+			node.membership !== 'member' &&
+				badge(node.membership, node.membership === 'lost' ? 'danger' : 'info'),
+			badge(node.state, STATE_TONES[node.state]),
+		),
+		// A node in the state `unknown` is reported with no free space.
+		node.capacityBytes > 0 && node.state !== 'unknown' && freeSpace(node),
+	);
 }
 
 /**
@@ -65,26 +65,26 @@ function nodeRow(node, isLeader) {
  * @returns {HTMLElement}
  */
 export function nodesCard(nodes, { ranges, isStale }) {
-  const leader = ranges.find((range) => range.name === 'system')?.leader;
-  const sorted = nodes.toSorted(
-    (a, b) => ROLES.indexOf(a.role) - ROLES.indexOf(b.role) || byName(a.label, b.label),
-  );
-  const zones = [...new Set(nodes.map((node) => node.zone))].sort(byName).map((zone) => {
-    const members = sorted.filter((node) => node.zone === zone);
-    return h(
-      'div',
-      { class: 'zone', role: 'group', 'aria-label': visible(zone) || 'No zone' },
-      h('h3', null, zone ? userText(zone) : 'No zone'),
-      [...new Set(members.map((node) => node.machine ?? ''))].sort(byName).map((machine) => {
-        const own = members.filter((node) => (node.machine ?? '') === machine);
-        const rows = own.map((node) => nodeRow(node, node.id === leader));
-        return [machine && h('h4', null, 'Machine ', userText(machine)), h('ul', null, rows)];
-      }),
-    );
-  });
-  const up = nodes.filter((node) => node.state === 'up').length;
-  const subtitle = isStale
-    ? 'Without a quorum, only the states of the coordinators are current.'
-    : `${up} of ${nodes.length} up, in ${plural(zones.length, 'zone')}`;
-  return card({ title: 'Nodes', subtitle }, h('div', { class: 'zones' }, zones));
+	const leader = ranges.find((range) => range.name === 'system')?.leader;
+	const sorted = nodes.toSorted(
+		(a, b) => ROLES.indexOf(a.role) - ROLES.indexOf(b.role) || byName(a.label, b.label),
+	);
+	const zones = [...new Set(nodes.map((node) => node.zone))].sort(byName).map((zone) => {
+		const members = sorted.filter((node) => node.zone === zone);
+		return h(
+			'div',
+			{ class: 'zone', role: 'group', 'aria-label': visible(zone) || 'No zone' },
+			h('h3', null, zone ? userText(zone) : 'No zone'),
+			[...new Set(members.map((node) => node.machine ?? ''))].sort(byName).map((machine) => {
+				const own = members.filter((node) => (node.machine ?? '') === machine);
+				const rows = own.map((node) => nodeRow(node, node.id === leader));
+				return [machine && h('h4', null, 'Machine ', userText(machine)), h('ul', null, rows)];
+			}),
+		);
+	});
+	const up = nodes.filter((node) => node.state === 'up').length;
+	const subtitle = isStale
+		? 'Without a quorum, only the states of the coordinators are current.'
+		: `${up} of ${nodes.length} up, in ${plural(zones.length, 'zone')}`;
+	return card({ title: 'Nodes', subtitle }, h('div', { class: 'zones' }, zones));
 }

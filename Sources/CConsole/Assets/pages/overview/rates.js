@@ -16,11 +16,11 @@
 /** @typedef {Record<string, number | undefined>} Rates */
 
 const COUNTERS = /** @type {const} */ ([
-  'requests',
-  'clientErrors',
-  'serverErrors',
-  'receivedBytes',
-  'sentBytes',
+	'requests',
+	'clientErrors',
+	'serverErrors',
+	'receivedBytes',
+	'sentBytes',
 ]);
 
 /**
@@ -31,14 +31,14 @@ const COUNTERS = /** @type {const} */ ([
  * @returns {number | undefined} Undefined without requests.
  */
 function percentile(quantile, counts, bounds) {
-  let rank = quantile * counts.reduce((total, number) => total + number, 0);
-  if (rank === 0) return undefined;
-  for (const [i, upper] of bounds.entries()) {
-    const lower = bounds[i - 1] ?? 0;
-    if (rank <= counts[i]) return lower + ((upper - lower) * rank) / counts[i];
-    rank -= counts[i];
-  }
-  return bounds.at(-1);
+	let rank = quantile * counts.reduce((total, number) => total + number, 0);
+	if (rank === 0) return undefined;
+	for (const [i, upper] of bounds.entries()) {
+		const lower = bounds[i - 1] ?? 0;
+		if (rank <= counts[i]) return lower + ((upper - lower) * rank) / counts[i];
+		rank -= counts[i];
+	}
+	return bounds.at(-1);
 }
 
 /**
@@ -49,25 +49,25 @@ function percentile(quantile, counts, bounds) {
  *   counts.
  */
 export function ratesBetween(before, after) {
-  const bounds = after.latencyBoundsMilliseconds;
-  const latencies = new Array(bounds.length + 1).fill(0);
-  /** @type {Rates} */
-  const rates = {};
-  for (const now of after.gateways) {
-    const earlier = before.gateways.find(
-      ({ id, startedMilliseconds }) =>
-        id === now.id && startedMilliseconds === now.startedMilliseconds,
-    );
-    if (!earlier || now.uptimeMilliseconds <= earlier.uptimeMilliseconds) continue;
-    const seconds = (now.uptimeMilliseconds - earlier.uptimeMilliseconds) / 1000;
-    for (const name of COUNTERS)
-      rates[name] = (rates[name] ?? 0) + (now[name] - earlier[name]) / seconds;
-    for (const i of latencies.keys())
-      latencies[i] += now.latencyCounts[i] - earlier.latencyCounts[i];
-  }
-  return {
-    ...rates,
-    p50: percentile(0.5, latencies, bounds),
-    p99: percentile(0.99, latencies, bounds),
-  };
+	const bounds = after.latencyBoundsMilliseconds;
+	const latencies = new Array(bounds.length + 1).fill(0);
+	/** @type {Rates} */
+	const rates = {};
+	for (const now of after.gateways) {
+		const earlier = before.gateways.find(
+			({ id, startedMilliseconds }) =>
+				id === now.id && startedMilliseconds === now.startedMilliseconds,
+		);
+		if (!earlier || now.uptimeMilliseconds <= earlier.uptimeMilliseconds) continue;
+		const seconds = (now.uptimeMilliseconds - earlier.uptimeMilliseconds) / 1000;
+		for (const name of COUNTERS)
+			rates[name] = (rates[name] ?? 0) + (now[name] - earlier[name]) / seconds;
+		for (const i of latencies.keys())
+			latencies[i] += now.latencyCounts[i] - earlier.latencyCounts[i];
+	}
+	return {
+		...rates,
+		p50: percentile(0.5, latencies, bounds),
+		p99: percentile(0.99, latencies, bounds),
+	};
 }

@@ -12,9 +12,9 @@ export const TIMEOUT_MILLISECONDS = 20_000;
  * @param {...Child} children
  */
 export function redraw(parent, ...children) {
-  const next = [...h('div', null, children).childNodes];
-  const isSame =
-    next.length === parent.childNodes.length &&
-    next.every((node, i) => node.isEqualNode(parent.childNodes[i]));
-  if (!isSame) replace(parent, next);
+	const next = [...h('div', null, children).childNodes];
+	const isSame =
+		next.length === parent.childNodes.length &&
+		next.every((node, i) => node.isEqualNode(parent.childNodes[i]));
+	if (!isSame) replace(parent, next);
 }

@@ -21,10 +21,10 @@ const CLOCK_TOLERANCE_MILLISECONDS = 5000;
  * @returns {Session}
  */
 function createSession(accessKey, secret, gateway) {
-  const now = Date.now();
-  const times = [now, now + SESSION_MILLISECONDS].map((time) => time + gateway.clockOffset);
-  const signingKeys = deriveSigningKeys(secret, gateway.region, times);
-  return { ...gateway, accessKey, expires: now + SESSION_MILLISECONDS, signingKeys };
+	const now = Date.now();
+	const times = [now, now + SESSION_MILLISECONDS].map((time) => time + gateway.clockOffset);
+	const signingKeys = deriveSigningKeys(secret, gateway.region, times);
+	return { ...gateway, accessKey, expires: now + SESSION_MILLISECONDS, signingKeys };
 }
 
 /**
@@ -33,10 +33,10 @@ function createSession(accessKey, secret, gateway) {
  * @returns {Promise<Response>}
  */
 function probe(candidate) {
-  const path = `${ADMIN_PATH}/status`;
-  const request = { method: 'GET', path, query: {}, headers: {}, payloadHash: UNSIGNED_PAYLOAD };
-  const { url, headers } = signHeaders(candidate, request);
-  return send(url, { headers }, {});
+	const path = `${ADMIN_PATH}/status`;
+	const request = { method: 'GET', path, query: {}, headers: {}, payloadHash: UNSIGNED_PAYLOAD };
+	const { url, headers } = signHeaders(candidate, request);
+	return send(url, { headers }, {});
 }
 
 /**
@@ -44,8 +44,8 @@ function probe(candidate) {
  * @returns {number}
  */
 function clockOffsetFrom(serverTime) {
-  const offset = Date.parse(serverTime ?? '') - Date.now();
-  return Math.abs(offset) > CLOCK_TOLERANCE_MILLISECONDS ? offset : 0;
+	const offset = Date.parse(serverTime ?? '') - Date.now();
+	return Math.abs(offset) > CLOCK_TOLERANCE_MILLISECONDS ? offset : 0;
 }
 
 /**
@@ -56,23 +56,23 @@ function clockOffsetFrom(serverTime) {
  * @throws {ApiError}
  */
 export async function authenticate(accessKey, secret, token) {
-  const gateway = { region: 'us-east-1', clockOffset: 0, isAdmin: false, token };
-  for (let attempt = 1; ; attempt += 1) {
-    try {
-      const response = await probe(createSession(accessKey, secret, gateway));
-      await response.body?.cancel();
-      const clockOffset = clockOffsetFrom(response.headers.get('date')) || gateway.clockOffset;
-      return createSession(accessKey, secret, { ...gateway, clockOffset, isAdmin: true });
-    } catch (error) {
-      if (!(error instanceof ApiError) || isInvalidKey(error)) throw error;
-      // The signature is right, but the key is not the root key.
-      if (error.code === 'AccessDenied' && error.document)
-        return createSession(accessKey, secret, gateway);
-      const region = childText(error.document, 'Region');
-      const serverTime = childText(error.document, 'ServerTime');
-      if (attempt === ATTEMPTS_MAX || !(region || serverTime)) throw error;
-      if (region) gateway.region = region;
-      if (serverTime) gateway.clockOffset = clockOffsetFrom(serverTime);
-    }
-  }
+	const gateway = { region: 'us-east-1', clockOffset: 0, isAdmin: false, token };
+	for (let attempt = 1; ; attempt += 1) {
+		try {
+			const response = await probe(createSession(accessKey, secret, gateway));
+			await response.body?.cancel();
+			const clockOffset = clockOffsetFrom(response.headers.get('date')) || gateway.clockOffset;
+			return createSession(accessKey, secret, { ...gateway, clockOffset, isAdmin: true });
+		} catch (error) {
+			if (!(error instanceof ApiError) || isInvalidKey(error)) throw error;
+			// The signature is right, but the key is not the root key.
+			if (error.code === 'AccessDenied' && error.document)
+				return createSession(accessKey, secret, gateway);
+			const region = childText(error.document, 'Region');
+			const serverTime = childText(error.document, 'ServerTime');
+			if (attempt === ATTEMPTS_MAX || !(region || serverTime)) throw error;
+			if (region) gateway.region = region;
+			if (serverTime) gateway.clockOffset = clockOffsetFrom(serverTime);
+		}
+	}
 }

@@ -10,18 +10,18 @@ import { authenticate } from './authenticate.js';
 
 /** @type {Record<string, [string, string]>} */
 const ENDINGS = {
-  expired: ['Your sign-in has expired', 'Sign in again to continue where you were.'],
-  revoked: [
-    'Your access key is no longer valid',
-    'It was disabled or deleted, or it has expired. Sign in with another key.',
-  ],
+	expired: ['Your sign-in has expired', 'Sign in again to continue where you were.'],
+	revoked: [
+		'Your access key is no longer valid',
+		'It was disabled or deleted, or it has expired. Sign in with another key.',
+	],
 };
 
 const UNKNOWN_KEY =
-  'This key is unknown, disabled or expired. Check the ID, or ask an administrator for a new key.';
+	'This key is unknown, disabled or expired. Check the ID, or ask an administrator for a new key.';
 const WRONG_SECRET =
-  'The secret does not match this key. Check it and try again. If it is right, a proxy may be ' +
-  'changing the Host header.';
+	'The secret does not match this key. Check it and try again. If it is right, a proxy may be ' +
+	'changing the Host header.';
 
 /**
  * @param {string | undefined} ending Why the previous sign-in ended.
@@ -29,66 +29,66 @@ const WRONG_SECRET =
  * @returns {HTMLElement}
  */
 export function signInScreen(ending, onSignIn) {
-  document.title = 'Sign in · dstorage';
-  const verbatim = { required: true, autocapitalize: 'off', spellcheck: false };
-  // The inputs have no name, so no submission can put them into a URL.
-  const key = h('input', { ...verbatim, autocomplete: 'username' });
-  const secret = h('input', { ...verbatim, type: 'password', autocomplete: 'current-password' });
-  const token = h('input', { autocomplete: 'off', spellcheck: false, pattern: '[ -~]*' });
-  const onsubmit = async () => {
-    const accessKey = key.value.trim();
-    if (!/^[!-~]+$/.test(accessKey) || accessKey.includes(','))
-      throw new InputError(key, UNKNOWN_KEY);
-    try {
-      const started = await authenticate(
-        accessKey,
-        secret.value.trim(),
-        token.value.trim() || undefined,
-      );
-      secret.value = '';
-      onSignIn(started);
-    } catch (error) {
-      const code = error instanceof ApiError ? error.code : '';
-      if (code === 'InvalidToken' || code === 'ExpiredToken')
-        throw new InputError(token, 'This token has expired, or does not belong to the key.');
-      if (isInvalidKey(error)) throw new InputError(key, UNKNOWN_KEY);
-      if (code === 'SignatureDoesNotMatch') throw new InputError(secret, WRONG_SECRET);
-      throw error;
-    }
-  };
-  const message = ENDINGS[ending ?? ''];
-  return h(
-    'main',
-    { class: 'sign-in' },
-    h('div', { class: 'brand' }, h('span', { class: 'logo' }, icon('logo')), 'dstorage'),
-    h(
-      'div',
-      { class: 'sign-in-panel' },
-      h(
-        'div',
-        null,
-        h('h1', null, 'Sign in'),
-        h('p', { class: 'subtitle' }, `to ${location.host}`),
-      ),
-      message && h('div', { role: 'alert' }, notice('warn', ...message)),
-      form(
-        { submit: 'Sign in', onsubmit },
-        field({ label: 'Access key ID', control: key }),
-        field({ label: 'Secret access key', control: secret }),
-        field({ label: 'Session token', hint: 'Only for temporary credentials.', control: token }),
-      ),
-      !window.isSecureContext &&
-        notice(
-          'neutral',
-          null,
-          'This connection is not encrypted. Use it only on a network that you trust.',
-        ),
-    ),
-    h(
-      'p',
-      { class: 'sign-in-note' },
-      'The secret is neither sent nor stored. A sign-in lasts 8 hours, in this tab only.',
-    ),
-    h('div', { class: 'segmented', role: 'group', 'aria-label': 'Theme' }, themeButtons()),
-  );
+	document.title = 'Sign in · dstorage';
+	const verbatim = { required: true, autocapitalize: 'off', spellcheck: false };
+	// The inputs have no name, so no submission can put them into a URL.
+	const key = h('input', { ...verbatim, autocomplete: 'username' });
+	const secret = h('input', { ...verbatim, type: 'password', autocomplete: 'current-password' });
+	const token = h('input', { autocomplete: 'off', spellcheck: false, pattern: '[ -~]*' });
+	const onsubmit = async () => {
+		const accessKey = key.value.trim();
+		if (!/^[!-~]+$/.test(accessKey) || accessKey.includes(','))
+			throw new InputError(key, UNKNOWN_KEY);
+		try {
+			const started = await authenticate(
+				accessKey,
+				secret.value.trim(),
+				token.value.trim() || undefined,
+			);
+			secret.value = '';
+			onSignIn(started);
+		} catch (error) {
+			const code = error instanceof ApiError ? error.code : '';
+			if (code === 'InvalidToken' || code === 'ExpiredToken')
+				throw new InputError(token, 'This token has expired, or does not belong to the key.');
+			if (isInvalidKey(error)) throw new InputError(key, UNKNOWN_KEY);
+			if (code === 'SignatureDoesNotMatch') throw new InputError(secret, WRONG_SECRET);
+			throw error;
+		}
+	};
+	const message = ENDINGS[ending ?? ''];
+	return h(
+		'main',
+		{ class: 'sign-in' },
+		h('div', { class: 'brand' }, h('span', { class: 'logo' }, icon('logo')), 'dstorage'),
+		h(
+			'div',
+			{ class: 'sign-in-panel' },
+			h(
+				'div',
+				null,
+				h('h1', null, 'Sign in'),
+				h('p', { class: 'subtitle' }, `to ${location.host}`),
+			),
+			message && h('div', { role: 'alert' }, notice('warn', ...message)),
+			form(
+				{ submit: 'Sign in', onsubmit },
+				field({ label: 'Access key ID', control: key }),
+				field({ label: 'Secret access key', control: secret }),
+				field({ label: 'Session token', hint: 'Only for temporary credentials.', control: token }),
+			),
+			!window.isSecureContext &&
+				notice(
+					'neutral',
+					null,
+					'This connection is not encrypted. Use it only on a network that you trust.',
+				),
+		),
+		h(
+			'p',
+			{ class: 'sign-in-note' },
+			'The secret is neither sent nor stored. A sign-in lasts 8 hours, in this tab only.',
+		),
+		h('div', { class: 'segmented', role: 'group', 'aria-label': 'Theme' }, themeButtons()),
+	);
 }
