@@ -163,7 +163,7 @@ let package = Package(
         // Of the program alone: it changes with each commit, and what needs it is built anew.
         .target(name: "CBuild", cSettings: commit),
         .target(
-            name: "CConsole", exclude: ["Assets", "biome.json", "tsconfig.json", "types.d.ts"],
+            name: "CConsole", exclude: ["Assets", "biome.json", "tsconfig.json", "types"],
             linkerSettings: [.linkedLibrary("z")]),
         .target(name: "CSQLite", linkerSettings: [.linkedLibrary("sqlite3")]),
         .systemLibrary(

@@ -19,7 +19,6 @@ import { toasts } from './lib/ui/controls.js';
 import { closeDialogs } from './lib/ui/dialogs.js';
 import { signInScreen } from './pages/sign-in/index.js';
 
-/** @typedef {import('./lib/session.js').Session} Session */
 /** @typedef {{render: (main: HTMLElement, route: Route) => unknown}} Page */
 
 const AREAS = [

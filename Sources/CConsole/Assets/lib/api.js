@@ -10,19 +10,6 @@ import { parseXml } from './xml.js';
 
 export { ApiError, describeError, errorFrom, isAbort } from './errors.js';
 
-/** @typedef {import('./sigv4.js').Query} Query */
-/**
- * @typedef {object} S3Request
- * @property {string} [method] GET by default.
- * @property {string} [bucket]
- * @property {string} [key]
- * @property {Query} [query] A sub-resource has an empty value, as in `{versioning: ''}`.
- * @property {Record<string, string>} [headers]
- * @property {string | Blob} [body]
- * @property {AbortSignal} [signal]
- * @property {number} [timeout] Milliseconds without progress after which the request fails.
- */
-
 export const ADMIN_PATH = '/-/admin/v1';
 
 /** @type {(segment: string) => boolean} */
@@ -122,8 +109,6 @@ export async function s3Xml(request) {
 export function presign({ bucket, key, query = {}, seconds }) {
 	return signUrl(session(), { path: s3Path(bucket, key), query, seconds });
 }
-
-/** @typedef {{body?: unknown, query?: Query, signal?: AbortSignal, timeout?: number}} AdminOptions */
 
 /**
  * For responses that are not JSON, such as a backup's stream.

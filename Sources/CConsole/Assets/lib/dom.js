@@ -1,7 +1,5 @@
 // Builds DOM nodes. Strings always become text nodes, never markup.
 
-/** @typedef {Node | string | number | null | undefined | false | ChildList} Child */
-/** @typedef {Child[]} ChildList */
 /** @typedef {Record<string, any> | null} Props */
 
 const PROPERTIES = new Set(['value', 'checked', 'indeterminate', 'selected']);

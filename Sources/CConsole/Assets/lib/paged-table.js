@@ -6,11 +6,9 @@ import { button, emptyState, table } from './ui.js';
 
 const PAGE_ROWS = 50;
 
-/** @typedef {{filter: string, page: number}} TableView Kept by the caller across reloads. */
-
 /**
  * @template Row
- * @param {{caption: string, columns: import('./ui/layout.js').Column<Row>[], rows: Row[],
+ * @param {{caption: string, columns: Column<Row>[], rows: Row[],
  *   view: TableView, text: (row: Row) => string}} options The filter searches `text`.
  * @returns {HTMLElement}
  */

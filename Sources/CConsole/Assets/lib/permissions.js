@@ -5,7 +5,6 @@ import { h, replace } from './dom.js';
 import { session } from './session.js';
 import { button } from './ui.js';
 
-/** @typedef {{action: string, key?: string, versionId?: string, query?: string, headers?: object}} Check */
 /** @typedef {{bucket: string, isNew?: boolean, signal: AbortSignal}} Scope */
 
 /** Stands for a name that the user has yet to choose. */

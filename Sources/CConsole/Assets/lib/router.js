@@ -1,11 +1,5 @@
 // Routes live in the URL's fragment, which is never sent to the gateway.
 
-/**
- * @typedef {object} Route
- * @property {string[]} parts The decoded path segments; the first is the area.
- * @property {URLSearchParams} query
- * @property {AbortSignal} signal Aborted when the page is left.
- */
 /** @typedef {Record<string, string | number | null | undefined> | URLSearchParams} RouteQuery */
 
 /**

@@ -1,15 +1,5 @@
 // The sign-in of this tab. It holds signing keys for the days that it spans, never the secret.
 
-/**
- * @typedef {object} Session
- * @property {string} accessKey
- * @property {string} [token] Of temporary credentials.
- * @property {boolean} isAdmin Whether the key may use the admin API.
- * @property {number} expires Milliseconds since 1970, by this browser's clock.
- * @property {string} region
- * @property {number} clockOffset The gateway's clock minus this browser's, in milliseconds.
- * @property {Record<string, number[]>} signingKeys By SigV4 date, such as `20260131`.
- */
 /** @typedef {'signed-out' | 'expired' | 'revoked'} EndReason */
 
 export const SESSION_MILLISECONDS = 8 * 3600 * 1000;

@@ -3,9 +3,6 @@
 import { ApiError } from './errors.js';
 import { hex, hmac, sha256 } from './sha256.js';
 
-/** @typedef {import('./session.js').Session} Session */
-/** @typedef {Record<string, string | number | null | undefined>} Query Null values are omitted. */
-
 export const UNSIGNED_PAYLOAD = 'UNSIGNED-PAYLOAD';
 const ALGORITHM = 'AWS4-HMAC-SHA256';
 

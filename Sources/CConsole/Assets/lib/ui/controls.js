@@ -28,19 +28,6 @@ export async function whileBusy(control, work) {
 }
 
 /**
- * @typedef {object} ButtonOptions
- * @property {'primary' | 'danger' | 'ghost'} [kind]
- * @property {string} [icon]
- * @property {boolean} [iconOnly] The label becomes the tooltip and the accessible name.
- * @property {boolean} [small]
- * @property {boolean} [disabled]
- * @property {string} [name] An accessible name that says more than the label: "Delete photos".
- * @property {'button' | 'submit'} [type]
- * @property {(event: MouseEvent) => unknown} [onclick] If async, the button is busy meanwhile. An
- *   error is reported.
- */
-
-/**
  * @param {string} label
  * @param {ButtonOptions} [options]
  * @returns {HTMLButtonElement}

@@ -46,7 +46,7 @@ export function closeDialogs() {
 /**
  * A form in a dialog, which closes when `onsubmit` succeeds. If `onsubmit` throws or returns false,
  * the dialog stays open.
- * @param {import('./forms.js').FormOptions & {title: Child, wide?: boolean}} options
+ * @param {FormOptions & {title: Child, wide?: boolean}} options
  * @param {...Child} children
  * @returns {Promise<boolean>} Whether it was submitted successfully. If the dialog is closed while
  *   `onsubmit` runs, this waits for the outcome.

@@ -86,17 +86,6 @@ function validate(element) {
 }
 
 /**
- * @typedef {object} FormOptions
- * @property {string} submit The label of the submit button.
- * @property {() => unknown} onsubmit What it throws is shown in the form.
- * @property {HTMLElement} [errorAt] The control at which a refused value is reported. Denials and
- *   outages are shown above the buttons.
- * @property {boolean} [danger]
- * @property {boolean} [readOnly] Shows the values, without the submit button.
- * @property {Child} [actions] Further buttons.
- */
-
-/**
  * @param {FormOptions} options
  * @param {...Child} children
  * @returns {HTMLFormElement}

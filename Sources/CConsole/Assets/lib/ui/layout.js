@@ -3,8 +3,6 @@
 import { h, userText, visible } from '../dom.js';
 import { icon } from '../icons.js';
 
-/** @typedef {'ok' | 'warn' | 'danger' | 'info' | 'neutral'} Tone */
-
 /** @type {Record<Tone, string>} */
 export const TONE_ICONS = {
 	ok: 'ok',
@@ -109,15 +107,6 @@ export function notice(tone, title, ...children) {
 		h('div', { class: 'notice-text' }, title && h('strong', null, title), h('div', null, children)),
 	);
 }
-
-/**
- * @template Row
- * @typedef {object} Column
- * @property {Child} label An empty label marks the column of a row's actions.
- * @property {(row: Row) => Child} cell
- * @property {boolean} [numeric] Aligned right, and not wrapped.
- * @property {boolean} [secondary] Hidden on phones.
- */
 
 /**
  * @template Row

@@ -74,11 +74,11 @@ function permissionFields() {
 }
 
 /**
- * @param {import('./index.js').Visit} visit
+ * @param {Visit} visit
  * @param {string} [preset] The user.
  */
 export async function createKey(visit, preset = visit.query.get('user') ?? BUILT_IN_USER) {
-	/** @type {{users: import('./users.js').User[]}} */
+	/** @type {{users: User[]}} */
 	const { users } = await admin('GET', '/users', { signal: visit.signal });
 	const names = h(
 		'datalist',

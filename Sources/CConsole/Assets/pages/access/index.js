@@ -7,22 +7,6 @@ import { keys } from './keys.js';
 import { tokens } from './tokens.js';
 import { users } from './users.js';
 
-/**
- * @typedef {object} Visit
- * @property {URLSearchParams} query
- * @property {AbortSignal} signal
- * @property {import('../../lib/paged-table.js').TableView} view
- * @property {() => Promise<void>} reload
- */
-/**
- * @typedef {object} Section
- * @property {string} label
- * @property {string} subtitle
- * @property {string} createLabel
- * @property {(visit: Visit) => Promise<unknown>} create
- * @property {(visit: Visit) => Promise<Child>} list
- */
-
 const SECTIONS = new Map(Object.entries({ users, keys, tokens }));
 
 /**

@@ -10,13 +10,6 @@ import { BUILT_IN_USER } from '../buckets/usage.js';
 import { createKey } from './create-key.js';
 import { confirmChange, expiryField, labelled, rowAction, when } from './parts.js';
 
-/** @typedef {import('./index.js').Visit} Visit */
-/**
- * @typedef {{id: string, label: string, user?: string, isUserDisabled?: boolean,
- *   hasPolicy?: boolean, isEnabled: boolean, isExpired?: boolean, createdMilliseconds: number,
- *   expiresMilliseconds?: number, lastUsedMilliseconds?: number}} Key
- */
-
 /** @type {(key: Key) => string} */
 const pathOf = (key) => `/keys/${encodeURIComponent(key.id)}`;
 
@@ -185,7 +178,7 @@ async function list(visit) {
 	return [scope, table];
 }
 
-/** @type {import('./index.js').Section} */
+/** @type {Section} */
 export const keys = {
 	label: 'Access keys',
 	subtitle: 'A key acts for one user. A policy can narrow it to a bucket or a prefix.',

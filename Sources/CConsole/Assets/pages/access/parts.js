@@ -28,7 +28,7 @@ export const labelled = (id, label) =>
 
 /**
  * Asks, runs an action and reloads the list.
- * @param {import('./index.js').Visit} visit
+ * @param {Visit} visit
  * @param {Parameters<typeof confirmAction>[0] & {done: string}} options
  */
 export async function confirmChange(visit, options) {

@@ -16,12 +16,6 @@ import {
 	when,
 } from './parts.js';
 
-/** @typedef {import('./index.js').Visit} Visit */
-/**
- * @typedef {{id: string, role: string, label: string, createdMilliseconds: number,
- *   expiresMilliseconds: number, state: string}} Token
- */
-
 /** @type {Record<string, string>} */
 const ROLES = { storage: 'Storage nodes', gateway: 'Gateways' };
 /** @type {Record<string, string>} */
@@ -107,7 +101,7 @@ async function list(visit) {
 	});
 }
 
-/** @type {import('./index.js').Section} */
+/** @type {Section} */
 export const tokens = {
 	label: 'Join tokens',
 	subtitle: 'A join token lets new nodes join without CLUSTER_SECRET.',

@@ -11,12 +11,6 @@ import { BUILT_IN_USER } from '../buckets/usage.js';
 import { createKey } from './create-key.js';
 import { confirmChange, rowAction } from './parts.js';
 
-/** @typedef {import('./index.js').Visit} Visit */
-/**
- * @typedef {{name: string, email?: string, isEnabled: boolean, createdMilliseconds?: number,
- *   keyCount: number, bucketCount: number}} User
- */
-
 /** @param {Visit} visit */
 async function create(visit) {
 	const name = textInput({ required: true });
@@ -163,7 +157,7 @@ async function list(visit) {
 	});
 }
 
-/** @type {import('./index.js').Section} */
+/** @type {Section} */
 export const users = {
 	label: 'Users',
 	subtitle: 'A user owns the buckets that it creates, and acts through its keys.',

@@ -41,7 +41,7 @@ function linesInput(rule, name, placeholder) {
 	return { input, write };
 }
 
-/** @type {import('./rule-list.js').RuleKind['editor']} */
+/** @type {RuleKind['editor']} */
 function editor(rule) {
 	const id = textInput({ value: childText(rule, 'ID'), maxlength: 255 });
 	const origins = linesInput(rule, 'AllowedOrigin', 'https://app.example.com');
@@ -122,7 +122,7 @@ function describe(rule) {
 	];
 }
 
-/** @type {import('./rule-list.js').RuleKind} */
+/** @type {RuleKind} */
 export const corsRules = {
 	heading: {
 		title: 'CORS rules',

@@ -22,7 +22,7 @@ async function deleteBucket(bucket) {
 }
 
 /**
- * @param {import('./settings-api.js').Scope} scope
+ * @param {Scope} scope
  * @returns {Child}
  */
 export function generalSettings(scope) {

@@ -109,7 +109,7 @@ function actionsEditor(rule) {
 	return { fields, write, needsFilter: () => kept.value !== '' };
 }
 
-/** @type {import('./rule-list.js').RuleKind['editor']} */
+/** @type {RuleKind['editor']} */
 function editor(rule, otherIds) {
 	const id = textInput({ value: childText(rule, 'ID'), maxlength: 255 });
 	const status = select({ Enabled: 'Enabled', Disabled: 'Disabled' }, childText(rule, 'Status'));
@@ -152,7 +152,7 @@ function editor(rule, otherIds) {
 	return { fields, write };
 }
 
-/** @type {import('./rule-list.js').RuleKind} */
+/** @type {RuleKind} */
 export const lifecycleRules = {
 	heading: {
 		title: 'Lifecycle rules',

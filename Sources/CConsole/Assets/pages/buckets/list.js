@@ -16,7 +16,7 @@ import { hasSettings } from './sections.js';
 import { hasCode } from './settings-api.js';
 import { BUILT_IN_USER, quotaShare } from './usage.js';
 
-/** @typedef {{name: string, created: number, usage?: import('./usage.js').Usage}} Bucket */
+/** @typedef {{name: string, created: number, usage?: Usage}} Bucket */
 /** @typedef {{buckets: Bucket[], next?: string}} Listing */
 
 const CREATION = ['CreateBucket', 'PutBucketVersioning', 'PutBucketObjectLockConfiguration'];
@@ -47,7 +47,7 @@ async function readBuckets(owner, signal) {
 		try {
 			return await readPages(async (after = '') => {
 				const query = { after, ...(owner ? { owner } : {}) };
-				/** @type {{buckets: import('./usage.js').Usage[], next?: string}} */
+				/** @type {{buckets: Usage[], next?: string}} */
 				const { buckets, next } = await admin('GET', '/buckets', { query, signal });
 				const rows = buckets.map((usage) => ({
 					name: usage.name,
@@ -126,7 +126,7 @@ async function settingsLink(name, signal) {
 function bucketTable(rows, signal) {
 	/** @type {(bucket: Bucket) => string} */
 	const more = ({ usage }) => (usage?.isCounting ? '+' : '');
-	/** @type {import('../../lib/ui/layout.js').Column<Bucket>[]} */
+	/** @type {Column<Bucket>[]} */
 	const usageColumns = [
 		{ label: 'Owner', secondary: true, cell: (row) => userText(row.usage?.owner ?? '') },
 		{

@@ -17,8 +17,6 @@ import {
 import { objectPattern, POLICY_VERSION } from '../access/key-policy.js';
 import { changedElsewhere, unlessUnset } from './settings-api.js';
 
-/** @typedef {import('./settings-api.js').Scope} Scope */
-
 const GRANTS = {
 	read: 'A user can list and download',
 	write: 'A user can list, download, upload and delete',

@@ -9,8 +9,6 @@ import { isSame, markup, withContent } from './markup.js';
 import { settingCard } from './setting-card.js';
 import { changedElsewhere, hasCode, readSetting } from './settings-api.js';
 
-/** @typedef {import('./settings-api.js').Scope} Scope */
-
 /** @type {Record<string, string>} */
 const VERSIONING = {
 	Off: 'An overwrite or a delete cannot be undone.',

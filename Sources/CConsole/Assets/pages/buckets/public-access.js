@@ -11,8 +11,6 @@ import { clusterBlocksPublicAccess, readExposure } from './public-mark.js';
 import { settingCard } from './setting-card.js';
 import { changedElsewhere, hasCode, readSetting } from './settings-api.js';
 
-/** @typedef {import('./settings-api.js').Scope} Scope */
-
 const BLOCKS = [
 	['BlockPublicPolicy', 'Refuse a new public policy', 'A stored policy still applies.'],
 	[
@@ -24,7 +22,7 @@ const BLOCKS = [
 	['IgnorePublicAcls', 'Ignore public ACLs', 'Those of the bucket and of its objects.'],
 ];
 
-/** @type {Record<import('./public-mark.js').Exposure, ['danger' | 'warn' | 'ok', string, string]>} */
+/** @type {Record<Exposure, ['danger' | 'warn' | 'ok', string, string]>} */
 const EXPOSURES = {
 	public: [
 		'danger',

@@ -8,9 +8,6 @@ import { badge } from '../../lib/ui.js';
 import { childText } from '../../lib/xml.js';
 import { hasCode, readSetting } from './settings-api.js';
 
-/** @typedef {import('./settings-api.js').Visit} Visit */
-/** @typedef {'private' | 'public' | 'blocked'} Exposure */
-
 /**
  * @param {AbortSignal} signal
  * @returns {Promise<boolean>} False also for a key that cannot read the cluster's settings.
@@ -22,7 +19,7 @@ export async function clusterBlocksPublicAccess(signal) {
 }
 
 /**
- * @param {Visit} scope
+ * @param {BucketVisit} scope
  * @returns {Promise<Exposure>} `blocked` only if it is certain that no public grant has an effect.
  */
 export async function readExposure(scope) {
@@ -39,7 +36,7 @@ export async function readExposure(scope) {
 }
 
 /**
- * @param {Visit} scope
+ * @param {BucketVisit} scope
  * @param {boolean} isQuiet Omits the mark of a private bucket, and of one that the key may not check.
  * @returns {Promise<HTMLElement | null>} A failure gives "unknown", never "not public".
  */

@@ -22,25 +22,6 @@ import { isSame, markup, withContent } from './markup.js';
 import { settingCard } from './setting-card.js';
 import { changedElsewhere, readSetting } from './settings-api.js';
 
-/** @typedef {import('./settings-api.js').Scope} Scope */
-/**
- * @typedef {object} RuleEditor
- * @property {Child} fields
- * @property {() => Xml} write Throws an `InputError` for values that make no rule.
- * @property {HTMLElement} [errorAt]
- */
-/**
- * @typedef {object} RuleKind
- * @property {{title: string, subtitle: string}} heading
- * @property {{icon: string, title: string, text: string}} empty
- * @property {string} resource
- * @property {string} root
- * @property {string} rule The name of a rule's element.
- * @property {string[]} known The elements that `describe` covers.
- * @property {(rule: Element) => Child[]} describe
- * @property {(rule: Element | undefined, otherIds: string[]) => RuleEditor} editor
- */
-
 const UNFILTERED_RULES_MAX = 10;
 
 /**
@@ -168,7 +149,7 @@ export function ruleList(scope, kind, isEditable) {
 		const add =
 			isEditable && button('Add rule', { kind: 'primary', icon: 'plus', onclick: () => edit() });
 		if (rules.length === 0) return emptyState({ ...kind.empty, action: add });
-		/** @type {import('../../lib/ui/layout.js').Column<Element>[]} */
+		/** @type {Column<Element>[]} */
 		const columns = [
 			{ label: 'Rule', cell: (rule) => summary(kind, rule, nameOf(rule)) },
 			{

@@ -9,7 +9,7 @@ const ACTIONS = `DeleteBucket GetBucketVersioning PutBucketVersioning PutBucketA
   PutBucketPublicAccessBlock GetLifecycleConfiguration PutLifecycleConfiguration GetBucketCORS
   PutBucketCORS`.split(/\s+/);
 
-/** @param {import('./settings-api.js').Visit} visit */
+/** @param {BucketVisit} visit */
 export async function readSections(visit) {
 	const may = await permittedActions(visit, ACTIONS);
 	const seesProtection = may.GetBucketVersioning || may.GetBucketObjectLockConfiguration;
@@ -22,7 +22,7 @@ export async function readSections(visit) {
 	return { may, names: Object.entries(shown).flatMap(([name, isShown]) => (isShown ? name : [])) };
 }
 
-/** @param {import('./settings-api.js').Visit} visit */
+/** @param {BucketVisit} visit */
 export async function hasSettings(visit) {
 	return session().isAdmin || (await readSections(visit)).names.length > 0;
 }

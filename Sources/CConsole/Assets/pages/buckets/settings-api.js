@@ -2,9 +2,6 @@
 
 import { ApiError, s3Xml } from '../../lib/api.js';
 
-/** @typedef {{bucket: string, signal: AbortSignal}} Visit A bucket, while its page is open. */
-/** @typedef {Visit & {may: Record<string, boolean>}} Scope With the key's permitted actions. */
-
 const UNSET = new Set([
 	'NoSuchBucketPolicy',
 	'NoSuchCORSConfiguration',
@@ -37,7 +34,7 @@ export async function unlessUnset(request) {
 }
 
 /**
- * @param {Visit} visit
+ * @param {BucketVisit} visit
  * @param {string} resource A sub-resource, such as `cors`.
  * @returns {Promise<Element | undefined>}
  */

@@ -7,13 +7,6 @@ import { numberInput, numberOf, sizeInput } from '../../lib/inputs.js';
 import { card, field, form, load, notice, progress, stat, toast } from '../../lib/ui.js';
 import { changedElsewhere } from './settings-api.js';
 
-/**
- * @typedef {{name: string, owner: string, createdMilliseconds: number, objects: number,
- *   bytes: number, noncurrentVersions: number, noncurrentBytes: number, deleteMarkers: number,
- *   uploads: number, uploadBytes: number, versioning?: string, hasObjectLock: boolean,
- *   quota: {bytes?: number, objects?: number}, isCounting: boolean}} Usage
- */
-
 export const BUILT_IN_USER = 'dstorage';
 
 /** @type {(usage: Usage) => {bytes: number, objects: number}} What the quota counts. */
@@ -83,7 +76,7 @@ function quotaCard(usage, reload) {
 }
 
 /**
- * @param {import('./settings-api.js').Scope} scope
+ * @param {Scope} scope
  * @returns {HTMLElement}
  */
 export function usageSection({ bucket, signal }) {

@@ -8,8 +8,6 @@ import { METADATA_PREFIX } from './head.js';
 import { abortUpload, completeUpload, createUpload, partRanges } from './multipart.js';
 import { readTags } from './tags.js';
 
-/** @typedef {import('./paths.js').Address} Address */
-
 const COPY_BYTES_MAX = 5 * 1024 ** 3;
 const PART_BYTES = 256 * 1024 ** 2;
 const STORED_HEADERS =

@@ -7,8 +7,6 @@ import { confirmAction, toast } from '../../lib/ui.js';
 import { children, childText, xml } from '../../lib/xml.js';
 import { listObjects } from './listing.js';
 
-/** @typedef {import('./listing.js').Versioning} Versioning */
-
 const BATCH_SIZE = 1000;
 const NAMES_SHOWN = 5;
 

@@ -10,8 +10,6 @@ import { attributesOf, copyOntoKey } from './copy.js';
 import { encodeWords, METADATA_PREFIX, userMetadata } from './head.js';
 import { pairEditor, pairList } from './pairs.js';
 
-/** @typedef {import('./paths.js').Address} Address */
-
 const EDITED_HEADERS = { 'content-type': 'Content type', 'cache-control': 'Cache control' };
 const METADATA_MAX = 100;
 

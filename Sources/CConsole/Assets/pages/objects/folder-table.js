@@ -9,7 +9,6 @@ import { download, share } from './links.js';
 import { folderLink, objectLink } from './paths.js';
 
 /** @typedef {import('./listing.js').Entry & {may: {read: boolean, remove: boolean}}} Entry */
-/** @typedef {import('./paths.js').Folder} Folder */
 
 const IMAGE_NAME = /\.(avif|bmp|gif|jpe?g|png|svg|webp)$/i;
 
@@ -70,7 +69,7 @@ function rowActions(folder, entry, remove) {
 
 /**
  * @param {{folder: Folder, entries: Entry[], selected: Set<string>, pages: HTMLElement | null,
- *   versioning: Promise<import('./listing.js').Versioning>, reload: () => Promise<void>}} options
+ *   versioning: Promise<Versioning>, reload: () => Promise<void>}} options
  *   `selected` outlives the table, so that a refresh keeps the selection.
  * @returns {HTMLElement[]}
  */
@@ -122,7 +121,7 @@ export function folderTable({ folder, entries, selected, pages, versioning, relo
 	all.addEventListener('change', () => select(selectable, all.checked));
 	select([], false);
 
-	/** @type {import('../../lib/ui/layout.js').Column<Entry>[]} */
+	/** @type {Column<Entry>[]} */
 	const columns = [
 		{ label: all, cell: (entry) => boxes.get(entry) },
 		{ label: 'Name', cell: (entry) => nameCell(folder, entry) },

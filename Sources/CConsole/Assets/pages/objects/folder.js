@@ -23,7 +23,6 @@ import { folderLink, pathBar } from './paths.js';
 import { dropZone, uploadButtons } from './upload/pick.js';
 import { queueEvents } from './upload/queue.js';
 
-/** @typedef {import('./paths.js').Folder} Folder */
 /** @typedef {{search: string, cursors: string[], withDeleted: boolean}} View */
 
 const PAGE_SIZE = 100;
@@ -71,7 +70,7 @@ function emptyFolder({ search, cursors }, mayUpload) {
  * @param {Folder} folder
  * @param {View} view
  * @param {AbortSignal} signal
- * @returns {Promise<import('./listing.js').Page>} Folders first, without the folder's own object.
+ * @returns {Promise<Page>} Folders first, without the folder's own object.
  */
 async function readPage({ bucket, prefix }, { search, cursors, withDeleted }, signal) {
 	const listing = {
@@ -151,7 +150,7 @@ function followUploads({ bucket, prefix }, reload, signal) {
 	let isRefreshing = false;
 	/** @param {Event} event */
 	const onstored = async (event) => {
-		const { detail } = /** @type {CustomEvent<import('./paths.js').Address>} */ (event);
+		const { detail } = /** @type {CustomEvent<Address>} */ (event);
 		isStale ||= detail.bucket === bucket && detail.key.startsWith(prefix);
 		if (isRefreshing) return;
 		isRefreshing = true;

@@ -5,7 +5,7 @@ import { ApiError, s3 } from '../../lib/api.js';
 export const METADATA_PREFIX = 'x-amz-meta-';
 
 /**
- * @param {import('./paths.js').Address} address
+ * @param {Address} address
  * @param {AbortSignal} [signal]
  * @returns {Promise<Headers>}
  * @throws {ApiError} A response to HEAD has no error document, so the cause is told from its status.

@@ -9,8 +9,6 @@ import { checkbox, copyField, dialog, field } from '../../lib/ui.js';
 import { headObject } from './head.js';
 import { baseName } from './paths.js';
 
-/** @typedef {import('./paths.js').Address} Address */
-
 const DOWNLOAD_SECONDS = 900;
 const LIFETIMES = { '15 minutes': 900, '1 hour': 3600, '1 day': 86_400, '7 days': 604_800 };
 

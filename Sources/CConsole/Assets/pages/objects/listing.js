@@ -12,12 +12,10 @@ import { children, childText } from '../../lib/xml.js';
  * @property {string} [version]
  * @property {boolean} isLatest
  */
-/** @typedef {{entries: Entry[], next?: string}} Page `next` is the following page's cursor. */
 /**
  * @typedef {{bucket: string, prefix: string, delimiter?: string, limit: number, cursor?: string,
  *   signal?: AbortSignal}} Listing
  */
-/** @typedef {'Enabled' | 'Suspended' | 'Off' | 'Unknown'} Versioning */
 
 /** @type {Record<string, Entry['kind']>} */
 const KINDS = {
@@ -32,7 +30,7 @@ const decode = (text) => text && decodeURIComponent(text.replaceAll('+', ' '));
 
 /**
  * @param {Listing} listing
- * @param {import('../../lib/api.js').Query} own The parameters of the operation.
+ * @param {Query} own The parameters of the operation.
  * @returns {Promise<{root: Element, entries: Entry[]}>}
  */
 async function list({ bucket, prefix, delimiter, limit, signal }, own) {

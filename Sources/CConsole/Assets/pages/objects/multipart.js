@@ -4,7 +4,6 @@ import { ApiError, s3, s3Xml } from '../../lib/api.js';
 import { childText, xml } from '../../lib/xml.js';
 
 /** @typedef {{bucket: string, key: string}} Target */
-/** @typedef {{etag: string, checksum: string}} Part */
 
 const PARTS_MAX = 10_000;
 

@@ -4,7 +4,7 @@ import { ANY_NAME } from '../../lib/permissions.js';
 import { uriEncode } from '../../lib/sigv4.js';
 import { copySource } from './copy.js';
 
-/** @type {(prefix: string, rest: string) => import('../../lib/permissions.js').Check[]} */
+/** @type {(prefix: string, rest: string) => Check[]} */
 const versionList = (prefix, rest) => [
 	{ action: 'ListBucketVersions', query: `prefix=${uriEncode(prefix)}&${rest}` },
 ];
@@ -22,7 +22,7 @@ export const entryNeeds = ({ kind, key }) => ({
 	remove: [{ action: 'DeleteObject', key: kind === 'folder' ? key + ANY_NAME : key }],
 });
 
-/** @param {import('./paths.js').Address} address */
+/** @param {Address} address */
 export function versionNeeds(address) {
 	const { key, version: versionId } = address;
 	const read = [{ action: 'GetObject', key, versionId }];
@@ -31,7 +31,7 @@ export function versionNeeds(address) {
 	return { read, copy, remove: [{ action: 'DeleteObject', key, versionId }] };
 }
 
-/** @param {import('./paths.js').Address} address @param {number} limit */
+/** @param {Address} address @param {number} limit */
 export function objectNeeds(address, limit) {
 	const { key, version: versionId } = address;
 	return {

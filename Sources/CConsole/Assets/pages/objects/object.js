@@ -17,8 +17,6 @@ import { previewCard } from './preview.js';
 import { tagsCard } from './tags.js';
 import { PAGE_SIZE, versionsCard } from './versions.js';
 
-/** @typedef {import('./paths.js').Address} Address */
-
 /**
  * @param {Address} address
  * @param {AbortSignal} signal

@@ -3,8 +3,6 @@
 import { h, userText } from '../../lib/dom.js';
 import { button, InputError } from '../../lib/ui.js';
 
-/** @typedef {[string, string]} Pair */
-
 /**
  * @param {Pair[]} pairs
  * @param {string} none The text for an empty list.

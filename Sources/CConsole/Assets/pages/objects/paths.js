@@ -3,9 +3,6 @@
 import { h, userText } from '../../lib/dom.js';
 import { link } from '../../lib/router.js';
 
-/** @typedef {{bucket: string, prefix: string}} Folder The prefix is empty or ends with a slash. */
-/** @typedef {{bucket: string, key: string, version?: string}} Address */
-
 /** @type {(key: string) => string} */
 export const parentOf = (key) => key.slice(0, key.slice(0, -1).lastIndexOf('/') + 1);
 

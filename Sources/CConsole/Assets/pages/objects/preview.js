@@ -5,8 +5,6 @@ import { h, visible } from '../../lib/dom.js';
 import { bytes } from '../../lib/format.js';
 import { card, emptyState, load } from '../../lib/ui.js';
 
-/** @typedef {import('./paths.js').Address} Address */
-
 const IMAGE_BYTES_MAX = 20 * 1024 ** 2;
 const TEXT_BYTES_MAX = 128 * 1024;
 const SVG = 'image/svg+xml';

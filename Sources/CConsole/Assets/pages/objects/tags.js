@@ -6,9 +6,6 @@ import { button, card, formDialog, load } from '../../lib/ui.js';
 import { children, childText, xml } from '../../lib/xml.js';
 import { pairEditor, pairList } from './pairs.js';
 
-/** @typedef {import('./paths.js').Address} Address */
-/** @typedef {import('./pairs.js').Pair} Pair */
-
 const TAGS_MAX = 10;
 
 /**

@@ -14,9 +14,7 @@ import { versionNeeds } from './needs.js';
 import { pager } from './pager.js';
 import { objectLink } from './paths.js';
 
-/** @typedef {import('./paths.js').Address} Address */
 /** @typedef {import('./listing.js').Entry & {may: Record<string, boolean>}} Entry */
-/** @typedef {import('./listing.js').Versioning} Versioning */
 
 export const PAGE_SIZE = 20;
 
@@ -107,7 +105,7 @@ function versionTable({ bucket, key, version: shown }, rows, versioning, onchang
 				),
 		);
 	};
-	/** @type {import('../../lib/ui/layout.js').Column<Entry>[]} */
+	/** @type {Column<Entry>[]} */
 	const columns = [
 		{ label: 'Written', cell: when },
 		{

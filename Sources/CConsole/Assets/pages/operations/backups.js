@@ -6,16 +6,6 @@ import { bytes, dateTime } from '../../lib/format.js';
 import { badge, button, card, emptyState, notice, table, toast } from '../../lib/ui.js';
 import { live } from './live.js';
 
-/**
- * @typedef {object} Backup
- * @property {string} target
- * @property {boolean} isScheduled
- * @property {'running' | 'complete' | 'failed'} state
- * @property {string} [failure]
- * @property {number} createdMilliseconds
- * @property {number} bytes
- */
-
 const ROWS_MAX = 10;
 const TONES = /** @type {const} */ ({ running: 'info', complete: 'ok', failed: 'danger' });
 

@@ -6,27 +6,6 @@ import { count, plural } from '../../lib/format.js';
 import { button, card, emptyState, facts, notice, progress, toast } from '../../lib/ui.js';
 import { live } from './live.js';
 
-/**
- * @typedef {object} Census
- * @property {number} request
- * @property {number} objects
- * @property {number} presentCopies
- * @property {Record<string, {missing: number, unknown: number}>} nodes
- */
-/**
- * @typedef {object} FsckRange
- * @property {number} objects
- * @property {number} repairsLeft
- * @property {number} [checkedObjects]
- * @property {Census} [last]
- */
-/**
- * @typedef {object} Fsck
- * @property {number} request
- * @property {Record<string, FsckRange>} ranges
- * @property {Record<string, {differing: string[]}>} comparisons
- */
-
 /** @type {(numbers: number[]) => number} */
 const sum = (numbers) => numbers.reduce((total, number) => total + number, 0);
 

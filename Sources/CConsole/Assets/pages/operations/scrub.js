@@ -7,15 +7,6 @@ import { badge, button, card, progress, table, toast } from '../../lib/ui.js';
 import { live } from './live.js';
 
 /**
- * @typedef {object} Scrub
- * @property {string} label
- * @property {'running' | 'idle' | 'down' | 'unsupported'} state
- * @property {number} [percent]
- * @property {number} [corruptChunks]
- * @property {{finishedMilliseconds: number}} [last]
- */
-
-/**
  * @param {AbortSignal} signal
  * @returns {HTMLElement}
  */

@@ -7,16 +7,6 @@ import { button, card, confirmAction, notice, table, toast } from '../../lib/ui.
 import { live } from './live.js';
 
 /**
- * @typedef {object} Upgrade
- * @property {number} activeFeatureVersion
- * @property {number} targetFeatureVersion
- * @property {boolean} isPending
- * @property {string[]} blockers
- * @property {number} [finalizeAtMilliseconds]
- * @property {{version: string, featureVersion: number, nodes: string[]}[]} binaries
- */
-
-/**
  * @param {AbortSignal} signal
  * @returns {HTMLElement}
  */

@@ -3,15 +3,6 @@
 import { h, replace, svg } from '../../lib/dom.js';
 import { duration } from '../../lib/format.js';
 
-/** @typedef {{time: number, values: import('./rates.js').Rates}} Sample */
-/**
- * @typedef {object} ChartOptions
- * @property {string} title
- * @property {{name: string, label: string, tone: string}[]} series `name` is a key of the values.
- * @property {(value: number) => string} format
- * @property {number} base The scale's top is a round multiple of a power of this: 10 or 1024.
- */
-
 const SPAN_MIN_MILLISECONDS = 30_000;
 // Longer pauses between samples, as while the tab was hidden, are drawn as gaps.
 const GAP_MILLISECONDS = 15_000;

@@ -15,7 +15,6 @@ import { redraw, TIMEOUT_MILLISECONDS } from './refresh.js';
  * @property {(string | false)[]} lines
  * @property {number} [percent]
  */
-/** @typedef {{chunks: number, bytes: number}} Work */
 
 const POLL_MILLISECONDS = 5000;
 

@@ -1,20 +1,5 @@
 // Turns two readings of the gateways' counters into rates and percentiles.
 
-/**
- * @typedef {object} Counters Totals since a gateway's process started.
- * @property {string} id
- * @property {number} startedMilliseconds
- * @property {number} uptimeMilliseconds
- * @property {number} requests
- * @property {number} clientErrors
- * @property {number} serverErrors
- * @property {number} receivedBytes
- * @property {number} sentBytes
- * @property {number[]} latencyCounts One for each bound, then one for slower requests.
- */
-/** @typedef {{latencyBoundsMilliseconds: number[], gateways: Counters[], missing: string[]}} Traffic */
-/** @typedef {Record<string, number | undefined>} Rates */
-
 const COUNTERS = /** @type {const} */ ([
 	'requests',
 	'clientErrors',

@@ -14,7 +14,7 @@ const HISTORY_MILLISECONDS = 300_000;
 /** @type {(value: number) => string} */
 const rounded = (value) => (value >= 10 ? count(value) : String(Number(value.toFixed(1))));
 
-/** @type {import('./chart.js').ChartOptions[]} */
+/** @type {ChartOptions[]} */
 const CHARTS = [
 	{
 		title: 'Requests',
@@ -51,10 +51,10 @@ const CHARTS = [
 	},
 ];
 
-/** @type {import('./chart.js').Sample[]} Kept while other pages are open. */
+/** @type {Sample[]} Kept while other pages are open. */
 let samples = [];
 
-/** @param {import('./rates.js').Rates} values */
+/** @param {Rates} values */
 function record(values) {
 	const time = performance.now();
 	samples = [...samples.filter((old) => time - old.time <= HISTORY_MILLISECONDS), { time, values }];
@@ -67,7 +67,7 @@ function record(values) {
 export function trafficCard(signal) {
 	const charts = CHARTS.map(chart);
 	const warning = h('div', { class: 'traffic-warning' });
-	/** @type {import('./rates.js').Traffic | undefined} */
+	/** @type {Traffic | undefined} */
 	let previous;
 	const draw = () => {
 		for (const { update } of charts) update(samples);
@@ -77,7 +77,7 @@ export function trafficCard(signal) {
 	poll(signal, POLL_MILLISECONDS, async () => {
 		let problem = '';
 		try {
-			/** @type {import('./rates.js').Traffic} */
+			/** @type {Traffic} */
 			const traffic = await admin('GET', '/traffic', { signal, timeout: TIMEOUT_MILLISECONDS });
 			if (previous) record(ratesBetween(previous, traffic));
 			previous = traffic;

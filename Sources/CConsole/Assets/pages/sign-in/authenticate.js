@@ -7,8 +7,6 @@ import { deriveSigningKeys, signHeaders, UNSIGNED_PAYLOAD } from '../../lib/sigv
 import { send } from '../../lib/transport.js';
 import { childText } from '../../lib/xml.js';
 
-/** @typedef {import('../../lib/session.js').Session} Session */
-
 // One attempt each to learn the region and the time, and one to succeed.
 const ATTEMPTS_MAX = 3;
 // A Date header has whole seconds, and a response takes time.

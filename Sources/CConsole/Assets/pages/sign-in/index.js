@@ -25,7 +25,7 @@ const WRONG_SECRET =
 
 /**
  * @param {string | undefined} ending Why the previous sign-in ended.
- * @param {(session: import('../../lib/session.js').Session) => void} onSignIn
+ * @param {(session: Session) => void} onSignIn
  * @returns {HTMLElement}
  */
 export function signInScreen(ending, onSignIn) {

@@ -5,7 +5,6 @@ import { icon } from '../../../lib/icons.js';
 import { button, reportError } from '../../../lib/ui.js';
 import { enqueue, FILES_MAX, tooManyFiles } from './queue.js';
 
-/** @typedef {import('../paths.js').Folder} Folder */
 /** @typedef {import('./queue.js').Source} Source */
 
 /**

@@ -30,7 +30,7 @@ export async function checksumOf(body, signal) {
 }
 
 /**
- * @param {import('../../../lib/api.js').S3Request & {body: Blob, signal: AbortSignal}} request
+ * @param {S3Request & {body: Blob, signal: AbortSignal}} request
  * @param {(sent: number) => void} onprogress
  * @returns {Promise<string>} The ETag.
  */

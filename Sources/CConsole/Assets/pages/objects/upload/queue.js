@@ -85,7 +85,7 @@ export function adoptUploads() {
 }
 
 /**
- * @param {import('../paths.js').Folder} folder
+ * @param {Folder} folder
  * @param {Source[]} sources
  */
 export function enqueue({ bucket, prefix }, sources) {

@@ -46,7 +46,7 @@ export class Transfer {
 	/** The number of requests that wait for another attempt. */
 	retrying = 0;
 	#uploadId = '';
-	/** @type {import('../multipart.js').Part[]} */
+	/** @type {Part[]} */
 	#parts = [];
 	/** @type {number[]} The bytes sent of each part. */
 	#sent = [];
@@ -177,7 +177,7 @@ export class Transfer {
 	/**
 	 * @param {number} index
 	 * @param {{body: Blob, checksum: string, signal: AbortSignal, headers?: Record<string, string>,
-	 *   query?: import('../../../lib/api.js').Query}} request
+	 *   query?: Query}} request
 	 * @returns {Promise<string>} The ETag.
 	 */
 	async #send(index, { checksum, ...request }) {

@@ -1,0 +1,92 @@
+// The shared types of Assets/lib. Only the type checker reads this file.
+
+interface S3Request {
+	/** GET by default. */
+	method?: string;
+	bucket?: string;
+	key?: string;
+	/** A sub-resource has an empty value, as in `{versioning: ''}`. */
+	query?: Query;
+	headers?: Record<string, string>;
+	body?: string | Blob;
+	signal?: AbortSignal;
+	/** Milliseconds without progress after which the request fails. */
+	timeout?: number;
+}
+
+type AdminOptions = { body?: unknown; query?: Query; signal?: AbortSignal; timeout?: number };
+
+type Child = Node | string | number | null | undefined | false | ChildList;
+
+type ChildList = Child[];
+
+/** Kept by the caller across reloads. */
+type TableView = { filter: string; page: number };
+
+type Check = { action: string; key?: string; versionId?: string; query?: string; headers?: object };
+
+interface Route {
+	/** The decoded path segments; the first is the area. */
+	parts: string[];
+	query: URLSearchParams;
+	/** Aborted when the page is left. */
+	signal: AbortSignal;
+}
+
+interface Session {
+	accessKey: string;
+	/** Of temporary credentials. */
+	token?: string;
+	/** Whether the key may use the admin API. */
+	isAdmin: boolean;
+	/** Milliseconds since 1970, by this browser's clock. */
+	expires: number;
+	region: string;
+	/** The gateway's clock minus this browser's, in milliseconds. */
+	clockOffset: number;
+	/** By SigV4 date, such as `20260131`. */
+	signingKeys: Record<string, number[]>;
+}
+
+/** Null values are omitted. */
+type Query = Record<string, string | number | null | undefined>;
+
+interface ButtonOptions {
+	kind?: 'primary' | 'danger' | 'ghost';
+	icon?: string;
+	/** The label becomes the tooltip and the accessible name. */
+	iconOnly?: boolean;
+	small?: boolean;
+	disabled?: boolean;
+	/** An accessible name that says more than the label: "Delete photos". */
+	name?: string;
+	type?: 'button' | 'submit';
+	/** If async, the button is busy meanwhile. An error is reported. */
+	onclick?: (event: MouseEvent) => unknown;
+}
+
+interface FormOptions {
+	/** The label of the submit button. */
+	submit: string;
+	/** What it throws is shown in the form. */
+	onsubmit: () => unknown;
+	/** The control at which a refused value is reported. Denials and outages are shown above the buttons. */
+	errorAt?: HTMLElement;
+	danger?: boolean;
+	/** Shows the values, without the submit button. */
+	readOnly?: boolean;
+	/** Further buttons. */
+	actions?: Child;
+}
+
+type Tone = 'ok' | 'warn' | 'danger' | 'info' | 'neutral';
+
+interface Column<Row> {
+	/** An empty label marks the column of a row's actions. */
+	label: Child;
+	cell: (row: Row) => Child;
+	/** Aligned right, and not wrapped. */
+	numeric?: boolean;
+	/** Hidden on phones. */
+	secondary?: boolean;
+}

@@ -1,0 +1,15 @@
+// The shared types of Assets/pages/objects. Only the type checker reads this file.
+
+/** `next` is the following page's cursor. */
+type Page = { entries: import('../Assets/pages/objects/listing.js').Entry[]; next?: string };
+
+type Versioning = 'Enabled' | 'Suspended' | 'Off' | 'Unknown';
+
+type Part = { etag: string; checksum: string };
+
+type Pair = [string, string];
+
+/** The prefix is empty or ends with a slash. */
+type Folder = { bucket: string; prefix: string };
+
+type Address = { bucket: string; key: string; version?: string };
