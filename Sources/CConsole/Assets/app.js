@@ -1,7 +1,7 @@
 // Starts the console: the sign-in screen, or the navigation and the page of the current route.
 
 import { ApiError, isAbort } from './lib/api.js';
-import { h, replace, userText } from './lib/dom.js';
+import { div, h, muted, replace, userText } from './lib/dom.js';
 import { dateTime } from './lib/format.js';
 import { icon } from './lib/icons.js';
 import { deniedNote } from './lib/permissions.js';
@@ -14,7 +14,14 @@ import {
 	storedSession,
 } from './lib/session.js';
 import { applyTheme, themeButtons } from './lib/theme.js';
-import { button, emptyState, errorState, loadingState, pageHeader, reportError } from './lib/ui.js';
+import {
+	emptyState,
+	errorState,
+	iconButton,
+	loadingState,
+	pageHeader,
+	reportError,
+} from './lib/ui.js';
 import { toasts } from './lib/ui/controls.js';
 import { closeDialogs } from './lib/ui/dialogs.js';
 import { signInScreen } from './pages/sign-in/index.js';
@@ -98,16 +105,15 @@ function sidebar(session, links) {
 		h('a', { class: 'brand', href: '#/' }, h('span', { class: 'logo' }, icon('logo')), 'dstorage'),
 		h('nav', { class: 'areas', 'aria-label': 'Main' }, links),
 		h('div', { class: 'segmented', role: 'group', 'aria-label': 'Theme' }, themeButtons()),
-		h(
-			'div',
-			{ class: 'account' },
+		div(
+			'account',
 			h(
 				'div',
 				{ class: 'account-text', title: `Signed in until ${dateTime(session.expires)}` },
-				h('span', { class: 'muted' }, session.isAdmin ? 'Root key' : 'Access key'),
+				muted('span', session.isAdmin ? 'Root key' : 'Access key'),
 				userText(session.accessKey),
 			),
-			button('Sign out', { kind: 'ghost', icon: 'sign-out', iconOnly: true, onclick: signOut }),
+			iconButton('Sign out', 'sign-out', { onclick: signOut }),
 		),
 	);
 }
@@ -134,7 +140,7 @@ function showConsole(session) {
 			links[i].setAttribute('aria-current', name === route?.parts[0] ? 'page' : 'false');
 		}
 		// Each visit has its own element, so a late response cannot draw into the next page.
-		const page = h('div', { class: 'page' });
+		const page = div('page');
 		replace(deniedNote);
 		main.replaceChildren(page, deniedNote);
 		main.focus({ preventScroll: true });
@@ -163,7 +169,7 @@ function showConsole(session) {
 		'Skip to content',
 	);
 	replace(toasts);
-	replace(document.body, h('div', { class: 'shell' }, skip, sidebar(session, links), main), toasts);
+	replace(document.body, div('shell', skip, sidebar(session, links), main), toasts);
 	window.addEventListener('hashchange', showRoute, { signal: signedIn });
 	showRoute();
 }

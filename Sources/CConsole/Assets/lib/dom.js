@@ -52,6 +52,12 @@ export function h(tag, props, ...children) {
 	return fill(document.createElement(tag), props, children);
 }
 
+/** @type {(classes: string, ...children: Child[]) => HTMLDivElement} */
+export const div = (classes, ...children) => h('div', { class: classes }, children);
+
+/** @type {(tag: 'p' | 'span', ...children: Child[]) => HTMLElement} */
+export const muted = (tag, ...children) => h(tag, { class: 'muted' }, children);
+
 /**
  * @template {keyof SVGElementTagNameMap} K
  * @param {K} tag

@@ -13,6 +13,9 @@ const TIME_UNITS = [
 const COUNT = new Intl.NumberFormat('en-US', { maximumFractionDigits: 0 });
 const DATE_TIME = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'short' });
 
+/** @type {(numbers: number[]) => number} */
+export const sum = (numbers) => numbers.reduce((total, number) => total + number, 0);
+
 /**
  * @param {number} size
  * @returns {string} Such as `1.5 GiB`.

@@ -1,6 +1,6 @@
 // Controls for names, numbers, sizes and policies.
 
-import { h } from './dom.js';
+import { div, h } from './dom.js';
 import { ApiError } from './errors.js';
 import { InputError } from './ui.js';
 import { childText } from './xml.js';
@@ -76,7 +76,7 @@ export function sizeInput(label, size) {
 		if (!Number.isSafeInteger(total)) throw new InputError(input, 'Enter a size below 8 PiB.');
 		return total;
 	};
-	return { control: h('div', { class: 'input-group' }, input, unit), input, read };
+	return { control: div('input-group', input, unit), input, read };
 }
 
 /**

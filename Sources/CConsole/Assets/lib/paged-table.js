@@ -1,6 +1,6 @@
 // A table of a list that is loaded whole, with a filter and pages.
 
-import { h, replace } from './dom.js';
+import { div, h, replace } from './dom.js';
 import { count } from './format.js';
 import { button, emptyState, table } from './ui.js';
 
@@ -13,7 +13,7 @@ const PAGE_ROWS = 50;
  * @returns {HTMLElement}
  */
 export function pagedTable({ caption, columns, rows, view, text }) {
-	const body = h('div', { class: 'stack' });
+	const body = div('stack');
 	const total = h('span', { class: 'muted', role: 'status' });
 	const draw = () => {
 		const wanted = view.filter.trim().toLowerCase();
@@ -38,7 +38,7 @@ export function pagedTable({ caption, columns, rows, view, text }) {
 			shown.length > 0
 				? table({ caption, columns, rows: shown })
 				: emptyState({ icon: 'search', title: 'Nothing matches the filter' }),
-			last > 0 && h('div', { class: 'row' }, h('span', { class: 'spacer' }), pages),
+			last > 0 && div('row', h('span', { class: 'spacer' }), pages),
 		);
 	};
 	const label = `Filter ${caption.toLowerCase()}`;
@@ -49,5 +49,5 @@ export function pagedTable({ caption, columns, rows, view, text }) {
 		draw();
 	});
 	draw();
-	return h('div', { class: 'stack' }, h('div', { class: 'table-filter' }, input, total), body);
+	return div('stack', div('table-filter', input, total), body);
 }

@@ -1,7 +1,7 @@
 // Asks the gateway what the signed-in key may do, so that pages can omit the rest.
 
 import { admin, ApiError } from './api.js';
-import { h, replace } from './dom.js';
+import { div, replace } from './dom.js';
 import { session } from './session.js';
 import { button } from './ui.js';
 
@@ -12,7 +12,7 @@ export const ANY_NAME = 'any-name';
 const TIMEOUT_MILLISECONDS = 10_000;
 
 /** The shell puts it below each page. */
-export const deniedNote = h('div', { class: 'denied-note row muted' });
+export const deniedNote = div('denied-note row muted');
 /** @type {unknown} The sign-in that has chosen to see denied actions. */
 let showsAllFor;
 

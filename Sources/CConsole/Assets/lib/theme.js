@@ -1,6 +1,6 @@
 // The colour theme: the only thing that the console keeps in persistent storage.
 
-import { button } from './ui.js';
+import { iconButton } from './ui.js';
 
 const STORAGE_KEY = 'dstorage.theme';
 const THEMES = [
@@ -37,7 +37,7 @@ export function themeButtons() {
 			applyTheme(name);
 			mark();
 		};
-		return button(label, { kind: 'ghost', icon, iconOnly: true, small: true, onclick });
+		return iconButton(label, icon, { small: true, onclick });
 	});
 	mark();
 	return buttons;

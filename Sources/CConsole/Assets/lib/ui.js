@@ -1,6 +1,14 @@
 // The components that pages are built from.
 
-export { button, copyField, copyText, reportError, toast } from './ui/controls.js';
+export {
+	button,
+	copyField,
+	copyText,
+	iconButton,
+	reportError,
+	rowAction,
+	toast,
+} from './ui/controls.js';
 export { confirmAction, dialog, formDialog } from './ui/dialogs.js';
 export { checkbox, field, fieldError, form, InputError } from './ui/forms.js';
 export {

@@ -1,6 +1,6 @@
 // Buttons, and the messages that report their outcome.
 
-import { h, uniqueId, visible } from '../dom.js';
+import { div, h, uniqueId, visible } from '../dom.js';
 import { describeError, isAbort } from '../errors.js';
 import { icon } from '../icons.js';
 import { notice, TONE_ICONS } from './layout.js';
@@ -55,6 +55,14 @@ export function button(label, options = {}) {
 	return element;
 }
 
+/** @type {(label: string, icon: string, options: ButtonOptions) => HTMLButtonElement} */
+export const iconButton = (label, icon, options) =>
+	button(label, { kind: 'ghost', icon, iconOnly: true, ...options });
+
+/** @type {(label: string, icon: string, subject: string, onclick: () => unknown) => HTMLElement} */
+export const rowAction = (label, icon, subject, onclick) =>
+	iconButton(label, icon, { name: `${label} ${subject}`, onclick });
+
 /**
  * Shows an error in the open dialog, or else as a toast. A cancellation is not shown.
  * @param {unknown} error
@@ -68,7 +76,7 @@ export function reportError(error) {
 		return;
 	}
 	body.querySelector(':scope > .reported')?.remove();
-	const report = h('div', { class: 'reported' }, notice('danger', null, text));
+	const report = div('reported', notice('danger', null, text));
 	body.prepend(report);
 	report.scrollIntoView({ block: 'nearest' });
 }
@@ -86,18 +94,10 @@ export function toast(text, tone = 'ok') {
 		'div',
 		{ class: `toast tone-${tone}`, role: tone === 'danger' ? 'alert' : 'status' },
 		icon(TONE_ICONS[tone]),
-		h('div', { class: 'toast-text' }, typeof text === 'string' ? visible(text) : text),
+		div('toast-text', typeof text === 'string' ? visible(text) : text),
 	);
 	const dismiss = () => element.remove();
-	element.append(
-		button('Dismiss', {
-			kind: 'ghost',
-			icon: 'close',
-			iconOnly: true,
-			small: true,
-			onclick: dismiss,
-		}),
-	);
+	element.append(iconButton('Dismiss', 'close', { small: true, onclick: dismiss }));
 	for (const other of [...toasts.children]) {
 		if (other.textContent === element.textContent) other.remove();
 	}
@@ -143,10 +143,9 @@ export function copyField(label, value) {
 		outcome.textContent = 'Copied';
 		setTimeout(() => outcome.replaceChildren(), 2000);
 	};
-	return h(
-		'div',
-		{ class: 'field' },
-		h('div', { class: 'row' }, h('label', { for: id }, label), outcome),
-		h('div', { class: 'input-group' }, input, button('Copy', { icon: 'copy', onclick: copy })),
+	return div(
+		'field',
+		div('row', h('label', { for: id }, label), outcome),
+		div('input-group', input, button('Copy', { icon: 'copy', onclick: copy })),
 	);
 }

@@ -1,7 +1,7 @@
 // Modal dialogs. The browser traps the focus, closes them on Escape and restores the focus.
 
-import { h, uniqueId, userText } from '../dom.js';
-import { button, reportError } from './controls.js';
+import { div, h, uniqueId, userText } from '../dom.js';
+import { button, iconButton, reportError } from './controls.js';
 import { field, form, InputError } from './forms.js';
 import { asUserText } from './layout.js';
 
@@ -13,19 +13,11 @@ import { asUserText } from './layout.js';
  */
 export function dialog({ title, wide, onclose }, ...children) {
 	const id = uniqueId();
-	const body = h('div', { class: 'dialog-body' }, children);
+	const body = div('dialog-body', children);
 	const element = h('dialog', { class: wide ? 'wide' : null, 'aria-labelledby': id });
 	const close = () => element.close();
-	const closeButton = button('Close', {
-		kind: 'ghost',
-		icon: 'close',
-		iconOnly: true,
-		onclick: close,
-	});
-	element.append(
-		h('div', { class: 'dialog-header' }, h('h2', { id }, asUserText(title)), closeButton),
-		body,
-	);
+	const closeButton = iconButton('Close', 'close', { onclick: close });
+	element.append(div('dialog-header', h('h2', { id }, asUserText(title)), closeButton), body);
 	element.addEventListener('close', () => {
 		element.remove();
 		onclose?.();
@@ -97,7 +89,7 @@ export function confirmAction({ title, text, submit, typed, danger = true, actio
 	const label = typed && ['Type ', h('code', null, userText(typed)), ' to confirm'];
 	return formDialog(
 		{ title, submit, danger, onsubmit },
-		h('div', { class: 'prose' }, text),
-		label && field({ label, control: input }),
+		div('prose', text),
+		label && field(label, input),
 	);
 }

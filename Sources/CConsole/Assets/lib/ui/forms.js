@@ -1,6 +1,6 @@
 // Forms that show errors where the value was typed.
 
-import { h, replace, uniqueId, visible } from '../dom.js';
+import { div, h, replace, uniqueId, visible } from '../dom.js';
 import { ApiError, describeError, isAbort } from '../errors.js';
 import { button, whileBusy } from './controls.js';
 import { notice } from './layout.js';
@@ -22,18 +22,16 @@ export class InputError extends Error {
 }
 
 /**
- * @param {{label: Child, hint?: Child, control: HTMLElement}} options The control may be a wrapper,
- *   such as an `input-group`; the label then belongs to its first input.
- * @returns {HTMLElement}
+ * The control may be a wrapper, such as an `input-group`; the label then belongs to its first input.
+ * @type {(label: Child, control: HTMLElement, hint?: Child) => HTMLElement}
  */
-export function field({ label, hint, control }) {
+export function field(label, control, hint) {
 	const input = control.querySelector(CONTROLS) ?? control;
 	input.id ||= uniqueId();
 	input.setAttribute('aria-describedby', `${input.id}-error${hint ? ` ${input.id}-hint` : ''}`);
 	control.addEventListener('input', () => fieldError(input, null));
-	return h(
-		'div',
-		{ class: 'field' },
+	return div(
+		'field',
 		h('label', { for: input.id }, label),
 		control,
 		h('div', { class: 'field-error', id: `${input.id}-error`, 'aria-live': 'assertive' }),
@@ -57,16 +55,14 @@ export function fieldError(control, message) {
 }
 
 /**
- * @param {{label: Child, hint?: Child, control: HTMLInputElement}} options A checkbox or a radio
- *   button.
- * @returns {HTMLElement}
+ * A checkbox or a radio button.
+ * @type {(label: Child, control: HTMLInputElement, hint?: Child) => HTMLElement}
  */
-export function checkbox({ label, hint, control }) {
+export function checkbox(label, control, hint) {
 	control.id ||= uniqueId();
 	if (hint) control.setAttribute('aria-describedby', `${control.id}-hint`);
-	return h(
-		'div',
-		{ class: 'check' },
+	return div(
+		'check',
 		control,
 		h('label', { for: control.id }, label),
 		hint && h('div', { class: 'field-hint', id: `${control.id}-hint` }, hint),
@@ -91,9 +87,9 @@ function validate(element) {
  * @returns {HTMLFormElement}
  */
 export function form({ submit, onsubmit, errorAt, danger, readOnly, actions }, ...children) {
-	const failure = h('div', { class: 'form-failure' });
+	const failure = div('form-failure');
 	const submitButton = button(submit, { kind: danger ? 'danger' : 'primary', type: 'submit' });
-	const footer = h('div', { class: 'form-actions' }, !readOnly && submitButton, actions);
+	const footer = div('form-actions', !readOnly && submitButton, actions);
 	const element = h('form', { class: 'form', novalidate: true }, children, failure, footer);
 	for (const control of readOnly ? element.querySelectorAll(CONTROLS) : []) {
 		control.setAttribute(control.matches('textarea') ? 'readonly' : 'disabled', '');

@@ -1,6 +1,6 @@
 // Components that only display.
 
-import { h, userText, visible } from '../dom.js';
+import { div, h, userText, visible } from '../dom.js';
 import { icon } from '../icons.js';
 
 /** @type {Record<Tone, string>} */
@@ -37,13 +37,8 @@ export function pageHeader({ title, subtitle, crumbs = [], actions }) {
 		{ class: 'page-header' },
 		trail.length > 0 &&
 			h('nav', { class: 'crumbs', 'aria-label': 'Breadcrumb' }, h('ol', null, trail)),
-		h(
-			'div',
-			{ class: 'page-title' },
-			heading,
-			subtitle && h('div', { class: 'subtitle' }, subtitle),
-		),
-		actions && h('div', { class: 'actions' }, actions),
+		div('page-title', heading, subtitle && div('subtitle', subtitle)),
+		actions && div('actions', actions),
 	);
 }
 
@@ -57,15 +52,10 @@ export function card({ title, subtitle, actions }, ...children) {
 	const header = h(
 		'header',
 		{ class: 'card-header' },
-		h(
-			'div',
-			null,
-			title && h('h2', null, title),
-			subtitle && h('div', { class: 'subtitle' }, subtitle),
-		),
-		actions && h('div', { class: 'actions' }, actions),
+		h('div', null, title && h('h2', null, title), subtitle && div('subtitle', subtitle)),
+		actions && div('actions', actions),
 	);
-	const body = h('div', { class: 'card-body' }, children);
+	const body = div('card-body', children);
 	return h('section', { class: 'card' }, (title || actions) && header, body);
 }
 
@@ -78,9 +68,9 @@ export function stat({ label, value, hint, tone }) {
 	return h(
 		'div',
 		{ class: `stat${tone ? ` tone-${tone}` : ''}`, role: 'group', 'aria-label': label },
-		h('div', { class: 'stat-label' }, label),
-		h('div', { class: 'stat-value' }, value),
-		hint && h('div', { class: 'stat-hint' }, hint),
+		div('stat-label', label),
+		div('stat-value', value),
+		hint && div('stat-hint', hint),
 	);
 }
 
@@ -104,7 +94,7 @@ export function notice(tone, title, ...children) {
 		'div',
 		{ class: `notice tone-${tone}`, role: tone === 'danger' ? 'alert' : null },
 		icon(TONE_ICONS[tone]),
-		h('div', { class: 'notice-text' }, title && h('strong', null, title), h('div', null, children)),
+		div('notice-text', title && h('strong', null, title), h('div', null, children)),
 	);
 }
 
@@ -134,9 +124,8 @@ export function table({ caption, columns, rows }) {
 			columns.map((column, i) => h('td', { class: classes[i] }, column.cell(row))),
 		),
 	);
-	const frame = h(
-		'div',
-		{ class: 'table-frame' },
+	const frame = div(
+		'table-frame',
 		h(
 			'table',
 			null,

@@ -1,6 +1,6 @@
 // The loading, empty and error states of a view.
 
-import { h, replace, visible } from '../dom.js';
+import { div, h, replace, visible } from '../dom.js';
 import { ApiError, isAbort } from '../errors.js';
 import { icon } from '../icons.js';
 import { button, reportError } from './controls.js';
@@ -21,13 +21,12 @@ const HEADLINES = {
  * @returns {HTMLElement}
  */
 export function emptyState({ icon: name = 'info', title, text, action }) {
-	return h(
-		'div',
-		{ class: 'state' },
-		h('div', { class: 'state-icon' }, icon(name)),
+	return div(
+		'state',
+		div('state-icon', icon(name)),
 		h('p', { class: 'state-title' }, title),
-		text && h('div', { class: 'state-text' }, text),
-		action && h('div', { class: 'actions' }, action),
+		text && div('state-text', text),
+		action && div('actions', action),
 	);
 }
 
@@ -55,7 +54,7 @@ export function errorState(error, retry) {
 
 /** @returns {HTMLElement} */
 export function loadingState() {
-	const bars = [1, 2, 3, 4].map(() => h('div', { class: 'skeleton' }));
+	const bars = [1, 2, 3, 4].map(() => div('skeleton'));
 	return h(
 		'div',
 		{ class: 'loading', role: 'status' },

@@ -1,7 +1,7 @@
 // The dialog that creates an access key, with all of its user's rights or fewer.
 
 import { admin } from '../../lib/api.js';
-import { h, uniqueId } from '../../lib/dom.js';
+import { h, muted, uniqueId } from '../../lib/dom.js';
 import { dateTime } from '../../lib/format.js';
 import { codeInput, select, shownFor, submitPolicy, textInput } from '../../lib/inputs.js';
 import { copyField, field, formDialog, InputError, notice } from '../../lib/ui.js';
@@ -41,22 +41,14 @@ function permissionFields() {
 	const prefix = textInput();
 	const editor = codeInput('', 10, '{"Version": "2012-10-17", "Statement": [...]}');
 	const fields = [
-		field({ label: 'Permissions', hint: 'They cannot be changed later.', control: scope }),
+		field('Permissions', scope, 'They cannot be changed later.'),
 		shownFor(
 			scope,
 			['read', 'write'],
-			field({ label: 'Bucket', control: bucket }),
-			field({
-				label: 'Prefix',
-				hint: 'Optional. End it with / to mean a folder.',
-				control: prefix,
-			}),
+			field('Bucket', bucket),
+			field('Prefix', prefix, 'Optional. End it with / to mean a folder.'),
 		),
-		shownFor(
-			scope,
-			['custom'],
-			field({ label: 'Policy JSON', hint: 'Without Principal.', control: editor }),
-		),
+		shownFor(scope, ['custom'], field('Policy JSON', editor, 'Without Principal.')),
 	];
 	/** @returns {{policy?: string, bucket?: string}} */
 	const read = () => {
@@ -106,8 +98,7 @@ export async function createKey(visit, preset = visit.query.get('user') ?? BUILT
 		result = [
 			copyField('Access key ID', key.id),
 			copyField('Secret key', key.secret),
-			key.expiresMilliseconds &&
-				h('p', { class: 'muted' }, `It expires on ${dateTime(key.expiresMilliseconds)}.`),
+			key.expiresMilliseconds && muted('p', `It expires on ${dateTime(key.expiresMilliseconds)}.`),
 			warning && notice('info', null, warning),
 			!user.isEnabled && notice('info', null, 'The key works once its user is enabled.'),
 		];
@@ -115,7 +106,7 @@ export async function createKey(visit, preset = visit.query.get('user') ?? BUILT
 	const isCreated = await formDialog(
 		{ title: 'Create access key', submit: 'Create', onsubmit },
 		label.field,
-		field({ label: 'User', control: userInput }),
+		field('User', userInput),
 		names,
 		permissions.fields,
 		expiry.field,

@@ -1,6 +1,6 @@
 // Users, access keys and join tokens.
 
-import { h, replace } from '../../lib/dom.js';
+import { div, replace } from '../../lib/dom.js';
 import { link } from '../../lib/router.js';
 import { button, emptyState, load, pageHeader, tabs } from '../../lib/ui.js';
 import { keys } from './keys.js';
@@ -29,7 +29,7 @@ export function render(main, { parts, query, signal }) {
 		replace(main, pageHeader({ title: 'Access' }), tabs(items), state);
 		return;
 	}
-	const body = h('div', { class: 'stack' });
+	const body = div('stack');
 	/** @type {Visit} */
 	const visit = { query, signal, view: { filter: '', page: 0 }, reload: () => reload() };
 	const reload = load(body, signal, () => section.list(visit));

@@ -1,14 +1,23 @@
 // The list of access keys, and what can be done to one.
 
 import { admin } from '../../lib/api.js';
-import { h, userText, visible } from '../../lib/dom.js';
+import { div, h, muted, userText, visible } from '../../lib/dom.js';
 import { ago, dateTime } from '../../lib/format.js';
 import { pagedTable } from '../../lib/paged-table.js';
 import { link } from '../../lib/router.js';
-import { badge, button, copyText, dialog, emptyState, formDialog, toast } from '../../lib/ui.js';
+import {
+	badge,
+	button,
+	copyText,
+	dialog,
+	emptyState,
+	formDialog,
+	rowAction,
+	toast,
+} from '../../lib/ui.js';
 import { BUILT_IN_USER } from '../buckets/usage.js';
 import { createKey } from './create-key.js';
-import { confirmChange, expiryField, labelled, rowAction, when } from './parts.js';
+import { confirmChange, expiryField, labelled, when } from './parts.js';
 
 /** @type {(key: Key) => string} */
 const pathOf = (key) => `/keys/${encodeURIComponent(key.id)}`;
@@ -32,17 +41,13 @@ async function showPolicy({ signal }, key) {
 	const { policy = '' } = await admin('GET', `${pathOf(key)}/policy`, { signal });
 	dialog(
 		{ title: `Policy of ${key.id}`, wide: true },
-		h('p', { class: 'muted' }, 'To change it, create a new key and delete this one.'),
+		muted('p', 'To change it, create a new key and delete this one.'),
 		h(
 			'pre',
 			{ class: 'policy-text', tabindex: 0 },
 			policy.split(/([\t\r\n])/).map((part, i) => (i % 2 ? part : visible(part))),
 		),
-		h(
-			'div',
-			{ class: 'form-actions' },
-			button('Copy', { icon: 'copy', onclick: () => copyText(policy) }),
-		),
+		div('form-actions', button('Copy', { icon: 'copy', onclick: () => copyText(policy) })),
 	);
 }
 
@@ -146,19 +151,13 @@ async function list(visit) {
 	/** @param {Key} key */
 	const permissions = (key) => {
 		const onclick = () => showPolicy(visit, key);
-		if (!key.hasPolicy) return h('span', { class: 'muted' }, 'Full');
+		if (!key.hasPolicy) return muted('span', 'Full');
 		return button('Restricted', { icon: 'eye', name: `Restricted: policy of ${key.id}`, onclick });
 	};
 	/** @type {(key: Key) => Child} Phones have no room for the columns. */
 	const keyCell = (key) => [
 		labelled(key.id, key.label),
-		h(
-			'div',
-			{ class: 'row phone-only' },
-			state(key),
-			userText(userOf(key)),
-			key.hasPolicy && permissions(key),
-		),
+		div('row phone-only', state(key), userText(userOf(key)), key.hasPolicy && permissions(key)),
 	];
 	const table = pagedTable({
 		caption: 'Keys',

@@ -1,6 +1,6 @@
 // What the sections of the Access page share.
 
-import { h, userText } from '../../lib/dom.js';
+import { div, h, muted, userText } from '../../lib/dom.js';
 import { ago, dateTime } from '../../lib/format.js';
 import { numberInput, select, shownFor, textInput } from '../../lib/inputs.js';
 import { button, confirmAction, dialog, field, InputError, notice, toast } from '../../lib/ui.js';
@@ -10,18 +10,13 @@ const UNITS = { minutes: 60, hours: 3600, days: 86400, years: 31557600 };
 /** @type {(milliseconds: number | undefined) => HTMLElement} */
 export const when = (milliseconds) =>
 	milliseconds === undefined
-		? h('span', { class: 'muted' }, 'Never')
+		? muted('span', 'Never')
 		: h('span', { class: 'nowrap', title: dateTime(milliseconds) }, ago(milliseconds));
-
-/** @type {(label: string, icon: string, subject: string, onclick: () => unknown) => HTMLElement} */
-export const rowAction = (label, icon, subject, onclick) =>
-	button(label, { kind: 'ghost', icon, iconOnly: true, name: `${label} ${subject}`, onclick });
 
 /** @type {(id: string, label: string) => HTMLElement} */
 export const labelled = (id, label) =>
-	h(
-		'div',
-		{ class: 'lines' },
+	div(
+		'lines',
 		label && h('strong', null, userText(label)),
 		h('span', { class: 'mono identifier' }, id),
 	);
@@ -50,7 +45,7 @@ export function labelField() {
 		return label;
 	};
 	return {
-		field: field({ label: 'Label', hint: 'Optional. Says what it is for.', control: input }),
+		field: field('Label', input, 'Optional. Says what it is for.'),
 		read,
 	};
 }
@@ -71,18 +66,9 @@ export function expiryField({ initial, amount, yearsMax, mayLast }) {
 			throw new InputError(input, `The limit is ${yearsMax} years.`);
 		return seconds;
 	};
-	const amountField = shownFor(
-		unit,
-		Object.keys(UNITS),
-		field({ label: 'How many', control: input }),
-	);
+	const amountField = shownFor(unit, Object.keys(UNITS), field('How many', input));
 	return {
-		field: h(
-			'div',
-			{ class: 'field-pair' },
-			field({ label: 'Expires', control: unit }),
-			amountField,
-		),
+		field: div('field-pair', field('Expires', unit), amountField),
 		read,
 	};
 }
@@ -102,7 +88,7 @@ export function showOnce(title, ...children) {
 			'It is shown only once. If it is lost, create a new one.',
 		),
 		children,
-		h('div', { class: 'form-actions' }, done),
+		div('form-actions', done),
 	);
 	// A stray Escape would discard the secret. Browsers let a second one through.
 	opened.element.addEventListener('cancel', (event) => event.preventDefault());

@@ -5,16 +5,8 @@ import { h } from '../../lib/dom.js';
 import { dateTime } from '../../lib/format.js';
 import { select } from '../../lib/inputs.js';
 import { pagedTable } from '../../lib/paged-table.js';
-import { badge, copyField, emptyState, field, formDialog } from '../../lib/ui.js';
-import {
-	confirmChange,
-	expiryField,
-	labelField,
-	labelled,
-	rowAction,
-	showOnce,
-	when,
-} from './parts.js';
+import { badge, copyField, emptyState, field, formDialog, rowAction } from '../../lib/ui.js';
+import { confirmChange, expiryField, labelField, labelled, showOnce, when } from './parts.js';
 
 /** @type {Record<string, string>} */
 const ROLES = { storage: 'Storage nodes', gateway: 'Gateways' };
@@ -35,11 +27,7 @@ async function create(visit) {
 	await formDialog(
 		{ title: 'Create join token', submit: 'Create', onsubmit },
 		label.field,
-		field({
-			label: 'Admits',
-			hint: 'Any number of them, until it expires or is revoked.',
-			control: role,
-		}),
+		field('Admits', role, 'Any number of them, until it expires or is revoked.'),
 		expiry.field,
 	);
 	if (!created) return;

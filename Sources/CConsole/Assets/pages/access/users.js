@@ -1,26 +1,26 @@
 // The list of users, and what can be done to one.
 
-import { ApiError, admin } from '../../lib/api.js';
-import { h, userText } from '../../lib/dom.js';
+import { admin, ApiError } from '../../lib/api.js';
+import { div, h, muted, userText } from '../../lib/dom.js';
 import { count, dateTime, plural } from '../../lib/format.js';
 import { checkInput, textInput } from '../../lib/inputs.js';
 import { pagedTable } from '../../lib/paged-table.js';
 import { link } from '../../lib/router.js';
-import { badge, checkbox, field, formDialog, InputError, toast } from '../../lib/ui.js';
+import { badge, checkbox, field, formDialog, InputError, rowAction, toast } from '../../lib/ui.js';
 import { BUILT_IN_USER } from '../buckets/usage.js';
 import { createKey } from './create-key.js';
-import { confirmChange, rowAction } from './parts.js';
+import { confirmChange } from './parts.js';
 
 /** @param {Visit} visit */
 async function create(visit) {
 	const name = textInput({ required: true });
 	const email = textInput({ inputmode: 'email' });
 	const reuse = checkInput(false);
-	const reuseField = checkbox({
-		label: 'Reuse the name',
-		hint: 'The new user inherits the objects and grants of the deleted one.',
-		control: reuse,
-	});
+	const reuseField = checkbox(
+		'Reuse the name',
+		reuse,
+		'The new user inherits the objects and grants of the deleted one.',
+	);
 	reuseField.hidden = true;
 	name.addEventListener('input', () => {
 		reuseField.hidden = true;
@@ -49,13 +49,9 @@ async function create(visit) {
 	};
 	const isCreated = await formDialog(
 		{ title: 'Create user', submit: 'Create', onsubmit, errorAt: name },
-		field({ label: 'Name', hint: 'Up to 64 letters, digits and . _ - + = @', control: name }),
+		field('Name', name, 'Up to 64 letters, digits and . _ - + = @'),
 		reuseField,
-		field({
-			label: 'E-mail address',
-			hint: 'Optional. An ACL can name it; nothing is sent to it.',
-			control: email,
-		}),
+		field('E-mail address', email, 'Optional. An ACL can name it; nothing is sent to it.'),
 	);
 	if (isCreated) await visit.reload();
 }
@@ -115,12 +111,7 @@ async function list(visit) {
 	/** @param {User} user */
 	const nameCell = ({ name, email }) => {
 		const note = name === BUILT_IN_USER ? 'Built in; has the root key' : email;
-		return h(
-			'div',
-			{ class: 'lines' },
-			h('strong', null, userText(name)),
-			note && h('span', { class: 'muted' }, userText(note)),
-		);
+		return div('lines', h('strong', null, userText(name)), note && muted('span', userText(note)));
 	};
 	return pagedTable({
 		caption: 'Users',

@@ -1,6 +1,6 @@
 // The form and the summary of a CORS rule.
 
-import { h, userText } from '../../lib/dom.js';
+import { div, h, muted, userText } from '../../lib/dom.js';
 import { checkInput, codeInput, numberInput, numberOf, textInput } from '../../lib/inputs.js';
 import { checkbox, field, InputError } from '../../lib/ui.js';
 import { children, childText, textOf, xml } from '../../lib/xml.js';
@@ -53,7 +53,7 @@ function editor(rule) {
 		[...stored, ...METHODS].map((name) => [name, checkInput(stored.includes(name))]),
 	);
 	const boxes = [...new Set([...METHODS, ...stored])].map((label) =>
-		checkbox({ label, control: /** @type {HTMLInputElement} */ (methods.get(label)) }),
+		checkbox(label, /** @type {HTMLInputElement} */ (methods.get(label))),
 	);
 	const write = () => {
 		const allowed = origins.write();
@@ -73,29 +73,20 @@ function editor(rule) {
 		);
 	};
 	const fields = [
-		field({
-			label: 'Allowed origins',
-			hint: 'One per line. * matches any text.',
-			control: origins.input,
-		}),
+		field('Allowed origins', origins.input, 'One per line. * matches any text.'),
 		h(
 			'fieldset',
 			{ class: 'field' },
 			h('legend', null, 'Allowed methods'),
-			h('div', { class: 'check-row' }, boxes),
+			div('check-row', boxes),
 			h('div', { class: 'field-error', 'aria-live': 'assertive' }),
 		),
-		h(
-			'div',
-			{ class: 'field-row' },
-			field({ label: 'Allowed request headers', hint: 'One per line.', control: headers.input }),
-			field({
-				label: 'Exposed response headers',
-				hint: 'Multipart uploads need ETag.',
-				control: exposed.input,
-			}),
-			field({ label: 'Preflight cache in seconds', hint: 'Optional.', control: maxAge }),
-			field({ label: 'Name', hint: 'Optional.', control: id }),
+		div(
+			'field-row',
+			field('Allowed request headers', headers.input, 'One per line.'),
+			field('Exposed response headers', exposed.input, 'Multipart uploads need ETag.'),
+			field('Preflight cache in seconds', maxAge, 'Optional.'),
+			field('Name', id, 'Optional.'),
 		),
 	];
 	return { fields, write };
@@ -106,12 +97,7 @@ function describe(rule) {
 	/** @type {(label: string, name: string) => Child} */
 	const line = (label, name) => {
 		const values = valuesOf(rule, name);
-		return (
-			values.length > 0 && [
-				h('span', { class: 'muted' }, `${label}: `),
-				userText(values.join(', ')),
-			]
-		);
+		return values.length > 0 && [muted('span', `${label}: `), userText(values.join(', '))];
 	};
 	return [
 		line('Origins', 'AllowedOrigin'),

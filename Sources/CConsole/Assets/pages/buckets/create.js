@@ -72,20 +72,16 @@ export function createBucket(may) {
 	};
 	return formDialog(
 		{ title: 'Create bucket', submit: 'Create', onsubmit, errorAt: name },
-		field({ label: 'Name', hint: NAME_RULE, control: name }),
+		field('Name', name, NAME_RULE),
 		may.PutBucketVersioning &&
-			checkbox({
-				label: 'Versioning',
-				hint: 'Keeps overwritten and deleted objects.',
-				control: versioning,
-			}),
+			checkbox('Versioning', versioning, 'Keeps overwritten and deleted objects.'),
 		may.PutBucketVersioning &&
 			may.PutBucketObjectLockConfiguration &&
-			checkbox({
-				label: 'Object lock',
-				hint: 'Lets versions be protected from deletion. It cannot be turned off.',
-				control: lock,
-			}),
+			checkbox(
+				'Object lock',
+				lock,
+				'Lets versions be protected from deletion. It cannot be turned off.',
+			),
 	);
 }
 
@@ -96,11 +92,7 @@ export function openBucket() {
 		navigate(['buckets', bucketNameOf(name), 'objects'], { prefix: prefix.value });
 	return formDialog(
 		{ title: 'Open a bucket', submit: 'Open', onsubmit },
-		field({ label: 'Bucket', control: name }),
-		field({
-			label: 'Prefix',
-			hint: 'Optional. For a key that is limited to a prefix, such as logs/.',
-			control: prefix,
-		}),
+		field('Bucket', name),
+		field('Prefix', prefix, 'Optional. For a key that is limited to a prefix, such as logs/.'),
 	);
 }

@@ -1,6 +1,6 @@
 // The heading that a bucket's objects and settings share.
 
-import { h, replace } from '../../lib/dom.js';
+import { div, h, replace } from '../../lib/dom.js';
 import { link } from '../../lib/router.js';
 import { pageHeader, tabs } from '../../lib/ui.js';
 import { publicMark } from './public-mark.js';
@@ -36,5 +36,5 @@ export function bucketHeader(name, current, signal, actions) {
 		settings.remove();
 		void hasSettings({ bucket: name, signal }).then((isShown) => isShown && bar.append(settings));
 	}
-	return h('div', { class: 'bucket-header' }, header, bar);
+	return div('bucket-header', header, bar);
 }

@@ -1,6 +1,6 @@
 // The list of buckets, and the sections of a bucket's settings.
 
-import { h, replace } from '../../lib/dom.js';
+import { div, h, replace } from '../../lib/dom.js';
 import { link } from '../../lib/router.js';
 import { emptyState, tabs } from '../../lib/ui.js';
 import { corsRules } from './cors.js';
@@ -46,6 +46,6 @@ export async function render(main, { parts, query, signal }) {
 		current: name === section,
 	}));
 	drawHeader();
-	const body = h('div', { class: 'stack' }, content());
-	replace(main, header, h('div', { class: 'settings' }, tabs(items, 'Settings'), body));
+	const body = div('stack', content());
+	replace(main, header, div('settings', tabs(items, 'Settings'), body));
 }

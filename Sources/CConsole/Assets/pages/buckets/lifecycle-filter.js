@@ -1,9 +1,9 @@
 // The conditions by which a lifecycle rule selects objects.
 
-import { h, userText } from '../../lib/dom.js';
+import { div, h, userText } from '../../lib/dom.js';
 import { bytes } from '../../lib/format.js';
 import { sizeInput, textInput } from '../../lib/inputs.js';
-import { button, field, InputError } from '../../lib/ui.js';
+import { button, field, iconButton, InputError } from '../../lib/ui.js';
 import { children, childText, xml } from '../../lib/xml.js';
 
 const TAGS_MAX = 10;
@@ -51,7 +51,7 @@ export function describeFilter(rule) {
 function tagsEditor(stored) {
 	/** @type {Set<HTMLInputElement[]>} */
 	const pairs = new Set();
-	const rows = h('div', { class: 'stack' });
+	const rows = div('stack');
 	const update = () => {
 		add.disabled = pairs.size >= TAGS_MAX;
 		rows.hidden = pairs.size === 0;
@@ -66,12 +66,11 @@ function tagsEditor(stored) {
 			update();
 			add.focus();
 		};
-		const row = h(
-			'div',
-			{ class: 'tag-row' },
-			field({ label: 'Tag key', control: pair[0] }),
-			field({ label: 'Tag value', control: pair[1] }),
-			button('Remove tag', { kind: 'ghost', icon: 'close', iconOnly: true, onclick }),
+		const row = div(
+			'tag-row',
+			field('Tag key', pair[0]),
+			field('Tag value', pair[1]),
+			iconButton('Remove tag', 'close', { onclick }),
 		);
 		pairs.add(pair);
 		rows.append(row);
@@ -129,12 +128,11 @@ export function filterEditor(rule) {
 		return xml('Filter', needsAnd ? xml('And', all) : all);
 	};
 	const fields = [
-		h(
-			'div',
-			{ class: 'field-row' },
-			field({ label: 'Prefix', control: prefix }),
-			field({ label: 'Larger than', control: above.control }),
-			field({ label: 'Smaller than', control: below.control }),
+		div(
+			'field-row',
+			field('Prefix', prefix),
+			field('Larger than', above.control),
+			field('Smaller than', below.control),
 		),
 		tags.fields,
 	];

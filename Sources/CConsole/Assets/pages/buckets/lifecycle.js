@@ -1,6 +1,6 @@
 // The form and the summary of a lifecycle rule.
 
-import { h, replace } from '../../lib/dom.js';
+import { div, h, muted, replace } from '../../lib/dom.js';
 import { plural } from '../../lib/format.js';
 import { numberInput, numberOf, select, shownFor, textInput } from '../../lib/inputs.js';
 import { field, InputError, notice } from '../../lib/ui.js';
@@ -43,7 +43,7 @@ function describe(rule) {
 	const after = (/** @type {string | undefined} */ text) =>
 		text ? ` after ${plural(Number(text), 'day')}` : '';
 	return [
-		h('span', { class: 'muted' }, describeFilter(rule)),
+		muted('span', describeFilter(rule)),
 		days && `Expire current versions${after(days)}`,
 		date && `Expire current versions from ${date} on, new ones too`,
 		removesMarkers && 'Remove delete markers that have no versions left',
@@ -58,7 +58,7 @@ const section = (title, ...content) =>
 	h('fieldset', { class: 'form-section' }, h('legend', null, title), content);
 
 /** @type {(...fields: Child[]) => HTMLElement} */
-const row = (...fields) => h('div', { class: 'field-row' }, fields);
+const row = (...fields) => div('field-row', fields);
 
 /** @param {Element | undefined} rule */
 function actionsEditor(rule) {
@@ -96,14 +96,14 @@ function actionsEditor(rule) {
 	};
 	const fields = [
 		row(
-			field({ label: 'Current versions', control: kind }),
-			shownFor(kind, ['Days'], field({ label: 'Days after writing', control: days })),
-			shownFor(kind, ['Date'], field({ label: 'Date (UTC)', control: date })),
+			field('Current versions', kind),
+			shownFor(kind, ['Days'], field('Days after writing', days)),
+			shownFor(kind, ['Date'], field('Date (UTC)', date)),
 		),
 		row(
-			field({ label: 'Delete old versions after (days)', control: oldDays }),
-			field({ label: 'Old versions to keep', control: kept }),
-			field({ label: 'Abort uploads after (days)', control: abortDays }),
+			field('Delete old versions after (days)', oldDays),
+			field('Old versions to keep', kept),
+			field('Abort uploads after (days)', abortDays),
 		),
 	];
 	return { fields, write, needsFilter: () => kept.value !== '' };
@@ -144,7 +144,7 @@ function editor(rule, otherIds) {
 	const fields = h(
 		'div',
 		{ class: 'form', oninput: showPreview },
-		row(field({ label: 'Name', control: id }), field({ label: 'Status', control: status })),
+		row(field('Name', id), field('Status', status)),
 		section('Objects (leave empty for all)', filter.fields),
 		section('Actions', actions.fields),
 		preview,

@@ -1,7 +1,7 @@
 // The buckets that the key can see: all of them for the root key, its user's for another.
 
 import { admin, s3Xml } from '../../lib/api.js';
-import { h, replace, userText } from '../../lib/dom.js';
+import { div, h, muted, replace, userText } from '../../lib/dom.js';
 import { bytes, count, dateTime } from '../../lib/format.js';
 import { icon } from '../../lib/icons.js';
 import { pagedTable } from '../../lib/paged-table.js';
@@ -84,7 +84,7 @@ function lazyCells(placeholder, produce) {
 	const known = new Map();
 	let turn = 0;
 	return ({ name }) => {
-		const cell = h('span', null, known.get(name) ?? h('span', { class: 'muted' }, placeholder));
+		const cell = h('span', null, known.get(name) ?? muted('span', placeholder));
 		turn = (turn + 1) % lanes.length;
 		// A timer, so that the cell is on the page by then.
 		const ready = Promise.all([lanes[turn], new Promise((resolve) => setTimeout(resolve))]);
@@ -102,9 +102,8 @@ function nameCell({ name, usage }) {
 	// The root key cannot read another user's objects unless that is granted.
 	const section = usage && usage.owner !== BUILT_IN_USER ? 'settings' : 'objects';
 	const href = link(['buckets', name, section]);
-	return h(
-		'div',
-		{ class: 'row' },
+	return div(
+		'row',
 		h('span', { class: 'bucket-name' }, icon('bucket'), h('a', { href }, userText(name))),
 		usage?.versioning === 'enabled' && badge(usage.hasObjectLock ? 'Object lock' : 'Versioned'),
 		usage && quotaShare(usage) >= 1 && badge('Quota reached', 'warn'),
@@ -175,7 +174,7 @@ export async function renderList(main, query, signal) {
 		' · ',
 		h('a', { href: link(['buckets']) }, 'Show all'),
 	];
-	const body = h('div', { class: 'stack' });
+	const body = div('stack');
 	const actions = [!session().isAdmin && open, may.CreateBucket && create];
 	replace(main, pageHeader({ title: 'Buckets', subtitle, actions }), body);
 	load(body, signal, async () => {

@@ -1,7 +1,7 @@
 // The editor of a bucket policy. The text is sent as it is typed.
 
 import { s3 } from '../../lib/api.js';
-import { h } from '../../lib/dom.js';
+import { h, muted } from '../../lib/dom.js';
 import { codeInput, select, shownFor, submitPolicy, textInput } from '../../lib/inputs.js';
 import { readText } from '../../lib/transport.js';
 import {
@@ -92,9 +92,9 @@ async function addGrant(bucket, editor) {
 	};
 	await formDialog(
 		{ title: 'Add a grant', submit: 'Add to the text', onsubmit },
-		field({ label: 'Grant', hint: 'It takes effect when you save the policy.', control: grant }),
-		shownFor(grant, ['read', 'write'], field({ label: 'User', control: user })),
-		field({ label: 'Prefix', hint: 'Leave it empty for the whole bucket.', control: prefix }),
+		field('Grant', grant, 'It takes effect when you save the policy.'),
+		shownFor(grant, ['read', 'write'], field('User', user)),
+		field('Prefix', prefix, 'Leave it empty for the whole bucket.'),
 	);
 }
 
@@ -105,7 +105,7 @@ async function addGrant(bucket, editor) {
  */
 export async function policyForm(scope, onchange) {
 	const stored = await readPolicy(scope);
-	if (!stored && !scope.may.PutBucketPolicy) return h('p', { class: 'muted' }, 'No policy.');
+	if (!stored && !scope.may.PutBucketPolicy) return muted('p', 'No policy.');
 	const request = { bucket: scope.bucket, query: { policy: '' } };
 	const editor = codeInput(stored, stored ? 16 : 10, 'No policy. Paste one, or add a grant.');
 	/** @param {string} [body] Undefined deletes the policy. */
@@ -141,8 +141,5 @@ export async function policyForm(scope, onchange) {
 				button('Delete policy', { kind: 'ghost', icon: 'trash', onclick: remove }),
 			],
 	];
-	return form(
-		{ submit: 'Save policy', onsubmit, actions, readOnly },
-		field({ label: 'Policy JSON', control: editor }),
-	);
+	return form({ submit: 'Save policy', onsubmit, actions, readOnly }, field('Policy JSON', editor));
 }

@@ -1,7 +1,7 @@
 // Versioning and object lock.
 
 import { s3 } from '../../lib/api.js';
-import { h } from '../../lib/dom.js';
+import { div, h } from '../../lib/dom.js';
 import { numberInput, numberOf, select, shownFor } from '../../lib/inputs.js';
 import { badge, button, confirmAction, field, form, notice, toast } from '../../lib/ui.js';
 import { children, childText, xml } from '../../lib/xml.js';
@@ -33,7 +33,7 @@ export function setVersioning(bucket, status) {
 
 /** @type {(state: Child, text: string, action?: Child) => HTMLElement} */
 const stateRow = (state, text, action) =>
-	h('div', { class: 'setting-state' }, state, h('span', null, text), action);
+	div('setting-state', state, h('span', null, text), action);
 
 /**
  * @param {Scope} scope
@@ -120,10 +120,7 @@ function retentionForm(scope, stored, reload) {
 			action: save,
 		});
 	};
-	const periodField = field({
-		label: 'Period',
-		control: h('div', { class: 'input-group' }, period, unit),
-	});
+	const periodField = field('Period', div('input-group', period, unit));
 	return form(
 		{
 			submit: 'Save retention',
@@ -132,10 +129,9 @@ function retentionForm(scope, stored, reload) {
 			readOnly: !scope.may.PutBucketObjectLockConfiguration,
 		},
 		stateRow(badge('Enabled', 'ok'), 'A default retention applies to new versions only.'),
-		h(
-			'div',
-			{ class: 'field-row' },
-			field({ label: 'Default retention', control: mode }),
+		div(
+			'field-row',
+			field('Default retention', mode),
 			shownFor(mode, ['GOVERNANCE', 'COMPLIANCE'], periodField),
 		),
 	);

@@ -1,7 +1,7 @@
 // Who can reach a bucket: its exposure, its policy and its public access block.
 
 import { s3, s3Xml } from '../../lib/api.js';
-import { h } from '../../lib/dom.js';
+import { div, h, muted } from '../../lib/dom.js';
 import { checkInput } from '../../lib/inputs.js';
 import { button, checkbox, confirmAction, form, notice, toast } from '../../lib/ui.js';
 import { children, childText, Xml, xml } from '../../lib/xml.js';
@@ -59,8 +59,7 @@ async function publicGrants({ bucket, signal, may }, onchange) {
 	try {
 		grants = grantsOf(await s3Xml({ ...request, signal }));
 	} catch (error) {
-		if (hasCode(error, 'AccessDenied'))
-			return h('p', { class: 'muted' }, 'This key may not read the ACL.');
+		if (hasCode(error, 'AccessDenied')) return muted('p', 'This key may not read the ACL.');
 		throw error;
 	}
 	const action = async () => {
@@ -120,10 +119,9 @@ async function blockForm(scope, onchange) {
 				null,
 				"The cluster's BLOCK_PUBLIC_ACCESS applies all four, whatever is set here.",
 			),
-		h(
-			'div',
-			{ class: 'grid' },
-			BLOCKS.map(([, label, hint], i) => checkbox({ label, hint, control: boxes[i] })),
+		div(
+			'grid',
+			BLOCKS.map(([, label, hint], i) => checkbox(label, boxes[i], hint)),
 		),
 	);
 }

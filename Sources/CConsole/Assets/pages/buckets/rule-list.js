@@ -2,7 +2,7 @@
 // and sends the rest back as it came, so nothing that the console does not know is lost.
 
 import { s3 } from '../../lib/api.js';
-import { h, userText } from '../../lib/dom.js';
+import { div, h, userText } from '../../lib/dom.js';
 import { codeInput } from '../../lib/inputs.js';
 import { pagedTable } from '../../lib/paged-table.js';
 import {
@@ -14,6 +14,7 @@ import {
 	formDialog,
 	InputError,
 	notice,
+	rowAction,
 	table,
 	toast,
 } from '../../lib/ui.js';
@@ -63,7 +64,7 @@ function xmlEditor(kind, rule) {
 	};
 	const text = 'This rule has parts that the form would lose, so it is shown as XML.';
 	return {
-		fields: [notice('info', null, text), field({ label: 'Rule XML', control: input })],
+		fields: [notice('info', null, text), field('Rule XML', input)],
 		write,
 		errorAt: input,
 	};
@@ -97,12 +98,11 @@ function summary(kind, rule, name) {
 	const names = new Set([...rule.querySelectorAll('*')].map((element) => element.tagName));
 	const unknown = [...names].filter((each) => !kind.known.includes(each));
 	const isDisabled = childText(rule, 'Status') === 'Disabled';
-	return h(
-		'div',
-		{ class: 'lines' },
-		h('div', { class: 'row' }, h('strong', null, userText(name)), isDisabled && badge('Disabled')),
+	return div(
+		'lines',
+		div('row', h('strong', null, userText(name)), isDisabled && badge('Disabled')),
 		kind.describe(rule).map((line) => line && h('div', null, line)),
-		unknown.length > 0 && h('div', { class: 'muted' }, `Also has: ${unknown.join(', ')}`),
+		unknown.length > 0 && div('muted', `Also has: ${unknown.join(', ')}`),
 	);
 }
 
@@ -139,13 +139,7 @@ export function ruleList(scope, kind, isEditable) {
 		};
 		/** @type {(label: string, icon: string, rule: Element, act: typeof remove) => HTMLElement} */
 		const action = (label, icon, rule, act) =>
-			button(label, {
-				kind: 'ghost',
-				icon,
-				iconOnly: true,
-				name: `${label} ${nameOf(rule)}`,
-				onclick: () => act(rule),
-			});
+			rowAction(label, icon, nameOf(rule), () => act(rule));
 		const add =
 			isEditable && button('Add rule', { kind: 'primary', icon: 'plus', onclick: () => edit() });
 		if (rules.length === 0) return emptyState({ ...kind.empty, action: add });

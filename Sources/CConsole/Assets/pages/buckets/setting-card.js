@@ -1,6 +1,6 @@
 // A card that loads one setting. A key may be allowed to read some settings and not others.
 
-import { h } from '../../lib/dom.js';
+import { div } from '../../lib/dom.js';
 import { card, load, notice } from '../../lib/ui.js';
 import { hasCode } from './settings-api.js';
 
@@ -13,7 +13,7 @@ import { hasCode } from './settings-api.js';
  */
 export function settingCard(signal, isReadable, heading, produce) {
 	if (!isReadable) return { reload: async () => {} };
-	const body = h('div', { class: 'stack' });
+	const body = div('stack');
 	/** @type {() => Promise<void>} */
 	const reload = load(body, signal, async () => {
 		try {

@@ -1,7 +1,7 @@
 // A bucket's usage and quota, which only the root key can read.
 
 import { admin } from '../../lib/api.js';
-import { h, userText } from '../../lib/dom.js';
+import { div, userText } from '../../lib/dom.js';
 import { bytes, count, dateTime, plural } from '../../lib/format.js';
 import { numberInput, numberOf, sizeInput } from '../../lib/inputs.js';
 import { card, field, form, load, notice, progress, stat, toast } from '../../lib/ui.js';
@@ -38,7 +38,7 @@ function meter(usage, kind) {
 	const part = share(used, limit);
 	const tone = part >= 1 ? 'danger' : part >= 0.9 ? 'warn' : 'info';
 	const bar = progress({ label: `Used ${kind}`, value: part, max: 1, tone });
-	return h('div', { class: 'meter' }, bar, `${format(used)} of ${format(limit)} used`);
+	return div('meter', bar, `${format(used)} of ${format(limit)} used`);
 }
 
 /**
@@ -60,8 +60,8 @@ function quotaCard(usage, reload) {
 		await reload();
 	};
 	const fields = [
-		field({ label: 'Size limit', hint: meter(usage, 'bytes'), control: size.control }),
-		field({ label: 'Object limit', hint: meter(usage, 'objects'), control: objects }),
+		field('Size limit', size.control, meter(usage, 'bytes')),
+		field('Object limit', objects, meter(usage, 'objects')),
 	];
 	return card(
 		{ title: 'Quota', subtitle: 'Old versions count, and so does the size of unfinished uploads.' },
@@ -71,7 +71,7 @@ function quotaCard(usage, reload) {
 				'The quota is reached',
 				'Writes that exceed it fail. Delete objects or raise the limit.',
 			),
-		form({ submit: 'Save quota', onsubmit }, h('div', { class: 'field-row' }, fields)),
+		form({ submit: 'Save quota', onsubmit }, div('field-row', fields)),
 	);
 }
 
@@ -80,7 +80,7 @@ function quotaCard(usage, reload) {
  * @returns {HTMLElement}
  */
 export function usageSection({ bucket, signal }) {
-	const section = h('div', { class: 'stack' });
+	const section = div('stack');
 	/** @type {() => Promise<void>} */
 	const reload = load(section, signal, async () => {
 		/** @type {Usage} */
@@ -107,7 +107,7 @@ export function usageSection({ bucket, signal }) {
 					null,
 					'Objects from before the upgrade are still being counted, so these are lower bounds.',
 				),
-			h('div', { class: 'stats' }, stats),
+			div('stats', stats),
 			quotaCard(usage, reload),
 		];
 	});

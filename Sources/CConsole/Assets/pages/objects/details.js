@@ -1,7 +1,7 @@
 // An object's properties and metadata.
 
 import { ApiError, s3Xml } from '../../lib/api.js';
-import { h, replace, userText } from '../../lib/dom.js';
+import { h, muted, replace, userText } from '../../lib/dom.js';
 import { bytes, dateTime, plural } from '../../lib/format.js';
 import { icon } from '../../lib/icons.js';
 import { badge, button, card, facts, field, formDialog, notice, toast } from '../../lib/ui.js';
@@ -35,9 +35,8 @@ async function describeAcl({ bucket, key, version }, signal) {
 		return others.size > 0 ? ['Shared with ', userText([...others].join(', '))] : 'Owner only';
 	} catch (error) {
 		if (!(error instanceof ApiError)) throw error;
-		return h(
+		return muted(
 			'span',
-			{ class: 'muted' },
 			error.code === 'AccessDenied' ? 'Not visible to this key' : 'Could not be read',
 		);
 	}
@@ -120,7 +119,7 @@ function editMetadata(address, head) {
 	};
 	return formDialog(
 		{ title: 'Edit metadata', submit: 'Save', onsubmit },
-		inputs.map(field),
+		inputs.map(({ label, control }) => field(label, control)),
 		h('fieldset', null, h('legend', null, 'User metadata'), editor.element),
 		notice(
 			'info',

@@ -1,9 +1,9 @@
 // One page of a folder, with its selection and the actions on its rows.
 
-import { h, replace, userText, visible } from '../../lib/dom.js';
+import { div, h, muted, replace, userText, visible } from '../../lib/dom.js';
 import { bytes, count, dateTime, plural } from '../../lib/format.js';
 import { icon } from '../../lib/icons.js';
-import { badge, button, table } from '../../lib/ui.js';
+import { badge, button, rowAction, table } from '../../lib/ui.js';
 import { confirmDelete } from './delete.js';
 import { download, share } from './links.js';
 import { folderLink, objectLink } from './paths.js';
@@ -28,9 +28,8 @@ function nameCell(folder, entry) {
 	const { kind, key } = entry;
 	const href = kind === 'folder' ? folderLink(bucket, key) : objectLink({ bucket, key });
 	const symbol = kind === 'folder' ? 'folder' : IMAGE_NAME.test(key) ? 'image' : 'file';
-	return h(
-		'div',
-		{ class: `entry is-${kind}` },
+	return div(
+		`entry is-${kind}`,
 		icon(symbol),
 		h('a', { href }, userText(nameOf(folder, entry))),
 		kind === 'marker' && badge('Deleted', 'warn'),
@@ -47,17 +46,9 @@ function rowActions(folder, entry, remove) {
 	if (entry.kind === 'marker') return null;
 	const address = { bucket: folder.bucket, key: entry.key };
 	/** @type {(label: string, icon: string, onclick: () => unknown) => HTMLElement} */
-	const action = (label, icon, onclick) =>
-		button(label, {
-			kind: 'ghost',
-			icon,
-			iconOnly: true,
-			name: `${label} ${nameOf(folder, entry)}`,
-			onclick,
-		});
-	return h(
-		'div',
-		{ class: 'actions' },
+	const action = (label, icon, onclick) => rowAction(label, icon, nameOf(folder, entry), onclick);
+	return div(
+		'actions',
 		entry.kind === 'object' &&
 			entry.may.read && [
 				action('Download', 'download', () => download(address)),
@@ -81,8 +72,8 @@ export function folderTable({ folder, entries, selected, pages, versioning, relo
 		// A deletion that failed or was cancelled may have removed some objects.
 		await reload();
 	};
-	const summary = h('div', { class: 'row' });
-	const footer = h('div', { class: 'row folder-footer' }, summary, pages);
+	const summary = div('row');
+	const footer = div('row folder-footer', summary, pages);
 	const all = h('input', { type: 'checkbox', 'aria-label': 'Select all on this page' });
 	const selectable = entries.filter(({ kind, may }) => kind !== 'marker' && may.remove);
 	const boxes = new Map(
@@ -107,11 +98,7 @@ export function folderTable({ folder, entries, selected, pages, versioning, relo
 		replace(
 			summary,
 			chosen.length === 0
-				? h(
-						'span',
-						{ class: 'muted' },
-						`${plural(entries.length, 'item')}${pages ? ' on this page' : ''}`,
-					)
+				? muted('span', `${plural(entries.length, 'item')}${pages ? ' on this page' : ''}`)
 				: [
 						`${count(chosen.length)} selected`,
 						button('Delete selected', { kind: 'danger', small: true, onclick }),

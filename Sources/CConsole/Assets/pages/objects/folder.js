@@ -1,7 +1,7 @@
 // A folder: its search, its pages, and the ways to add to it.
 
 import { ApiError, s3 } from '../../lib/api.js';
-import { h, userText } from '../../lib/dom.js';
+import { div, h, userText } from '../../lib/dom.js';
 import { icon } from '../../lib/icons.js';
 import { permitted } from '../../lib/permissions.js';
 import {
@@ -43,7 +43,7 @@ function createFolder({ bucket, prefix }) {
 	};
 	return formDialog(
 		{ title: 'New folder', submit: 'Create', onsubmit, errorAt: name },
-		field({ label: 'Name', control: name }),
+		field('Name', name),
 	);
 }
 
@@ -177,7 +177,7 @@ export async function renderFolder(main, folder, search, signal) {
 	let view = { cursors: [], withDeleted: false, ...history.state?.folder, search };
 	/** @type {Set<string>} */
 	const selected = new Set();
-	const content = h('div', { class: 'stack folder' });
+	const content = div('stack folder');
 
 	/** @param {Partial<View>} change */
 	const show = async (change) => {
@@ -205,19 +205,14 @@ export async function renderFolder(main, folder, search, signal) {
 
 	const toggle = h('input', { type: 'checkbox', checked: view.withDeleted });
 	toggle.addEventListener('change', () => show({ withDeleted: toggle.checked }));
-	const deleted = h(
-		'div',
-		{ hidden: !view.withDeleted },
-		checkbox({ label: 'Show deleted', control: toggle }),
-	);
+	const deleted = h('div', { hidden: !view.withDeleted }, checkbox('Show deleted', toggle));
 	const versioning = readVersioning(bucket, signal);
 	void versioning.then((state) => {
 		deleted.hidden &&= state === 'Off' || !may.listDeleted;
 	});
 	const newFolder = button('New folder', { icon: 'plus', onclick: () => createFolder(folder) });
-	const toolbar = h(
-		'div',
-		{ class: 'toolbar folder-tools' },
+	const toolbar = div(
+		'toolbar folder-tools',
 		pathBar(bucket, prefix),
 		deleted,
 		searchBox(folder, search, (text) => show({ search: text }), signal),

@@ -1,7 +1,7 @@
 // Presigned URLs, for downloads and for sharing.
 
 import { presign } from '../../lib/api.js';
-import { h, replace, userText } from '../../lib/dom.js';
+import { div, h, muted, replace, userText } from '../../lib/dom.js';
 import { dateTime } from '../../lib/format.js';
 import { serverNow, session } from '../../lib/session.js';
 import { uriEncode } from '../../lib/sigv4.js';
@@ -52,16 +52,15 @@ export async function share(address) {
 	const options = Object.entries(LIFETIMES).map(([label, value]) => h('option', { value }, label));
 	const lifetime = h('select', { value: LIFETIMES['1 hour'] }, options);
 	const attachment = h('input', { type: 'checkbox' });
-	const result = h('div', { class: 'stack' });
+	const result = div('stack');
 	const update = () => {
 		const seconds = Number(lifetime.value);
 		const subject = address.version ? 'this version' : 'the object, and what later replaces it,';
 		replace(
 			result,
 			copyField('Link', objectUrl(address, seconds, attachment.checked)),
-			h(
+			muted(
 				'p',
-				{ class: 'muted' },
 				`Anyone with the link can read ${subject} until ${dateTime(serverNow() + seconds * 1000)}. `,
 				session().isAdmin
 					? 'Signing out does not end it; only changing the root key does.'
@@ -75,8 +74,8 @@ export async function share(address) {
 	update();
 	dialog(
 		{ title: ['Share ', userText(baseName(address.key))] },
-		field({ label: 'Expires after', control: lifetime }),
-		checkbox({ label: 'Save as a file instead of opening', control: attachment }),
+		field('Expires after', lifetime),
+		checkbox('Save as a file instead of opening', attachment),
 		result,
 	);
 }

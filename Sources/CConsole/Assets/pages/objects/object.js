@@ -1,7 +1,7 @@
 // One object, or one version of it.
 
 import { ApiError } from '../../lib/api.js';
-import { h, replace } from '../../lib/dom.js';
+import { div, h, replace } from '../../lib/dom.js';
 import { permitted } from '../../lib/permissions.js';
 import { navigate } from '../../lib/router.js';
 import { button, card, errorState, load, notice } from '../../lib/ui.js';
@@ -38,9 +38,9 @@ async function headOrRefusal(address, signal) {
  */
 export function renderObject(main, address, signal) {
 	const { bucket, key, version } = address;
-	const actions = h('div', { class: 'actions' });
-	const content = h('div', { class: 'stack' });
-	const toolbar = h('div', { class: 'toolbar' }, pathBar(bucket, key), actions);
+	const actions = div('actions');
+	const content = div('stack');
+	const toolbar = div('toolbar', pathBar(bucket, key), actions);
 	main.append(bucketHeader(bucket, 'objects', signal), toolbar, content);
 	const showCurrent = () => signal.aborted || navigate(['buckets', bucket, 'objects'], { key });
 
@@ -73,13 +73,11 @@ export function renderObject(main, address, signal) {
 		const current = h('a', { href: objectLink({ bucket, key }) }, 'Show the current version');
 		return [
 			version && notice('info', null, 'You are looking at a specific version. ', current),
-			h(
-				'div',
-				{ class: 'object-layout' },
-				h('div', { class: 'stack' }, previewCard(address, head, signal), versions),
-				h(
-					'div',
-					{ class: 'stack' },
+			div(
+				'object-layout',
+				div('stack', previewCard(address, head, signal), versions),
+				div(
+					'stack',
 					detailsCard(address, head, signal),
 					metadataCard(address, head, may.copy, showCurrent),
 					may.readTags && tagsCard(address, may.editTags, signal),

@@ -1,6 +1,6 @@
 // Moves through the pages of a listing, which S3 can only continue forwards.
 
-import { h } from '../../lib/dom.js';
+import { div, muted } from '../../lib/dom.js';
 import { count } from '../../lib/format.js';
 import { button } from '../../lib/ui.js';
 
@@ -21,11 +21,10 @@ export function pager(cursors, next, go) {
 			disabled: !target,
 			onclick: () => target && go(target),
 		});
-	return h(
-		'div',
-		{ class: 'row pager' },
+	return div(
+		'row pager',
 		step('Previous page', 'chevron-left', cursors.length > 0 ? cursors.slice(0, -1) : null),
-		h('span', { class: 'muted' }, `Page ${count(cursors.length + 1)}`),
+		muted('span', `Page ${count(cursors.length + 1)}`),
 		step('Next page', 'chevron-right', next ? [...cursors, next] : null),
 	);
 }

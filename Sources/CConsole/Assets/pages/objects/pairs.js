@@ -1,7 +1,7 @@
 // Shows and edits lists of names with values: tags and user metadata.
 
-import { h, userText } from '../../lib/dom.js';
-import { button, InputError } from '../../lib/ui.js';
+import { div, h, muted, userText } from '../../lib/dom.js';
+import { button, iconButton, InputError } from '../../lib/ui.js';
 
 /**
  * @param {Pair[]} pairs
@@ -9,7 +9,7 @@ import { button, InputError } from '../../lib/ui.js';
  * @returns {HTMLElement}
  */
 export function pairList(pairs, none) {
-	if (pairs.length === 0) return h('p', { class: 'muted' }, none);
+	if (pairs.length === 0) return muted('p', none);
 	const rows = pairs.map(([name, value]) => [
 		h('dt', null, userText(name)),
 		h('dd', null, userText(value)),
@@ -25,7 +25,7 @@ export function pairList(pairs, none) {
 export function pairEditor({ noun, pairs, max, checkName }) {
 	/** @type {Set<{name: HTMLInputElement, value: HTMLInputElement, initial: string, shown: string}>} */
 	const rows = new Set();
-	const list = h('div', { class: 'pair-rows' });
+	const list = div('pair-rows');
 	/** @type {(label: string, value: string) => HTMLInputElement} */
 	const input = (label, value) =>
 		h('input', {
@@ -46,19 +46,9 @@ export function pairEditor({ noun, pairs, max, checkName }) {
 			add.disabled = false;
 			add.focus();
 		};
-		const remove = button(`Remove ${noun}`, {
-			kind: 'ghost',
-			icon: 'close',
-			iconOnly: true,
-			onclick,
-		});
+		const remove = iconButton(`Remove ${noun}`, 'close', { onclick });
 		const error = h('div', { class: 'field-error', 'aria-live': 'assertive' });
-		const element = h(
-			'div',
-			{ class: 'field' },
-			h('div', { class: 'input-group' }, name, value, remove),
-			error,
-		);
+		const element = div('field', div('input-group', name, value, remove), error);
 		list.append(element);
 		add.disabled = rows.add(row).size >= max;
 		return name;
@@ -83,5 +73,5 @@ export function pairEditor({ noun, pairs, max, checkName }) {
 		}
 		return [...result];
 	};
-	return { element: h('div', { class: 'stack' }, list, add), read };
+	return { element: div('stack', list, add), read };
 }

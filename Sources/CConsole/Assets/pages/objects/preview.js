@@ -1,7 +1,7 @@
 // Previews an object as an image or as text. Its content is never parsed as a document of ours.
 
 import { s3 } from '../../lib/api.js';
-import { h, visible } from '../../lib/dom.js';
+import { div, h, muted, visible } from '../../lib/dom.js';
 import { bytes } from '../../lib/format.js';
 import { card, emptyState, load } from '../../lib/ui.js';
 
@@ -80,7 +80,7 @@ async function imageUrl(image, signal) {
  */
 async function imagePreview(content, signal) {
 	const image = h('img', { alt: 'Preview', src: await imageUrl(content, signal) });
-	const frame = h('div', { class: 'preview-image' }, image);
+	const frame = div('preview-image', image);
 	image.addEventListener('error', () =>
 		frame.replaceWith(noPreview('The content is not an image that this browser can show.')),
 	);
@@ -104,7 +104,7 @@ async function textPreview({ content, isCut }) {
 			{ class: 'preview-text', tabindex: 0, role: 'region', 'aria-label': 'Content' },
 			shown,
 		),
-		isCut && h('p', { class: 'muted' }, `Only the first ${bytes(TEXT_BYTES_MAX)} are shown.`),
+		isCut && muted('p', `Only the first ${bytes(TEXT_BYTES_MAX)} are shown.`),
 	];
 }
 
@@ -117,7 +117,7 @@ async function textPreview({ content, isCut }) {
 export function previewCard(address, head, signal) {
 	const size = Number(head.get('content-length'));
 	const type = imageType(address.key, head.get('content-type') ?? '');
-	const container = h('div', { class: 'stack' });
+	const container = div('stack');
 	load(container, signal, async () => {
 		if (size === 0) return noPreview('The object is empty.');
 		if (!type) return textPreview(await readStart(address, head, TEXT_BYTES_MAX, signal));

@@ -1,7 +1,7 @@
 // An object's tags.
 
-import { describeError, ApiError, s3, s3Xml } from '../../lib/api.js';
-import { h, visible } from '../../lib/dom.js';
+import { ApiError, describeError, s3, s3Xml } from '../../lib/api.js';
+import { h, muted, visible } from '../../lib/dom.js';
 import { button, card, formDialog, load } from '../../lib/ui.js';
 import { children, childText, xml } from '../../lib/xml.js';
 import { pairEditor, pairList } from './pairs.js';
@@ -39,7 +39,7 @@ async function editTags(address, signal) {
 	const rules = `Up to ${TAGS_MAX} tags of letters, numbers, spaces and _ . : / = + - @`;
 	return formDialog(
 		{ title: 'Edit tags', submit: 'Save', onsubmit },
-		h('p', { class: 'muted' }, rules),
+		muted('p', rules),
 		editor.element,
 	);
 }
@@ -60,7 +60,7 @@ export function tagsCard(address, isEditable, signal) {
 		} catch (error) {
 			if (!(error instanceof ApiError) || error.code !== 'AccessDenied') throw error;
 			edit.hidden = true;
-			return h('p', { class: 'muted' }, visible(describeError(error)));
+			return muted('p', visible(describeError(error)));
 		}
 	});
 	return card({ title: 'Tags', actions: isEditable && edit }, content);

@@ -1,10 +1,10 @@
 // The versions of an object.
 
 import { ApiError } from '../../lib/api.js';
-import { h, userText } from '../../lib/dom.js';
+import { div, h, muted, userText } from '../../lib/dom.js';
 import { bytes, dateTime } from '../../lib/format.js';
 import { permitted } from '../../lib/permissions.js';
-import { badge, button, card, confirmAction, load, table, toast } from '../../lib/ui.js';
+import { badge, card, confirmAction, load, rowAction, table, toast } from '../../lib/ui.js';
 import { copyOntoKey } from './copy.js';
 import { confirmDeleteVersion } from './delete.js';
 import { headObject } from './head.js';
@@ -68,9 +68,8 @@ function versionTable({ bucket, key, version: shown }, rows, versioning, onchang
 	const when = ({ kind, version, modified, isLatest, may }) => {
 		const href = objectLink({ bucket, key, version: isLatest ? undefined : version });
 		const isShown = shown ? shown === version : isLatest;
-		return h(
-			'div',
-			{ class: 'row' },
+		return div(
+			'row',
 			kind === 'marker' || isShown || !(may.read || isLatest)
 				? dateTime(modified)
 				: h('a', { href }, dateTime(modified)),
@@ -81,18 +80,10 @@ function versionTable({ bucket, key, version: shown }, rows, versioning, onchang
 	const actions = (entry) => {
 		const { kind, version, isLatest, may } = entry;
 		/** @type {(label: string, icon: string, onclick: () => unknown) => HTMLElement} */
-		const action = (label, icon, onclick) =>
-			button(label, {
-				kind: 'ghost',
-				icon,
-				iconOnly: true,
-				name: `${label} version ${version}`,
-				onclick,
-			});
+		const action = (label, icon, onclick) => rowAction(label, icon, `version ${version}`, onclick);
 		const restore = async () => (await confirmRestore(bucket, entry, versioning)) && onchange();
-		return h(
-			'div',
-			{ class: 'actions' },
+		return div(
+			'actions',
 			kind === 'object' && !isLatest && may.copy && action('Restore', 'history', restore),
 			kind === 'object' &&
 				may.read &&
@@ -132,7 +123,7 @@ function versionTable({ bucket, key, version: shown }, rows, versioning, onchang
  * @returns {HTMLElement}
  */
 export function versionsCard(address, versioning, onchange, signal) {
-	const content = h('div', { class: 'stack' });
+	const content = div('stack');
 	/** @type {string[]} */
 	let cursors = [];
 	/** @param {string[]} target */
@@ -157,11 +148,11 @@ export function versionsCard(address, versioning, onchange, signal) {
 			const list =
 				entries.length > 0
 					? versionTable(address, rows, versioning, onchange)
-					: h('p', { class: 'muted' }, 'No versions.');
+					: muted('p', 'No versions.');
 			return [list, pager(cursors, next, go)];
 		} catch (error) {
 			if (!(error instanceof ApiError) || error.code !== 'AccessDenied') throw error;
-			return h('p', { class: 'muted' }, `This key may not list versions. ${error.remedy}`);
+			return muted('p', `This key may not list versions. ${error.remedy}`);
 		}
 	});
 	return card({ title: 'Versions' }, content);

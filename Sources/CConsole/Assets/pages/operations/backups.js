@@ -1,7 +1,7 @@
 // Backups of the catalogue.
 
 import { admin } from '../../lib/api.js';
-import { h, userText } from '../../lib/dom.js';
+import { div, h, muted, userText } from '../../lib/dom.js';
 import { bytes, dateTime } from '../../lib/format.js';
 import { badge, button, card, emptyState, notice, table, toast } from '../../lib/ui.js';
 import { live } from './live.js';
@@ -31,7 +31,7 @@ export function backupsCard(signal) {
 /** @type {(list: {backups: Backup[], configuredTarget?: string}) => Child} */
 function view({ backups, configuredTarget }) {
 	const target = configuredTarget
-		? h('p', { class: 'muted' }, 'New backups go to ', h('code', null, userText(configuredTarget)))
+		? muted('p', 'New backups go to ', h('code', null, userText(configuredTarget)))
 		: notice(
 				'info',
 				'This gateway has no backup target',
@@ -63,16 +63,11 @@ function view({ backups, configuredTarget }) {
 			],
 		}),
 		backups.length > ROWS_MAX &&
-			h(
-				'p',
-				{ class: 'muted' },
-				h('code', null, 'dstnode backup list'),
-				` shows all ${backups.length}.`,
-			),
+			muted('p', h('code', null, 'dstnode backup list'), ` shows all ${backups.length}.`),
 	];
 }
 
 /** @type {(backup: Backup) => Child} */
 function state({ state, failure }) {
-	return [badge(state, TONES[state]), failure && h('div', { class: 'muted' }, userText(failure))];
+	return [badge(state, TONES[state]), failure && div('muted', userText(failure))];
 }

@@ -2,12 +2,9 @@
 
 import { admin } from '../../lib/api.js';
 import { h } from '../../lib/dom.js';
-import { count, plural } from '../../lib/format.js';
+import { count, plural, sum } from '../../lib/format.js';
 import { button, card, emptyState, facts, notice, progress, toast } from '../../lib/ui.js';
 import { live } from './live.js';
-
-/** @type {(numbers: number[]) => number} */
-const sum = (numbers) => numbers.reduce((total, number) => total + number, 0);
 
 /**
  * @param {AbortSignal} signal

@@ -1,6 +1,6 @@
 // Operations: nodes, verification, backups and upgrades.
 
-import { h, replace } from '../../lib/dom.js';
+import { div, replace } from '../../lib/dom.js';
 import { pageHeader } from '../../lib/ui.js';
 import { backupsCard } from './backups.js';
 import { fsckCard } from './fsck.js';
@@ -20,7 +20,7 @@ export function render(main, { signal }) {
 			subtitle: 'Retire nodes, verify data, back up and upgrade.',
 		}),
 		nodesCard(signal),
-		h('div', { class: 'operations-pair' }, scrubCard(signal), fsckCard(signal)),
+		div('operations-pair', scrubCard(signal), fsckCard(signal)),
 		backupsCard(signal),
 		upgradeCard(signal),
 	);

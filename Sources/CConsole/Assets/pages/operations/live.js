@@ -1,13 +1,10 @@
 // A view that follows one route of the admin API.
 
 import { admin, isAbort } from '../../lib/api.js';
-import { h, replace } from '../../lib/dom.js';
+import { div, h, replace } from '../../lib/dom.js';
 import { errorState, loadingState, poll } from '../../lib/ui.js';
 
 const POLL_MILLISECONDS = 3000;
-
-/** @type {(control: Element) => string | null} */
-const nameOf = (control) => control.getAttribute('aria-label') ?? control.textContent;
 
 /**
  * Polls `path`, and shows the response or the error. A view that has not changed is left alone, and
@@ -18,7 +15,7 @@ const nameOf = (control) => control.getAttribute('aria-label') ?? control.textCo
  * @returns {{element: HTMLElement, refresh: () => Promise<void>}}
  */
 export function live(signal, path, view) {
-	const element = h('div', { class: 'operations-live' }, loadingState());
+	const element = div('operations-live', loadingState());
 	let shown = '';
 	let latest = 0;
 	const refresh = async () => {
@@ -33,13 +30,7 @@ export function live(signal, path, view) {
 		}
 		if (attempt !== latest || next.textContent === shown) return;
 		shown = next.textContent;
-		const { activeElement } = document;
-		const focused = activeElement && element.contains(activeElement) && nameOf(activeElement);
-		element.replaceChildren(...next.childNodes);
-		const successor = [...element.querySelectorAll('button')].find(
-			(one) => nameOf(one) === focused,
-		);
-		successor?.focus({ preventScroll: true });
+		replace(element, ...next.childNodes);
 	};
 	poll(signal, POLL_MILLISECONDS, refresh);
 	return { element, refresh };

@@ -1,7 +1,7 @@
 // Draining and removing nodes.
 
 import { admin } from '../../lib/api.js';
-import { h, userText } from '../../lib/dom.js';
+import { div, h, userText } from '../../lib/dom.js';
 import { count } from '../../lib/format.js';
 import { badge, button, card, confirmAction, notice, table, toast } from '../../lib/ui.js';
 import { live } from './live.js';
@@ -55,9 +55,8 @@ export function nodesCard(signal) {
 function state({ state, membership, partitions }) {
 	const drain =
 		partitions > 0 ? badge(`draining, ${count(partitions)} left`, 'info') : badge('drained');
-	return h(
-		'div',
-		{ class: 'operations-badges' },
+	return div(
+		'operations-badges',
 		badge(state, TONES[state]),
 		membership === 'draining' && drain,
 		membership === 'lost' && badge('lost', 'danger'),
@@ -77,9 +76,8 @@ function actions(node, refresh) {
 			name: `${label} ${node.label}`,
 			onclick: () => run(node).then(refresh),
 		});
-	return h(
-		'div',
-		{ class: 'operations-actions' },
+	return div(
+		'operations-actions',
 		node.role === 'storage' && node.membership === 'member' && action('Drain', drain),
 		node.membership === 'draining' && action('Undrain', undrain),
 		(node.state === 'down' || node.state === 'stopped') && action('Remove', remove),

@@ -1,7 +1,7 @@
 // The scrub of the storage nodes.
 
 import { admin } from '../../lib/api.js';
-import { h, userText } from '../../lib/dom.js';
+import { div, userText } from '../../lib/dom.js';
 import { ago, count } from '../../lib/format.js';
 import { badge, button, card, progress, table, toast } from '../../lib/ui.js';
 import { live } from './live.js';
@@ -54,7 +54,7 @@ function state({ label, state, percent = 0, last }) {
 	if (state === 'unsupported') return badge('needs an upgrade', 'warn');
 	if (state === 'idle') return last ? `Finished ${ago(last.finishedMilliseconds)}` : 'Not run yet';
 	const bar = progress({ label: `Scrub of ${label}`, value: percent });
-	return h('div', { class: 'operations-progress' }, bar, `${percent} %`);
+	return div('operations-progress', bar, `${percent} %`);
 }
 
 /** @type {(scrub: Scrub) => Child} */

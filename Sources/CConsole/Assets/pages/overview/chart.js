@@ -1,6 +1,6 @@
 // A small line chart. Its legend has the newest values, or those under the pointer.
 
-import { h, replace, svg } from '../../lib/dom.js';
+import { div, h, replace, svg } from '../../lib/dom.js';
 import { duration } from '../../lib/format.js';
 
 const SPAN_MIN_MILLISECONDS = 30_000;
@@ -73,7 +73,7 @@ export function chart({ title, series, format, base }) {
 		const entries = series.map(({ name, label, tone }) => {
 			const value = shown?.values[name];
 			const text = value === undefined ? '—' : format(value);
-			return h('div', { class: `tone-${tone}` }, h('dt', null, label), h('dd', null, text));
+			return div(`tone-${tone}`, h('dt', null, label), h('dd', null, text));
 		});
 		replace(legend, entries);
 	};
@@ -123,7 +123,7 @@ export function chart({ title, series, format, base }) {
 			{ class: 'chart-plot', 'aria-hidden': true },
 			top,
 			plot,
-			h('div', { class: 'chart-axis' }, left, right),
+			div('chart-axis', left, right),
 		),
 	);
 	return { element, update };

@@ -1,6 +1,6 @@
 // The cluster's verdict and headline figures. The gateway decides what is a problem.
 
-import { h, visible } from '../../lib/dom.js';
+import { h, muted, visible } from '../../lib/dom.js';
 import { bytes, count, duration, plural } from '../../lib/format.js';
 import { icon } from '../../lib/icons.js';
 import { stat } from '../../lib/ui.js';
@@ -47,13 +47,13 @@ export function healthPanel(status) {
 			'li',
 			null,
 			h('p', { class: 'problem' }, withCommands(problem.text)),
-			problem.remedy && h('p', { class: 'muted' }, withCommands(problem.remedy)),
+			problem.remedy && muted('p', withCommands(problem.remedy)),
 		),
 	);
 	return h(
 		'section',
 		{ class: `card health tone-${tone}`, 'aria-label': 'Health' },
-		h('header', null, icon(symbol), h('h2', null, title), text && h('p', { class: 'muted' }, text)),
+		h('header', null, icon(symbol), h('h2', null, title), text && muted('p', text)),
 		problems.length > 0 && h('ul', null, problems),
 	);
 }

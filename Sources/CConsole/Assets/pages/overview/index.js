@@ -1,7 +1,7 @@
 // The Overview: health, capacity, traffic, nodes and background work, refreshed while it is open.
 
 import { admin, ApiError } from '../../lib/api.js';
-import { h, replace, userText } from '../../lib/dom.js';
+import { div, h, replace, userText } from '../../lib/dom.js';
 import { plural } from '../../lib/format.js';
 import { errorState, loadingState, pageHeader, poll } from '../../lib/ui.js';
 import { figures, healthPanel } from './health.js';
@@ -31,11 +31,11 @@ async function fetchStatus(signal) {
 export function render(main, { signal }) {
 	const subtitle = h('span', null, 'Cluster status');
 	const health = h('div', { 'aria-live': 'polite' }, loadingState());
-	const stats = h('div', { class: 'stats' });
+	const stats = div('stats');
 	const nodes = h('div');
 	const redundancy = h('div');
-	const side = h('div', { class: 'stack' }, maintenanceCard(signal), redundancy);
-	const columns = h('div', { class: 'overview-columns' }, nodes, side);
+	const side = div('stack', maintenanceCard(signal), redundancy);
+	const columns = div('overview-columns', nodes, side);
 	const details = h('div', { class: 'stack', hidden: true }, stats, trafficCard(signal), columns);
 	replace(main, pageHeader({ title: 'Overview', subtitle }), health, details);
 

@@ -1,8 +1,8 @@
 // The progress of repair, scrub and fsck.
 
 import { admin } from '../../lib/api.js';
-import { h } from '../../lib/dom.js';
-import { ago, bytes, count, duration, plural } from '../../lib/format.js';
+import { div, h, muted } from '../../lib/dom.js';
+import { ago, bytes, count, duration, plural, sum } from '../../lib/format.js';
 import { link } from '../../lib/router.js';
 import { badge, card, poll, progress } from '../../lib/ui.js';
 import { withCommands } from './health.js';
@@ -17,9 +17,6 @@ import { redraw, TIMEOUT_MILLISECONDS } from './refresh.js';
  */
 
 const POLL_MILLISECONDS = 5000;
-
-/** @type {(numbers: number[]) => number} */
-const sum = (numbers) => numbers.reduce((total, number) => total + number, 0);
 
 /**
  * @param {{isFinished: boolean, left: Work, lastCopies: Work, bytesPerSecond: number,
@@ -104,9 +101,9 @@ function fsckSummary(report) {
 
 /** @type {(title: string, summary: Summary) => Child} */
 export const taskView = (title, { state, tone, lines, percent }) => [
-	h('div', { class: 'task-title' }, h('h3', null, title), badge(state, tone)),
+	div('task-title', h('h3', null, title), badge(state, tone)),
 	percent !== undefined && progress({ label: `${title} progress`, value: percent }),
-	lines.map((line) => line && h('p', { class: 'muted' }, withCommands(line))),
+	lines.map((line) => line && muted('p', withCommands(line))),
 ];
 
 /**

@@ -1,6 +1,6 @@
 // The nodes, grouped by zone and machine.
 
-import { h, userText, visible } from '../../lib/dom.js';
+import { div, h, muted, userText, visible } from '../../lib/dom.js';
 import { bytes, plural } from '../../lib/format.js';
 import { badge, card, progress } from '../../lib/ui.js';
 
@@ -17,15 +17,14 @@ const byName = new Intl.Collator('en', { numeric: true }).compare;
 function freeSpace({ label, state, capacityBytes, freeBytes }) {
 	const used = Math.max(0, 1 - freeBytes / capacityBytes);
 	const fullness = used >= NEARLY_FULL ? 'warn' : 'info';
-	return h(
-		'div',
-		{ class: 'node-space' },
+	return div(
+		'node-space',
 		progress({
 			label: `Space used on ${visible(label)}`,
 			value: Math.round(used * 100),
 			tone: state === 'up' ? fullness : 'neutral',
 		}),
-		h('span', { class: 'muted' }, `${bytes(freeBytes)} free of ${bytes(capacityBytes)}`),
+		muted('span', `${bytes(freeBytes)} free of ${bytes(capacityBytes)}`),
 	);
 }
 
@@ -42,12 +41,11 @@ function nodeRow(node, isLeader) {
 			'div',
 			{ class: 'node-name', title: visible(`${node.address}, version ${node.version}`) },
 			h('strong', null, userText(node.label)),
-			h('span', { class: 'muted' }, node.role, isLeader && ', leader'),
-			node.disk && h('span', { class: 'muted' }, userText(node.disk)),
+			muted('span', node.role, isLeader && ', leader'),
+			node.disk && muted('span', userText(node.disk)),
 		),
-		h(
-			'div',
-			{ class: 'node-marks' },
+		div(
+			'node-marks',
 			node.problems.length > 0 && badge(plural(node.problems.length, 'problem'), 'warn'),
 			node.isLowOnSpace && badge('low on space', 'warn'),
 			node.membership !== 'member' &&
@@ -86,5 +84,5 @@ export function nodesCard(nodes, { ranges, isStale }) {
 	const subtitle = isStale
 		? 'Without a quorum, only the states of the coordinators are current.'
 		: `${up} of ${nodes.length} up, in ${plural(zones.length, 'zone')}`;
-	return card({ title: 'Nodes', subtitle }, h('div', { class: 'zones' }, zones));
+	return card({ title: 'Nodes', subtitle }, div('zones', zones));
 }

@@ -1,7 +1,7 @@
 // Live charts of the S3 requests of all gateways. The history exists only in this tab.
 
 import { admin, describeError } from '../../lib/api.js';
-import { h, visible } from '../../lib/dom.js';
+import { div, muted, visible } from '../../lib/dom.js';
 import { bytes, count } from '../../lib/format.js';
 import { card, notice, poll } from '../../lib/ui.js';
 import { chart } from './chart.js';
@@ -66,7 +66,7 @@ function record(values) {
  */
 export function trafficCard(signal) {
 	const charts = CHARTS.map(chart);
-	const warning = h('div', { class: 'traffic-warning' });
+	const warning = div('traffic-warning');
 	/** @type {Traffic | undefined} */
 	let previous;
 	const draw = () => {
@@ -92,10 +92,9 @@ export function trafficCard(signal) {
 		redraw(warning, problem !== '' && notice('warn', null, visible(problem)));
 		draw();
 	});
-	const actions = h('span', { class: 'muted' }, 'S3 requests of all gateways, live');
-	const grid = h(
-		'div',
-		{ class: 'charts' },
+	const actions = muted('span', 'S3 requests of all gateways, live');
+	const grid = div(
+		'charts',
 		charts.map(({ element }) => element),
 	);
 	return card({ title: 'Traffic', actions }, warning, grid);

@@ -1,7 +1,7 @@
 // The sign-in screen.
 
 import { ApiError } from '../../lib/api.js';
-import { h } from '../../lib/dom.js';
+import { div, h } from '../../lib/dom.js';
 import { isInvalidKey } from '../../lib/errors.js';
 import { icon } from '../../lib/icons.js';
 import { themeButtons } from '../../lib/theme.js';
@@ -60,10 +60,9 @@ export function signInScreen(ending, onSignIn) {
 	return h(
 		'main',
 		{ class: 'sign-in' },
-		h('div', { class: 'brand' }, h('span', { class: 'logo' }, icon('logo')), 'dstorage'),
-		h(
-			'div',
-			{ class: 'sign-in-panel' },
+		div('brand', h('span', { class: 'logo' }, icon('logo')), 'dstorage'),
+		div(
+			'sign-in-panel',
 			h(
 				'div',
 				null,
@@ -73,9 +72,9 @@ export function signInScreen(ending, onSignIn) {
 			message && h('div', { role: 'alert' }, notice('warn', ...message)),
 			form(
 				{ submit: 'Sign in', onsubmit },
-				field({ label: 'Access key ID', control: key }),
-				field({ label: 'Secret access key', control: secret }),
-				field({ label: 'Session token', hint: 'Only for temporary credentials.', control: token }),
+				field('Access key ID', key),
+				field('Secret access key', secret),
+				field('Session token', token, 'Only for temporary credentials.'),
 			),
 			!window.isSecureContext &&
 				notice(

@@ -1,10 +1,10 @@
 // The list of uploads, which stays in a corner of every page.
 
-import { h, userText, visible } from '../../../lib/dom.js';
+import { div, h, muted, userText, visible } from '../../../lib/dom.js';
 import { bytes, count, plural } from '../../../lib/format.js';
 import { icon } from '../../../lib/icons.js';
 import { sessionSignal } from '../../../lib/session.js';
-import { button, confirmAction, progress } from '../../../lib/ui.js';
+import { button, confirmAction, iconButton, progress } from '../../../lib/ui.js';
 import { baseName } from '../paths.js';
 import { adoptUploads, queueEvents, remove, start, uploads } from './queue.js';
 
@@ -46,7 +46,7 @@ function createRow(upload) {
 	const { state, transfer } = upload;
 	const name = baseName(transfer.key);
 	const [symbol, tone] = LOOKS[state];
-	const status = h('div', { class: 'upload-status' });
+	const status = div('upload-status');
 	const bar =
 		state === 'running' && progress({ label: visible(name), value: 0, max: transfer.file.size });
 	const again = state === 'failed' ? 'Retry' : state === 'conflict' && 'Replace';
@@ -56,20 +56,11 @@ function createRow(upload) {
 		'li',
 		{ class: `tone-${tone}` },
 		icon(symbol),
-		h(
-			'div',
-			{ class: 'upload-text' },
-			h('div', { class: 'upload-name', title }, userText(name)),
-			bar,
-			status,
-		),
+		div('upload-text', h('div', { class: 'upload-name', title }, userText(name)), bar, status),
 		again &&
 			button(again, { small: true, name: `${again} ${name}`, onclick: () => start([upload]) }),
 		state !== 'done' &&
-			button(drop, {
-				kind: 'ghost',
-				icon: 'close',
-				iconOnly: true,
+			iconButton(drop, 'close', {
 				small: true,
 				name: `${drop} ${name}`,
 				onclick: () => remove([upload]),
@@ -117,7 +108,7 @@ async function close() {
 const heading = h('h2', { 'aria-live': 'polite' });
 const total = progress({ label: 'All uploads', value: 0 });
 const list = h('ul');
-const more = h('p', { class: 'muted' });
+const more = muted('p');
 const bulk = [
 	{
 		state: 'failed',
@@ -135,18 +126,14 @@ const bulk = [
 const body = h(
 	'div',
 	{ class: 'uploads-body', tabindex: 0 },
-	h(
-		'div',
-		{ class: 'actions' },
+	div(
+		'actions',
 		bulk.map(({ control }) => control),
 	),
 	list,
 	more,
 );
-const fold = button('Show or hide the list', {
-	kind: 'ghost',
-	icon: 'chevron-down',
-	iconOnly: true,
+const fold = iconButton('Show or hide the list', 'chevron-down', {
 	small: true,
 	onclick: () => {
 		body.hidden = !body.hidden;
@@ -154,13 +141,7 @@ const fold = button('Show or hide the list', {
 	},
 });
 fold.ariaExpanded = 'true';
-const closeButton = button('Close uploads', {
-	kind: 'ghost',
-	icon: 'close',
-	iconOnly: true,
-	small: true,
-	onclick: close,
-});
+const closeButton = iconButton('Close uploads', 'close', { small: true, onclick: close });
 const panel = h(
 	'section',
 	{ class: 'uploads', 'aria-label': 'Uploads' },
