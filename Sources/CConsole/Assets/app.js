@@ -1,29 +1,34 @@
 // Starts the console: the sign-in screen, or the navigation and the page of the current route.
 
-import { ApiError, isAbort } from './lib/api.js';
-import { div, h, muted, replace, userText } from './lib/dom.js';
-import { dateTime } from './lib/format.js';
-import { icon } from './lib/icons.js';
-import { deniedNote } from './lib/permissions.js';
-import { currentRoute, link } from './lib/router.js';
 import {
+	ApiError,
+	applyTheme,
 	checkExpiry,
+	closeDialogs,
+	currentRoute,
+	dateTime,
+	deniedNote,
+	div,
+	emptyState,
 	endSession,
+	errorState,
+	h,
+	icon,
+	iconButton,
+	isAbort,
+	link,
+	loadingState,
+	muted,
+	pageHeader,
+	replace,
+	reportError,
 	sessionSignal,
 	startSession,
 	storedSession,
-} from './lib/session.js';
-import { applyTheme, themeButtons } from './lib/theme.js';
-import {
-	emptyState,
-	errorState,
-	iconButton,
-	loadingState,
-	pageHeader,
-	reportError,
-} from './lib/ui.js';
-import { toasts } from './lib/ui/controls.js';
-import { closeDialogs } from './lib/ui/dialogs.js';
+	themeButtons,
+	toasts,
+	userText,
+} from './lib/index.js';
 import { signInScreen } from './pages/sign-in/index.js';
 
 /** @typedef {{render: (main: HTMLElement, route: Route) => unknown}} Page */
@@ -89,11 +94,7 @@ async function renderPage(page, route, session) {
 	}
 }
 
-/**
- * @param {Session} session
- * @param {HTMLElement[]} links
- * @returns {HTMLElement}
- */
+/** @type {(session: Session, links: HTMLElement[]) => HTMLElement} */
 function sidebar(session, links) {
 	const signOut = () => {
 		endSession('signed-out');

@@ -18,9 +18,7 @@ const isDotSegment = (segment) => /^(\.|%2e){1,2}$/i.test(segment);
 /**
  * Browsers resolve `.` and `..` in a URL, which would address another object. The slashes of such
  * a key are therefore encoded.
- * @param {string | undefined} bucket
- * @param {string | undefined} key
- * @returns {string}
+ * @type {(bucket: string | undefined, key: string | undefined) => string}
  */
 function s3Path(bucket, key) {
 	if (bucket === undefined) return '/';

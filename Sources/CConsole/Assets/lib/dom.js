@@ -7,10 +7,7 @@ const PROPERTIES = new Set(['value', 'checked', 'indeterminate', 'selected']);
 const INVISIBLE = /[\p{Cc}\p{Bidi_Control}\u200b\u2028\u2029\u2060\ufeff]/gu;
 const FOCUSABLE = 'a[href], button, input, select, textarea, summary, [tabindex]';
 
-/**
- * @param {ChildList} children
- * @returns {(Node | string)[]}
- */
+/** @type {(children: ChildList) => (Node | string)[]} */
 function flatten(children) {
 	return children.flatMap((child) => {
 		if (Array.isArray(child)) return flatten(child);
@@ -99,8 +96,7 @@ function namesakes(parent, control) {
 
 /**
  * Spells out control and bidirectional characters, as in `⟨U+202E⟩`. For attributes and titles.
- * @param {string} text
- * @returns {string}
+ * @type {(text: string) => string}
  */
 export function visible(text) {
 	return text.replace(INVISIBLE, (character) => {
@@ -111,8 +107,7 @@ export function visible(text) {
 
 /**
  * Text that a user chose, such as a key or a label. It cannot reorder the text around it.
- * @param {string} text
- * @returns {HTMLElement}
+ * @type {(text: string) => HTMLElement}
  */
 export function userText(text) {
 	return h('bdi', { class: 'user-text' }, visible(text));

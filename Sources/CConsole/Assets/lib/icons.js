@@ -58,8 +58,7 @@ const PATHS = {
 
 /**
  * A decorative icon: the text beside it carries the meaning.
- * @param {string} name
- * @returns {SVGSVGElement}
+ * @type {(name: string) => SVGSVGElement}
  */
 export function icon(name) {
 	const d = PATHS[name];

@@ -32,10 +32,7 @@ export function select(labels, value) {
 	return h('select', { value }, options);
 }
 
-/**
- * @param {HTMLInputElement} input
- * @returns {number | undefined}
- */
+/** @type {(input: HTMLInputElement) => number | undefined} */
 export function numberOf(input) {
 	return input.value === '' ? undefined : input.valueAsNumber;
 }

@@ -11,9 +11,7 @@ for (let candidate = 2; PRIMES.length < 64; candidate += 1) {
 
 /**
  * The first 32 fractional bits of a root, in exact arithmetic.
- * @param {number} prime
- * @param {bigint} degree
- * @returns {number}
+ * @type {(prime: number, degree: bigint) => number}
  */
 function rootBits(prime, degree) {
 	const scaled = BigInt(prime) << (32n * degree);
@@ -79,11 +77,7 @@ export function sha256(data) {
 	return new Uint8Array(digest.buffer);
 }
 
-/**
- * @param {string | Uint8Array} key
- * @param {string | Uint8Array} data
- * @returns {Uint8Array}
- */
+/** @type {(key: string | Uint8Array, data: string | Uint8Array) => Uint8Array} */
 export function hmac(key, data) {
 	const given = toBytes(key);
 	const block = new Uint8Array(BLOCK_BYTES);
@@ -94,10 +88,7 @@ export function hmac(key, data) {
 	return pass(0x5c, pass(0x36, toBytes(data)));
 }
 
-/**
- * @param {Uint8Array} bytes
- * @returns {string}
- */
+/** @type {(bytes: Uint8Array) => string} */
 export function hex(bytes) {
 	return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 }

@@ -41,10 +41,7 @@ export function deriveSigningKeys(secret, region, times) {
 	);
 }
 
-/**
- * @param {Query} query
- * @returns {string}
- */
+/** @type {(query: Query) => string} */
 function canonicalQuery(query) {
 	return Object.entries(query)
 		.filter(([, value]) => value !== null && value !== undefined)

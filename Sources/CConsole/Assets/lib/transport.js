@@ -56,8 +56,7 @@ export async function send(url, init, { signal, timeout = TIMEOUT_MILLISECONDS }
 
 /**
  * Unlike `response.text()`, this keeps the `ApiError` of a body that breaks off.
- * @param {Response} response
- * @returns {Promise<string>}
+ * @type {(response: Response) => Promise<string>}
  */
 export async function readText(response) {
 	if (!response.body) return '';

@@ -70,10 +70,7 @@ export class Xml {
 /** @typedef {Xml | string | number | null | undefined | false | ContentList} Content */
 /** @typedef {Content[]} ContentList */
 
-/**
- * @param {Content} content
- * @returns {string}
- */
+/** @type {(content: Content) => string} */
 function serialize(content) {
 	if (Array.isArray(content)) return content.map(serialize).join('');
 	if (content instanceof Xml) return content.markup;

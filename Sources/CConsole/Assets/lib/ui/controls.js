@@ -129,9 +129,7 @@ export async function copyText(text) {
 
 /**
  * A read-only value with a button that copies it.
- * @param {string} label
- * @param {string} value
- * @returns {HTMLElement}
+ * @type {(label: string, value: string) => HTMLElement}
  */
 export function copyField(label, value) {
 	const id = uniqueId();

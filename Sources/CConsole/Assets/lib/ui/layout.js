@@ -61,8 +61,7 @@ export function card({ title, subtitle, actions }, ...children) {
 
 /**
  * One headline figure. Put several into an element of class `stats`.
- * @param {{label: string, value: Child, hint?: Child, tone?: Tone}} options
- * @returns {HTMLElement}
+ * @type {(options: {label: string, value: Child, hint?: Child, tone?: Tone}) => HTMLElement}
  */
 export function stat({ label, value, hint, tone }) {
 	return h(
@@ -145,8 +144,7 @@ export function table({ caption, columns, rows }) {
 
 /**
  * Labelled values.
- * @param {([string, Child] | null | undefined | false)[]} entries
- * @returns {HTMLElement}
+ * @type {(entries: ([string, Child] | null | undefined | false)[]) => HTMLElement}
  */
 export function facts(entries) {
 	const pairs = entries.map((entry) => entry && [h('dt', null, entry[0]), h('dd', null, entry[1])]);

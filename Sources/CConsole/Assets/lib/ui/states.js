@@ -30,11 +30,7 @@ export function emptyState({ icon: name = 'info', title, text, action }) {
 	);
 }
 
-/**
- * @param {unknown} error
- * @param {() => unknown} [retry]
- * @returns {HTMLElement}
- */
+/** @type {(error: unknown, retry?: () => unknown) => HTMLElement} */
 export function errorState(error, retry) {
 	const known = error instanceof ApiError ? error : undefined;
 	const [name, title] = HEADLINES[known?.code ?? ''] ?? ['error', 'This could not be loaded'];

@@ -1,10 +1,22 @@
 // The dialog that creates an access key, with all of its user's rights or fewer.
 
-import { admin } from '../../lib/api.js';
-import { h, muted, uniqueId } from '../../lib/dom.js';
-import { dateTime } from '../../lib/format.js';
-import { codeInput, select, shownFor, submitPolicy, textInput } from '../../lib/inputs.js';
-import { copyField, field, formDialog, InputError, notice } from '../../lib/ui.js';
+import {
+	admin,
+	codeInput,
+	copyField,
+	dateTime,
+	field,
+	formDialog,
+	h,
+	InputError,
+	muted,
+	notice,
+	select,
+	shownFor,
+	submitPolicy,
+	textInput,
+	uniqueId,
+} from '../../lib/index.js';
 import { bucketNameOf } from '../buckets/create.js';
 import { hasCode } from '../buckets/settings-api.js';
 import { BUILT_IN_USER } from '../buckets/usage.js';
@@ -20,9 +32,7 @@ const SCOPES = {
 
 /**
  * A key only narrows its user's rights, so one for another user's bucket may do nothing.
- * @param {string} bucket
- * @param {string} user
- * @returns {Promise<string | undefined>}
+ * @type {(bucket: string, user: string) => Promise<string | undefined>}
  */
 async function ownerWarning(bucket, user) {
 	try {

@@ -1,8 +1,6 @@
 // Users, access keys and join tokens.
 
-import { div, replace } from '../../lib/dom.js';
-import { link } from '../../lib/router.js';
-import { button, emptyState, load, pageHeader, tabs } from '../../lib/ui.js';
+import { button, div, emptyState, link, load, pageHeader, replace, tabs } from '../../lib/index.js';
 import { keys } from './keys.js';
 import { tokens } from './tokens.js';
 import { users } from './users.js';

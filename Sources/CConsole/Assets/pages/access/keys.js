@@ -1,20 +1,25 @@
 // The list of access keys, and what can be done to one.
 
-import { admin } from '../../lib/api.js';
-import { div, h, muted, userText, visible } from '../../lib/dom.js';
-import { ago, dateTime } from '../../lib/format.js';
-import { pagedTable } from '../../lib/paged-table.js';
-import { link } from '../../lib/router.js';
 import {
+	admin,
+	ago,
 	badge,
 	button,
 	copyText,
+	dateTime,
 	dialog,
+	div,
 	emptyState,
 	formDialog,
+	h,
+	link,
+	muted,
+	pagedTable,
 	rowAction,
 	toast,
-} from '../../lib/ui.js';
+	userText,
+	visible,
+} from '../../lib/index.js';
 import { BUILT_IN_USER } from '../buckets/usage.js';
 import { createKey } from './create-key.js';
 import { confirmChange, expiryField, labelled, when } from './parts.js';

@@ -1,9 +1,24 @@
 // What the sections of the Access page share.
 
-import { div, h, muted, userText } from '../../lib/dom.js';
-import { ago, dateTime } from '../../lib/format.js';
-import { numberInput, select, shownFor, textInput } from '../../lib/inputs.js';
-import { button, confirmAction, dialog, field, InputError, notice, toast } from '../../lib/ui.js';
+import {
+	ago,
+	button,
+	confirmAction,
+	dateTime,
+	dialog,
+	div,
+	field,
+	h,
+	InputError,
+	muted,
+	notice,
+	numberInput,
+	select,
+	shownFor,
+	textInput,
+	toast,
+	userText,
+} from '../../lib/index.js';
 
 const UNITS = { minutes: 60, hours: 3600, days: 86400, years: 31557600 };
 

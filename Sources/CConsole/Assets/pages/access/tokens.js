@@ -1,11 +1,18 @@
 // Join tokens: their list, creation and revocation.
 
-import { admin } from '../../lib/api.js';
-import { h } from '../../lib/dom.js';
-import { dateTime } from '../../lib/format.js';
-import { select } from '../../lib/inputs.js';
-import { pagedTable } from '../../lib/paged-table.js';
-import { badge, copyField, emptyState, field, formDialog, rowAction } from '../../lib/ui.js';
+import {
+	admin,
+	badge,
+	copyField,
+	dateTime,
+	emptyState,
+	field,
+	formDialog,
+	h,
+	pagedTable,
+	rowAction,
+	select,
+} from '../../lib/index.js';
 import { confirmChange, expiryField, labelField, labelled, showOnce, when } from './parts.js';
 
 /** @type {Record<string, string>} */

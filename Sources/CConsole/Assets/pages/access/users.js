@@ -1,12 +1,27 @@
 // The list of users, and what can be done to one.
 
-import { admin, ApiError } from '../../lib/api.js';
-import { div, h, muted, userText } from '../../lib/dom.js';
-import { count, dateTime, plural } from '../../lib/format.js';
-import { checkInput, textInput } from '../../lib/inputs.js';
-import { pagedTable } from '../../lib/paged-table.js';
-import { link } from '../../lib/router.js';
-import { badge, checkbox, field, formDialog, InputError, rowAction, toast } from '../../lib/ui.js';
+import {
+	admin,
+	ApiError,
+	badge,
+	checkbox,
+	checkInput,
+	count,
+	dateTime,
+	div,
+	field,
+	formDialog,
+	h,
+	InputError,
+	link,
+	muted,
+	pagedTable,
+	plural,
+	rowAction,
+	textInput,
+	toast,
+	userText,
+} from '../../lib/index.js';
 import { BUILT_IN_USER } from '../buckets/usage.js';
 import { createKey } from './create-key.js';
 import { confirmChange } from './parts.js';

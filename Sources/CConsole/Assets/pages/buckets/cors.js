@@ -1,9 +1,23 @@
 // The form and the summary of a CORS rule.
 
-import { div, h, muted, userText } from '../../lib/dom.js';
-import { checkInput, codeInput, numberInput, numberOf, textInput } from '../../lib/inputs.js';
-import { checkbox, field, InputError } from '../../lib/ui.js';
-import { children, childText, textOf, xml } from '../../lib/xml.js';
+import {
+	checkbox,
+	checkInput,
+	children,
+	childText,
+	codeInput,
+	div,
+	field,
+	h,
+	InputError,
+	muted,
+	numberInput,
+	numberOf,
+	textInput,
+	textOf,
+	userText,
+	xml,
+} from '../../lib/index.js';
 
 const METHODS = ['GET', 'HEAD', 'PUT', 'POST', 'DELETE'];
 

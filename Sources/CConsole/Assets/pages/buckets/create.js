@@ -1,18 +1,24 @@
 // The dialogs that create a bucket and open one by name.
 
-import { ApiError, describeError, s3 } from '../../lib/api.js';
-import { checkInput, textInput } from '../../lib/inputs.js';
-import { navigate } from '../../lib/router.js';
-import { checkbox, field, formDialog, InputError, toast } from '../../lib/ui.js';
+import {
+	ApiError,
+	checkbox,
+	checkInput,
+	describeError,
+	field,
+	formDialog,
+	InputError,
+	navigate,
+	s3,
+	textInput,
+	toast,
+} from '../../lib/index.js';
 import { setVersioning } from './protection.js';
 
 const NAME_RULE =
 	'3 to 63 lowercase letters, digits, dots and hyphens, with a letter or digit at each end.';
 
-/**
- * @param {HTMLInputElement} input
- * @returns {string}
- */
+/** @type {(input: HTMLInputElement) => string} */
 export function bucketNameOf(input) {
 	const name = input.value.trim();
 	if (!/^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/.test(name))

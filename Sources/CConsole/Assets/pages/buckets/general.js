@@ -1,9 +1,6 @@
 // The first section of a bucket's settings: usage, protection of versions, and deletion.
 
-import { s3 } from '../../lib/api.js';
-import { navigate } from '../../lib/router.js';
-import { session } from '../../lib/session.js';
-import { button, card, confirmAction, toast } from '../../lib/ui.js';
+import { button, card, confirmAction, navigate, s3, session, toast } from '../../lib/index.js';
 import { protectionCards } from './protection.js';
 import { usageSection } from './usage.js';
 
@@ -21,10 +18,7 @@ async function deleteBucket(bucket) {
 	navigate(['buckets']);
 }
 
-/**
- * @param {Scope} scope
- * @returns {Child}
- */
+/** @type {(scope: Scope) => Child} */
 export function generalSettings(scope) {
 	const onclick = () => deleteBucket(scope.bucket);
 	return [

@@ -1,8 +1,6 @@
 // The heading that a bucket's objects and settings share.
 
-import { div, h, replace } from '../../lib/dom.js';
-import { link } from '../../lib/router.js';
-import { pageHeader, tabs } from '../../lib/ui.js';
+import { div, h, link, pageHeader, replace, tabs } from '../../lib/index.js';
 import { publicMark } from './public-mark.js';
 import { hasSettings } from './sections.js';
 

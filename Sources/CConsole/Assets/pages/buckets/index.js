@@ -1,8 +1,6 @@
 // The list of buckets, and the sections of a bucket's settings.
 
-import { div, h, replace } from '../../lib/dom.js';
-import { link } from '../../lib/router.js';
-import { emptyState, tabs } from '../../lib/ui.js';
+import { div, emptyState, h, link, replace, tabs } from '../../lib/index.js';
 import { corsRules } from './cors.js';
 import { generalSettings } from './general.js';
 import { bucketHeader } from './header.js';

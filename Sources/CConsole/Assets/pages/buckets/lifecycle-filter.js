@@ -1,10 +1,20 @@
 // The conditions by which a lifecycle rule selects objects.
 
-import { div, h, userText } from '../../lib/dom.js';
-import { bytes } from '../../lib/format.js';
-import { sizeInput, textInput } from '../../lib/inputs.js';
-import { button, field, iconButton, InputError } from '../../lib/ui.js';
-import { children, childText, xml } from '../../lib/xml.js';
+import {
+	button,
+	bytes,
+	children,
+	childText,
+	div,
+	field,
+	h,
+	iconButton,
+	InputError,
+	sizeInput,
+	textInput,
+	userText,
+	xml,
+} from '../../lib/index.js';
 
 const TAGS_MAX = 10;
 
@@ -31,10 +41,7 @@ function readFilter(rule) {
 	};
 }
 
-/**
- * @param {Element} rule
- * @returns {Child}
- */
+/** @type {(rule: Element) => Child} */
 export function describeFilter(rule) {
 	const { prefix, tags, above, below } = readFilter(rule);
 	const conditions = [

@@ -1,10 +1,24 @@
 // The form and the summary of a lifecycle rule.
 
-import { div, h, muted, replace } from '../../lib/dom.js';
-import { plural } from '../../lib/format.js';
-import { numberInput, numberOf, select, shownFor, textInput } from '../../lib/inputs.js';
-import { field, InputError, notice } from '../../lib/ui.js';
-import { children, childText, parseXml, xml } from '../../lib/xml.js';
+import {
+	children,
+	childText,
+	div,
+	field,
+	h,
+	InputError,
+	muted,
+	notice,
+	numberInput,
+	numberOf,
+	parseXml,
+	plural,
+	replace,
+	select,
+	shownFor,
+	textInput,
+	xml,
+} from '../../lib/index.js';
 import { describeFilter, filterEditor } from './lifecycle-filter.js';
 
 const EXPIRATIONS = {
@@ -34,10 +48,7 @@ function readActions(rule) {
 	};
 }
 
-/**
- * @param {Element} rule
- * @returns {Child[]}
- */
+/** @type {(rule: Element) => Child[]} */
 function describe(rule) {
 	const { days, date, removesMarkers, oldDays, kept, abortDays } = readActions(rule);
 	const after = (/** @type {string | undefined} */ text) =>

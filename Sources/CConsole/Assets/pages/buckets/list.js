@@ -1,15 +1,31 @@
 // The buckets that the key can see: all of them for the root key, its user's for another.
 
-import { admin, s3Xml } from '../../lib/api.js';
-import { div, h, muted, replace, userText } from '../../lib/dom.js';
-import { bytes, count, dateTime } from '../../lib/format.js';
-import { icon } from '../../lib/icons.js';
-import { pagedTable } from '../../lib/paged-table.js';
-import { ANY_NAME, permittedActions } from '../../lib/permissions.js';
-import { link } from '../../lib/router.js';
-import { session } from '../../lib/session.js';
-import { badge, button, emptyState, load, notice, pageHeader } from '../../lib/ui.js';
-import { children, childText } from '../../lib/xml.js';
+import {
+	admin,
+	ANY_NAME,
+	badge,
+	button,
+	bytes,
+	children,
+	childText,
+	count,
+	dateTime,
+	div,
+	emptyState,
+	h,
+	icon,
+	link,
+	load,
+	muted,
+	notice,
+	pagedTable,
+	pageHeader,
+	permittedActions,
+	replace,
+	s3Xml,
+	session,
+	userText,
+} from '../../lib/index.js';
 import { createBucket, openBucket } from './create.js';
 import { publicMark } from './public-mark.js';
 import { hasSettings } from './sections.js';
@@ -23,10 +39,7 @@ const CREATION = ['CreateBucket', 'PutBucketVersioning', 'PutBucketObjectLockCon
 const PAGES_MAX = 100;
 const CHECKS_IN_FLIGHT = 4;
 
-/**
- * @param {(after?: string) => Promise<Listing>} readPage
- * @returns {Promise<Listing>}
- */
+/** @type {(readPage: (after?: string) => Promise<Listing>) => Promise<Listing>} */
 async function readPages(readPage) {
 	const all = await readPage();
 	for (let pages = 1; all.next && pages < PAGES_MAX; pages += 1) {
@@ -37,11 +50,7 @@ async function readPages(readPage) {
 	return all;
 }
 
-/**
- * @param {string | null} owner
- * @param {AbortSignal} signal
- * @returns {Promise<Listing>}
- */
+/** @type {(owner: string | null, signal: AbortSignal) => Promise<Listing>} */
 async function readBuckets(owner, signal) {
 	if (session().isAdmin) {
 		try {

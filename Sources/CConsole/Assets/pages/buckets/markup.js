@@ -1,6 +1,6 @@
 // Writes parsed XML out again with every element and attribute, known to the console or not.
 
-import { parseXml, textOf, Xml, xml } from '../../lib/xml.js';
+import { parseXml, textOf, Xml, xml } from '../../lib/index.js';
 
 /** @type {(text: string) => string} */
 const escaped = (text) => String(xml('_', text)).slice(3, -4);
@@ -48,9 +48,7 @@ function canonical(element) {
 
 /**
  * An editor is safe for a stored element only if, left untouched, it writes the same element.
- * @param {Element} stored
- * @param {Xml} written
- * @returns {boolean}
+ * @type {(stored: Element, written: Xml) => boolean}
  */
 export function isSame(stored, written) {
 	return canonical(stored) === canonical(parseXml(String(written)));

@@ -1,19 +1,24 @@
 // The editor of a bucket policy. The text is sent as it is typed.
 
-import { s3 } from '../../lib/api.js';
-import { h, muted } from '../../lib/dom.js';
-import { codeInput, select, shownFor, submitPolicy, textInput } from '../../lib/inputs.js';
-import { readText } from '../../lib/transport.js';
 import {
 	button,
+	codeInput,
 	confirmAction,
 	field,
 	fieldError,
 	form,
 	formDialog,
+	h,
 	InputError,
+	muted,
+	readText,
+	s3,
+	select,
+	shownFor,
+	submitPolicy,
+	textInput,
 	toast,
-} from '../../lib/ui.js';
+} from '../../lib/index.js';
 import { objectPattern, POLICY_VERSION } from '../access/key-policy.js';
 import { changedElsewhere, unlessUnset } from './settings-api.js';
 
@@ -98,11 +103,7 @@ async function addGrant(bucket, editor) {
 	);
 }
 
-/**
- * @param {Scope} scope
- * @param {() => Promise<unknown>} onchange
- * @returns {Promise<HTMLElement>}
- */
+/** @type {(scope: Scope, onchange: () => Promise<unknown>) => Promise<HTMLElement>} */
 export async function policyForm(scope, onchange) {
 	const stored = await readPolicy(scope);
 	if (!stored && !scope.may.PutBucketPolicy) return muted('p', 'No policy.');

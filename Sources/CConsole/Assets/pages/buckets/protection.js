@@ -1,10 +1,24 @@
 // Versioning and object lock.
 
-import { s3 } from '../../lib/api.js';
-import { div, h } from '../../lib/dom.js';
-import { numberInput, numberOf, select, shownFor } from '../../lib/inputs.js';
-import { badge, button, confirmAction, field, form, notice, toast } from '../../lib/ui.js';
-import { children, childText, xml } from '../../lib/xml.js';
+import {
+	badge,
+	button,
+	children,
+	childText,
+	confirmAction,
+	div,
+	field,
+	form,
+	h,
+	notice,
+	numberInput,
+	numberOf,
+	s3,
+	select,
+	shownFor,
+	toast,
+	xml,
+} from '../../lib/index.js';
 import { isSame, markup, withContent } from './markup.js';
 import { settingCard } from './setting-card.js';
 import { changedElsewhere, hasCode, readSetting } from './settings-api.js';
@@ -164,10 +178,7 @@ async function lockState(scope, reload) {
 	);
 }
 
-/**
- * @param {Scope} scope
- * @returns {Child}
- */
+/** @type {(scope: Scope) => Child} */
 export function protectionCards(scope) {
 	const versioning = settingCard(
 		scope.signal,

@@ -1,10 +1,23 @@
 // Who can reach a bucket: its exposure, its policy and its public access block.
 
-import { s3, s3Xml } from '../../lib/api.js';
-import { div, h, muted } from '../../lib/dom.js';
-import { checkInput } from '../../lib/inputs.js';
-import { button, checkbox, confirmAction, form, notice, toast } from '../../lib/ui.js';
-import { children, childText, Xml, xml } from '../../lib/xml.js';
+import {
+	button,
+	checkbox,
+	checkInput,
+	children,
+	childText,
+	confirmAction,
+	div,
+	form,
+	h,
+	muted,
+	notice,
+	s3,
+	s3Xml,
+	toast,
+	Xml,
+	xml,
+} from '../../lib/index.js';
 import { markup, withContent } from './markup.js';
 import { policyForm } from './policy.js';
 import { clusterBlocksPublicAccess, readExposure } from './public-mark.js';
@@ -126,11 +139,7 @@ async function blockForm(scope, onchange) {
 	);
 }
 
-/**
- * @param {Scope} scope
- * @param {() => void} redrawMark
- * @returns {Child}
- */
+/** @type {(scope: Scope, redrawMark: () => void) => Child} */
 export function accessSettings(scope, redrawMark) {
 	const { signal, may } = scope;
 	const refresh = () => {

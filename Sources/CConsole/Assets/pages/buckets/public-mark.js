@@ -1,11 +1,16 @@
 // Finds out whether a bucket is public, and marks it.
 
-import { admin, describeError, isAbort } from '../../lib/api.js';
-import { h, visible } from '../../lib/dom.js';
-import { icon } from '../../lib/icons.js';
-import { session } from '../../lib/session.js';
-import { badge } from '../../lib/ui.js';
-import { childText } from '../../lib/xml.js';
+import {
+	admin,
+	badge,
+	childText,
+	describeError,
+	h,
+	icon,
+	isAbort,
+	session,
+	visible,
+} from '../../lib/index.js';
 import { hasCode, readSetting } from './settings-api.js';
 
 /**

@@ -1,24 +1,30 @@
 // Edits a configuration that is a list of rules. A change replaces one rule in the stored document
 // and sends the rest back as it came, so nothing that the console does not know is lost.
 
-import { s3 } from '../../lib/api.js';
-import { div, h, userText } from '../../lib/dom.js';
-import { codeInput } from '../../lib/inputs.js';
-import { pagedTable } from '../../lib/paged-table.js';
 import {
 	badge,
 	button,
+	children,
+	childText,
+	codeInput,
 	confirmAction,
+	div,
 	emptyState,
 	field,
 	formDialog,
+	h,
 	InputError,
 	notice,
+	pagedTable,
+	parseXml,
 	rowAction,
+	s3,
 	table,
 	toast,
-} from '../../lib/ui.js';
-import { children, childText, parseXml, Xml, xml } from '../../lib/xml.js';
+	userText,
+	xml,
+	Xml,
+} from '../../lib/index.js';
 import { isSame, markup, withContent } from './markup.js';
 import { settingCard } from './setting-card.js';
 import { changedElsewhere, readSetting } from './settings-api.js';
@@ -45,11 +51,7 @@ async function changeRule(scope, kind, old, replacement) {
 	);
 }
 
-/**
- * @param {RuleKind} kind
- * @param {Element} rule
- * @returns {RuleEditor}
- */
+/** @type {(kind: RuleKind, rule: Element) => RuleEditor} */
 function xmlEditor(kind, rule) {
 	const input = codeInput(markup(rule, ''), 16);
 	const write = () => {
@@ -106,12 +108,7 @@ function summary(kind, rule, name) {
 	);
 }
 
-/**
- * @param {Scope} scope
- * @param {RuleKind} kind
- * @param {boolean} isEditable
- * @returns {Child}
- */
+/** @type {(scope: Scope, kind: RuleKind, isEditable: boolean) => Child} */
 export function ruleList(scope, kind, isEditable) {
 	const view = { filter: '', page: 0 };
 	return settingCard(scope.signal, true, kind.heading, async (reload) => {

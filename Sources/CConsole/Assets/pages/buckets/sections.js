@@ -1,7 +1,6 @@
 // The sections of a bucket's settings that the key can use.
 
-import { permittedActions } from '../../lib/permissions.js';
-import { session } from '../../lib/session.js';
+import { permittedActions, session } from '../../lib/index.js';
 
 const ACTIONS = `DeleteBucket GetBucketVersioning PutBucketVersioning PutBucketAcl
   GetBucketObjectLockConfiguration PutBucketObjectLockConfiguration GetBucketPolicyStatus

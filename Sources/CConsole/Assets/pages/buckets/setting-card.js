@@ -1,7 +1,6 @@
 // A card that loads one setting. A key may be allowed to read some settings and not others.
 
-import { div } from '../../lib/dom.js';
-import { card, load, notice } from '../../lib/ui.js';
+import { card, div, load, notice } from '../../lib/index.js';
 import { hasCode } from './settings-api.js';
 
 /**

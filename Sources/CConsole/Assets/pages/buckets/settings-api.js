@@ -1,6 +1,6 @@
 // Reads a bucket's settings, any of which may be unset.
 
-import { ApiError, s3Xml } from '../../lib/api.js';
+import { ApiError, s3Xml } from '../../lib/index.js';
 
 const UNSET = new Set([
 	'NoSuchBucketPolicy',

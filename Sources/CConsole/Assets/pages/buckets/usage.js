@@ -1,10 +1,25 @@
 // A bucket's usage and quota, which only the root key can read.
 
-import { admin } from '../../lib/api.js';
-import { div, userText } from '../../lib/dom.js';
-import { bytes, count, dateTime, plural } from '../../lib/format.js';
-import { numberInput, numberOf, sizeInput } from '../../lib/inputs.js';
-import { card, field, form, load, notice, progress, stat, toast } from '../../lib/ui.js';
+import {
+	admin,
+	bytes,
+	card,
+	count,
+	dateTime,
+	div,
+	field,
+	form,
+	load,
+	notice,
+	numberInput,
+	numberOf,
+	plural,
+	progress,
+	sizeInput,
+	stat,
+	toast,
+	userText,
+} from '../../lib/index.js';
 import { changedElsewhere } from './settings-api.js';
 
 export const BUILT_IN_USER = 'dstorage';
@@ -75,10 +90,7 @@ function quotaCard(usage, reload) {
 	);
 }
 
-/**
- * @param {Scope} scope
- * @returns {HTMLElement}
- */
+/** @type {(scope: Scope) => HTMLElement} */
 export function usageSection({ bucket, signal }) {
 	const section = div('stack');
 	/** @type {() => Promise<void>} */

@@ -1,9 +1,6 @@
 // Copies a version onto its own key, which restores it or changes its metadata.
 
-import { s3Xml } from '../../lib/api.js';
-import { uriEncode } from '../../lib/sigv4.js';
-import { reportError } from '../../lib/ui.js';
-import { childText } from '../../lib/xml.js';
+import { childText, reportError, s3Xml, uriEncode } from '../../lib/index.js';
 import { METADATA_PREFIX } from './head.js';
 import { abortUpload, completeUpload, createUpload, partRanges } from './multipart.js';
 import { readTags } from './tags.js';

@@ -1,10 +1,18 @@
 // Deletes objects, folders and versions after a confirmation.
 
-import { ApiError, s3Xml } from '../../lib/api.js';
-import { h, userText } from '../../lib/dom.js';
-import { count, plural } from '../../lib/format.js';
-import { confirmAction, toast } from '../../lib/ui.js';
-import { children, childText, xml } from '../../lib/xml.js';
+import {
+	ApiError,
+	children,
+	childText,
+	confirmAction,
+	count,
+	h,
+	plural,
+	s3Xml,
+	toast,
+	userText,
+	xml,
+} from '../../lib/index.js';
 import { listObjects } from './listing.js';
 
 const BATCH_SIZE = 1000;

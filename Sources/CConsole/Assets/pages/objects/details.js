@@ -1,11 +1,27 @@
 // An object's properties and metadata.
 
-import { ApiError, s3Xml } from '../../lib/api.js';
-import { h, muted, replace, userText } from '../../lib/dom.js';
-import { bytes, dateTime, plural } from '../../lib/format.js';
-import { icon } from '../../lib/icons.js';
-import { badge, button, card, facts, field, formDialog, notice, toast } from '../../lib/ui.js';
-import { children, childText } from '../../lib/xml.js';
+import {
+	ApiError,
+	badge,
+	button,
+	bytes,
+	card,
+	children,
+	childText,
+	dateTime,
+	facts,
+	field,
+	formDialog,
+	h,
+	icon,
+	muted,
+	notice,
+	plural,
+	replace,
+	s3Xml,
+	toast,
+	userText,
+} from '../../lib/index.js';
 import { attributesOf, copyOntoKey } from './copy.js';
 import { encodeWords, METADATA_PREFIX, userMetadata } from './head.js';
 import { pairEditor, pairList } from './pairs.js';
@@ -42,12 +58,7 @@ async function describeAcl({ bucket, key, version }, signal) {
 	}
 }
 
-/**
- * @param {Address} address
- * @param {Headers} head
- * @param {AbortSignal} signal
- * @returns {HTMLElement}
- */
+/** @type {(address: Address, head: Headers, signal: AbortSignal) => HTMLElement} */
 export function detailsCard(address, head, signal) {
 	const size = Number(head.get('content-length'));
 	/** @type {(label: string, name: string, show?: (value: string) => Child) => [string, Child] | null} */
@@ -86,11 +97,7 @@ export function detailsCard(address, head, signal) {
 	);
 }
 
-/**
- * @param {Address} address
- * @param {Headers} head
- * @returns {Promise<boolean>}
- */
+/** @type {(address: Address, head: Headers) => Promise<boolean>} */
 function editMetadata(address, head) {
 	const inputs = Object.entries(EDITED_HEADERS).map(([name, label]) => ({
 		name,

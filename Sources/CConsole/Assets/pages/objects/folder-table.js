@@ -1,9 +1,22 @@
 // One page of a folder, with its selection and the actions on its rows.
 
-import { div, h, muted, replace, userText, visible } from '../../lib/dom.js';
-import { bytes, count, dateTime, plural } from '../../lib/format.js';
-import { icon } from '../../lib/icons.js';
-import { badge, button, rowAction, table } from '../../lib/ui.js';
+import {
+	badge,
+	button,
+	bytes,
+	count,
+	dateTime,
+	div,
+	h,
+	icon,
+	muted,
+	plural,
+	replace,
+	rowAction,
+	table,
+	userText,
+	visible,
+} from '../../lib/index.js';
 import { confirmDelete } from './delete.js';
 import { download, share } from './links.js';
 import { folderLink, objectLink } from './paths.js';
@@ -18,11 +31,7 @@ const idOf = ({ kind, key }) => `${kind} ${key}`;
 /** @type {(folder: Folder, entry: Entry) => string} */
 const nameOf = ({ prefix }, { key }) => key.slice(prefix.length) || '(folder object)';
 
-/**
- * @param {Folder} folder
- * @param {Entry} entry
- * @returns {HTMLElement}
- */
+/** @type {(folder: Folder, entry: Entry) => HTMLElement} */
 function nameCell(folder, entry) {
 	const { bucket } = folder;
 	const { kind, key } = entry;

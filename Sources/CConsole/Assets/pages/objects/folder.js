@@ -1,19 +1,22 @@
 // A folder: its search, its pages, and the ways to add to it.
 
-import { ApiError, s3 } from '../../lib/api.js';
-import { div, h, userText } from '../../lib/dom.js';
-import { icon } from '../../lib/icons.js';
-import { permitted } from '../../lib/permissions.js';
 import {
+	ApiError,
 	button,
 	checkbox,
+	div,
 	emptyState,
 	errorState,
 	field,
 	formDialog,
+	h,
+	icon,
 	InputError,
 	load,
-} from '../../lib/ui.js';
+	permitted,
+	s3,
+	userText,
+} from '../../lib/index.js';
 import { bucketHeader } from '../buckets/header.js';
 import { folderTable } from './folder-table.js';
 import { listObjects, listWithDeleted, readVersioning } from './listing.js';
@@ -47,11 +50,7 @@ function createFolder({ bucket, prefix }) {
 	);
 }
 
-/**
- * @param {View} view
- * @param {boolean} mayUpload
- * @returns {HTMLElement}
- */
+/** @type {(view: View, mayUpload: boolean) => HTMLElement} */
 function emptyFolder({ search, cursors }, mayUpload) {
 	if (cursors.length > 0) return emptyState({ icon: 'folder', title: 'Nothing on this page' });
 	if (search) {
@@ -90,11 +89,7 @@ async function readPage({ bucket, prefix }, { search, cursors, withDeleted }, si
 	return { entries: [...folders, ...objects], next };
 }
 
-/**
- * @param {ApiError} error
- * @param {View} view
- * @returns {HTMLElement}
- */
+/** @type {(error: ApiError, view: View) => HTMLElement} */
 function deniedState({ status, code, message, remedy }, { withDeleted }) {
 	const hint = withDeleted
 		? 'Turn off “Show deleted”, which needs the permission to list versions.'

@@ -1,6 +1,6 @@
 // An object's headers, and the user metadata in them.
 
-import { ApiError, s3 } from '../../lib/api.js';
+import { ApiError, s3 } from '../../lib/index.js';
 
 export const METADATA_PREFIX = 'x-amz-meta-';
 

@@ -1,23 +1,28 @@
 // Presigned URLs, for downloads and for sharing.
 
-import { presign } from '../../lib/api.js';
-import { div, h, muted, replace, userText } from '../../lib/dom.js';
-import { dateTime } from '../../lib/format.js';
-import { serverNow, session } from '../../lib/session.js';
-import { uriEncode } from '../../lib/sigv4.js';
-import { checkbox, copyField, dialog, field } from '../../lib/ui.js';
+import {
+	checkbox,
+	copyField,
+	dateTime,
+	dialog,
+	div,
+	field,
+	h,
+	muted,
+	presign,
+	replace,
+	serverNow,
+	session,
+	uriEncode,
+	userText,
+} from '../../lib/index.js';
 import { headObject } from './head.js';
 import { baseName } from './paths.js';
 
 const DOWNLOAD_SECONDS = 900;
 const LIFETIMES = { '15 minutes': 900, '1 hour': 3600, '1 day': 86_400, '7 days': 604_800 };
 
-/**
- * @param {Address} address
- * @param {number} seconds
- * @param {boolean} isAttachment
- * @returns {string}
- */
+/** @type {(address: Address, seconds: number, isAttachment: boolean) => string} */
 function objectUrl({ bucket, key, version }, seconds, isAttachment) {
 	// A bidirectional control could disguise the file's extension.
 	const name = baseName(key).replace(/[\p{Cc}\p{Bidi_Control}/\\]/gu, '_');

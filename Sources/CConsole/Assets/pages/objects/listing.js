@@ -1,7 +1,6 @@
 // Lists objects and versions, one page a request.
 
-import { ApiError, s3Xml } from '../../lib/api.js';
-import { children, childText } from '../../lib/xml.js';
+import { ApiError, children, childText, s3Xml } from '../../lib/index.js';
 
 /**
  * @typedef {object} Entry
@@ -49,10 +48,7 @@ async function list({ bucket, prefix, delimiter, limit, signal }, own) {
 	return { root, entries };
 }
 
-/**
- * @param {Listing} listing
- * @returns {Promise<Page>}
- */
+/** @type {(listing: Listing) => Promise<Page>} */
 export async function listObjects(listing) {
 	const { root, entries } = await list(listing, {
 		'list-type': 2,
@@ -64,8 +60,7 @@ export async function listObjects(listing) {
 /**
  * The latest version or delete marker of each key. Without a version marker the next page begins
  * at the next key, so a key with many versions takes one page at most.
- * @param {Listing} listing
- * @returns {Promise<Page>}
+ * @type {(listing: Listing) => Promise<Page>}
  */
 export async function listWithDeleted(listing) {
 	const { root, entries } = await list(listing, { versions: '', 'key-marker': listing.cursor });

@@ -1,7 +1,6 @@
 // The requests of a multipart upload, for files and for large copies.
 
-import { ApiError, s3, s3Xml } from '../../lib/api.js';
-import { childText, xml } from '../../lib/xml.js';
+import { ApiError, childText, s3, s3Xml, xml } from '../../lib/index.js';
 
 /** @typedef {{bucket: string, key: string}} Target */
 

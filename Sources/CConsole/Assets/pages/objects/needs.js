@@ -1,7 +1,6 @@
 // The permissions that the controls of folders and objects need.
 
-import { ANY_NAME } from '../../lib/permissions.js';
-import { uriEncode } from '../../lib/sigv4.js';
+import { ANY_NAME, uriEncode } from '../../lib/index.js';
 import { copySource } from './copy.js';
 
 /** @type {(prefix: string, rest: string) => Check[]} */

@@ -1,10 +1,18 @@
 // One object, or one version of it.
 
-import { ApiError } from '../../lib/api.js';
-import { div, h, replace } from '../../lib/dom.js';
-import { permitted } from '../../lib/permissions.js';
-import { navigate } from '../../lib/router.js';
-import { button, card, errorState, load, notice } from '../../lib/ui.js';
+import {
+	ApiError,
+	button,
+	card,
+	div,
+	errorState,
+	h,
+	load,
+	navigate,
+	notice,
+	permitted,
+	replace,
+} from '../../lib/index.js';
 import { bucketHeader } from '../buckets/header.js';
 import { confirmDelete } from './delete.js';
 import { detailsCard, metadataCard } from './details.js';

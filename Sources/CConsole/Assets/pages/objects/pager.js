@@ -1,8 +1,6 @@
 // Moves through the pages of a listing, which S3 can only continue forwards.
 
-import { div, muted } from '../../lib/dom.js';
-import { count } from '../../lib/format.js';
-import { button } from '../../lib/ui.js';
+import { button, count, div, muted } from '../../lib/index.js';
 
 /**
  * @param {string[]} cursors Those of the pages after the first, up to the current one.

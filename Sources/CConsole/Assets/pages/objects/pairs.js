@@ -1,7 +1,6 @@
 // Shows and edits lists of names with values: tags and user metadata.
 
-import { div, h, muted, userText } from '../../lib/dom.js';
-import { button, iconButton, InputError } from '../../lib/ui.js';
+import { button, div, h, iconButton, InputError, muted, userText } from '../../lib/index.js';
 
 /**
  * @param {Pair[]} pairs

@@ -1,7 +1,6 @@
 // Keys as paths, and the routes of folders and objects.
 
-import { h, userText } from '../../lib/dom.js';
-import { link } from '../../lib/router.js';
+import { h, link, userText } from '../../lib/index.js';
 
 /** @type {(key: string) => string} */
 export const parentOf = (key) => key.slice(0, key.slice(0, -1).lastIndexOf('/') + 1);

@@ -1,9 +1,6 @@
 // Previews an object as an image or as text. Its content is never parsed as a document of ours.
 
-import { s3 } from '../../lib/api.js';
-import { div, h, muted, visible } from '../../lib/dom.js';
-import { bytes } from '../../lib/format.js';
-import { card, emptyState, load } from '../../lib/ui.js';
+import { bytes, card, div, emptyState, h, load, muted, s3, visible } from '../../lib/index.js';
 
 const IMAGE_BYTES_MAX = 20 * 1024 ** 2;
 const TEXT_BYTES_MAX = 128 * 1024;
@@ -54,9 +51,7 @@ function imageType(key, contentType) {
 /**
  * An SVG gets a `data:` URL, whose origin is opaque. As a `blob:` it would have the console's origin
  * when someone opens the image in a tab.
- * @param {Blob} image
- * @param {AbortSignal} signal
- * @returns {Promise<string>}
+ * @type {(image: Blob, signal: AbortSignal) => Promise<string>}
  */
 async function imageUrl(image, signal) {
 	signal.throwIfAborted();
@@ -73,11 +68,7 @@ async function imageUrl(image, signal) {
 	});
 }
 
-/**
- * @param {Blob} content
- * @param {AbortSignal} signal
- * @returns {Promise<Child>}
- */
+/** @type {(content: Blob, signal: AbortSignal) => Promise<Child>} */
 async function imagePreview(content, signal) {
 	const image = h('img', { alt: 'Preview', src: await imageUrl(content, signal) });
 	const frame = div('preview-image', image);
@@ -87,10 +78,7 @@ async function imagePreview(content, signal) {
 	return frame;
 }
 
-/**
- * @param {{content: Blob, isCut: boolean}} start
- * @returns {Promise<Child>}
- */
+/** @type {(start: {content: Blob, isCut: boolean}) => Promise<Child>} */
 async function textPreview({ content, isCut }) {
 	const text = await content.text();
 	const undecodable = text.split('\ufffd').length - 1;
@@ -108,12 +96,7 @@ async function textPreview({ content, isCut }) {
 	];
 }
 
-/**
- * @param {Address} address
- * @param {Headers} head
- * @param {AbortSignal} signal
- * @returns {HTMLElement}
- */
+/** @type {(address: Address, head: Headers, signal: AbortSignal) => HTMLElement} */
 export function previewCard(address, head, signal) {
 	const size = Number(head.get('content-length'));
 	const type = imageType(address.key, head.get('content-type') ?? '');

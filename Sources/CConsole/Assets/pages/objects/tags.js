@@ -1,18 +1,26 @@
 // An object's tags.
 
-import { ApiError, describeError, s3, s3Xml } from '../../lib/api.js';
-import { h, muted, visible } from '../../lib/dom.js';
-import { button, card, formDialog, load } from '../../lib/ui.js';
-import { children, childText, xml } from '../../lib/xml.js';
+import {
+	ApiError,
+	button,
+	card,
+	children,
+	childText,
+	describeError,
+	formDialog,
+	h,
+	load,
+	muted,
+	s3,
+	s3Xml,
+	visible,
+	xml,
+} from '../../lib/index.js';
 import { pairEditor, pairList } from './pairs.js';
 
 const TAGS_MAX = 10;
 
-/**
- * @param {Address} address
- * @param {AbortSignal} [signal]
- * @returns {Promise<Pair[]>}
- */
+/** @type {(address: Address, signal?: AbortSignal) => Promise<Pair[]>} */
 export async function readTags({ bucket, key, version }, signal) {
 	const root = await s3Xml({ bucket, key, query: { tagging: '', versionId: version }, signal });
 	return children(children(root, 'TagSet')[0], 'Tag').map((tag) => [
@@ -21,11 +29,7 @@ export async function readTags({ bucket, key, version }, signal) {
 	]);
 }
 
-/**
- * @param {Address} address
- * @param {AbortSignal} signal
- * @returns {Promise<boolean>}
- */
+/** @type {(address: Address, signal: AbortSignal) => Promise<boolean>} */
 async function editTags(address, signal) {
 	const { bucket, key, version } = address;
 	const editor = pairEditor({ noun: 'tag', pairs: await readTags(address, signal), max: TAGS_MAX });
@@ -44,12 +48,7 @@ async function editTags(address, signal) {
 	);
 }
 
-/**
- * @param {Address} address
- * @param {boolean} isEditable
- * @param {AbortSignal} signal
- * @returns {HTMLElement}
- */
+/** @type {(address: Address, isEditable: boolean, signal: AbortSignal) => HTMLElement} */
 export function tagsCard(address, isEditable, signal) {
 	const content = h('div');
 	const onclick = async () => (await editTags(address, signal)) && reload();

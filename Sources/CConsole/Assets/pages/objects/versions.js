@@ -1,10 +1,22 @@
 // The versions of an object.
 
-import { ApiError } from '../../lib/api.js';
-import { div, h, muted, userText } from '../../lib/dom.js';
-import { bytes, dateTime } from '../../lib/format.js';
-import { permitted } from '../../lib/permissions.js';
-import { badge, card, confirmAction, load, rowAction, table, toast } from '../../lib/ui.js';
+import {
+	ApiError,
+	badge,
+	bytes,
+	card,
+	confirmAction,
+	dateTime,
+	div,
+	h,
+	load,
+	muted,
+	permitted,
+	rowAction,
+	table,
+	toast,
+	userText,
+} from '../../lib/index.js';
 import { copyOntoKey } from './copy.js';
 import { confirmDeleteVersion } from './delete.js';
 import { headObject } from './head.js';
@@ -18,12 +30,7 @@ import { objectLink } from './paths.js';
 
 export const PAGE_SIZE = 20;
 
-/**
- * @param {string} bucket
- * @param {Entry} entry
- * @param {Versioning} versioning
- * @returns {Promise<boolean>}
- */
+/** @type {(bucket: string, entry: Entry, versioning: Versioning) => Promise<boolean>} */
 function confirmRestore(bucket, { key, version, modified }, versioning) {
 	const action = async () => {
 		const source = { bucket, key, version };

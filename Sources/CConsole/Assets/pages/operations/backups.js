@@ -1,18 +1,27 @@
 // Backups of the catalogue.
 
-import { admin } from '../../lib/api.js';
-import { div, h, muted, userText } from '../../lib/dom.js';
-import { bytes, dateTime } from '../../lib/format.js';
-import { badge, button, card, emptyState, notice, table, toast } from '../../lib/ui.js';
+import {
+	admin,
+	badge,
+	button,
+	bytes,
+	card,
+	dateTime,
+	div,
+	emptyState,
+	h,
+	muted,
+	notice,
+	table,
+	toast,
+	userText,
+} from '../../lib/index.js';
 import { live } from './live.js';
 
 const ROWS_MAX = 10;
 const TONES = /** @type {const} */ ({ running: 'info', complete: 'ok', failed: 'danger' });
 
-/**
- * @param {AbortSignal} signal
- * @returns {HTMLElement}
- */
+/** @type {(signal: AbortSignal) => HTMLElement} */
 export function backupsCard(signal) {
 	const onclick = async () => {
 		await admin('POST', '/backups/start');

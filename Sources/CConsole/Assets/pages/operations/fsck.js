@@ -1,15 +1,22 @@
 // The census of the catalogue against the storage nodes.
 
-import { admin } from '../../lib/api.js';
-import { h } from '../../lib/dom.js';
-import { count, plural, sum } from '../../lib/format.js';
-import { button, card, emptyState, facts, notice, progress, toast } from '../../lib/ui.js';
+import {
+	admin,
+	button,
+	card,
+	count,
+	emptyState,
+	facts,
+	h,
+	notice,
+	plural,
+	progress,
+	sum,
+	toast,
+} from '../../lib/index.js';
 import { live } from './live.js';
 
-/**
- * @param {AbortSignal} signal
- * @returns {HTMLElement}
- */
+/** @type {(signal: AbortSignal) => HTMLElement} */
 export function fsckCard(signal) {
 	const { element, refresh } = live(signal, '/fsck', view);
 	const start = async () => {

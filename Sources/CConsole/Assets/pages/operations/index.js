@@ -1,7 +1,6 @@
 // Operations: nodes, verification, backups and upgrades.
 
-import { div, replace } from '../../lib/dom.js';
-import { pageHeader } from '../../lib/ui.js';
+import { div, pageHeader, replace } from '../../lib/index.js';
 import { backupsCard } from './backups.js';
 import { fsckCard } from './fsck.js';
 import { nodesCard } from './nodes.js';

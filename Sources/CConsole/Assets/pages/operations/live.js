@@ -1,8 +1,15 @@
 // A view that follows one route of the admin API.
 
-import { admin, isAbort } from '../../lib/api.js';
-import { div, h, replace } from '../../lib/dom.js';
-import { errorState, loadingState, poll } from '../../lib/ui.js';
+import {
+	admin,
+	div,
+	errorState,
+	h,
+	isAbort,
+	loadingState,
+	poll,
+	replace,
+} from '../../lib/index.js';
 
 const POLL_MILLISECONDS = 3000;
 

@@ -1,9 +1,19 @@
 // Draining and removing nodes.
 
-import { admin } from '../../lib/api.js';
-import { div, h, userText } from '../../lib/dom.js';
-import { count } from '../../lib/format.js';
-import { badge, button, card, confirmAction, notice, table, toast } from '../../lib/ui.js';
+import {
+	admin,
+	badge,
+	button,
+	card,
+	confirmAction,
+	count,
+	div,
+	h,
+	notice,
+	table,
+	toast,
+	userText,
+} from '../../lib/index.js';
 import { live } from './live.js';
 
 /** @typedef {() => Promise<void>} Refresh */
@@ -11,10 +21,7 @@ import { live } from './live.js';
 /** @type {Record<string, Tone>} */
 const TONES = { up: 'ok', suspect: 'warn', down: 'danger' };
 
-/**
- * @param {AbortSignal} signal
- * @returns {HTMLElement}
- */
+/** @type {(signal: AbortSignal) => HTMLElement} */
 export function nodesCard(signal) {
 	const { element, refresh } = live(signal, '/status', view);
 
@@ -48,10 +55,7 @@ export function nodesCard(signal) {
 	return card({ title: 'Nodes', subtitle }, element);
 }
 
-/**
- * @param {ClusterNode} node
- * @returns {HTMLElement}
- */
+/** @type {(node: ClusterNode) => HTMLElement} */
 function state({ state, membership, partitions }) {
 	const drain =
 		partitions > 0 ? badge(`draining, ${count(partitions)} left`, 'info') : badge('drained');
@@ -63,11 +67,7 @@ function state({ state, membership, partitions }) {
 	);
 }
 
-/**
- * @param {ClusterNode} node
- * @param {Refresh} refresh
- * @returns {HTMLElement}
- */
+/** @type {(node: ClusterNode, refresh: Refresh) => HTMLElement} */
 function actions(node, refresh) {
 	/** @type {(label: string, run: (node: ClusterNode) => Promise<unknown>) => HTMLElement} */
 	const action = (label, run) =>

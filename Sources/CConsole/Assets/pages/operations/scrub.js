@@ -1,15 +1,21 @@
 // The scrub of the storage nodes.
 
-import { admin } from '../../lib/api.js';
-import { div, userText } from '../../lib/dom.js';
-import { ago, count } from '../../lib/format.js';
-import { badge, button, card, progress, table, toast } from '../../lib/ui.js';
+import {
+	admin,
+	ago,
+	badge,
+	button,
+	card,
+	count,
+	div,
+	progress,
+	table,
+	toast,
+	userText,
+} from '../../lib/index.js';
 import { live } from './live.js';
 
-/**
- * @param {AbortSignal} signal
- * @returns {HTMLElement}
- */
+/** @type {(signal: AbortSignal) => HTMLElement} */
 export function scrubCard(signal) {
 	const { element, refresh } = live(signal, '/scrub', view);
 	const start = async () => {
@@ -32,10 +38,7 @@ export function scrubCard(signal) {
 	);
 }
 
-/**
- * @param {{nodes: Scrub[]}} report
- * @returns {HTMLElement}
- */
+/** @type {(report: {nodes: Scrub[]}) => HTMLElement} */
 function view({ nodes }) {
 	return table({
 		caption: 'Scrub by node',

@@ -1,15 +1,19 @@
 // The versions that nodes run, and finalizing an upgrade.
 
-import { admin } from '../../lib/api.js';
-import { userText } from '../../lib/dom.js';
-import { dateTime } from '../../lib/format.js';
-import { button, card, confirmAction, notice, table, toast } from '../../lib/ui.js';
+import {
+	admin,
+	button,
+	card,
+	confirmAction,
+	dateTime,
+	notice,
+	table,
+	toast,
+	userText,
+} from '../../lib/index.js';
 import { live } from './live.js';
 
-/**
- * @param {AbortSignal} signal
- * @returns {HTMLElement}
- */
+/** @type {(signal: AbortSignal) => HTMLElement} */
 export function upgradeCard(signal) {
 	const onclick = async () => {
 		await confirmAction({

@@ -1,17 +1,12 @@
 // A small line chart. Its legend has the newest values, or those under the pointer.
 
-import { div, h, replace, svg } from '../../lib/dom.js';
-import { duration } from '../../lib/format.js';
+import { div, duration, h, replace, svg } from '../../lib/index.js';
 
 const SPAN_MIN_MILLISECONDS = 30_000;
 // Longer pauses between samples, as while the tab was hidden, are drawn as gaps.
 const GAP_MILLISECONDS = 15_000;
 
-/**
- * @param {number} peak
- * @param {number} base
- * @returns {number}
- */
+/** @type {(peak: number, base: number) => number} */
 function scaleTop(peak, base) {
 	if (peak <= 1) return base === 10 ? 1 : base;
 	const unit = base ** Math.floor(Math.log(peak) / Math.log(base));

@@ -1,9 +1,6 @@
 // The cluster's verdict and headline figures. The gateway decides what is a problem.
 
-import { h, muted, visible } from '../../lib/dom.js';
-import { bytes, count, duration, plural } from '../../lib/format.js';
-import { icon } from '../../lib/icons.js';
-import { stat } from '../../lib/ui.js';
+import { bytes, count, duration, h, icon, muted, plural, stat, visible } from '../../lib/index.js';
 
 /**
  * @param {string} text A message in which commands are between backticks.
@@ -15,10 +12,7 @@ export function withCommands(text) {
 		.map((part, i) => (i % 2 === 1 ? h('code', null, part) : part));
 }
 
-/**
- * @param {Status} status
- * @returns {{tone: string, symbol: string, title: string, text: string}}
- */
+/** @type {(status: Status) => {tone: string, symbol: string, title: string, text: string}} */
 function verdict({ health, isStale, failuresTolerated: spare }) {
 	if (health.isHealthy) {
 		const text = 'Every range has a leader, and every partition is complete.';
@@ -36,10 +30,7 @@ function verdict({ health, isStale, failuresTolerated: spare }) {
 	return { tone: 'warn', symbol: 'alert', title, text: '' };
 }
 
-/**
- * @param {Status} status
- * @returns {HTMLElement}
- */
+/** @type {(status: Status) => HTMLElement} */
 export function healthPanel(status) {
 	const { tone, symbol, title, text } = verdict(status);
 	const problems = status.health.problems.map((problem) =>
@@ -72,10 +63,7 @@ function tolerance(label, spare, consequence) {
 	return stat({ label, value, hint: `without ${consequence}`, tone: spare ? undefined : 'warn' });
 }
 
-/**
- * @param {Status['backup']} backup
- * @returns {HTMLElement}
- */
+/** @type {(backup: Status['backup']) => HTMLElement} */
 function lastBackup(backup) {
 	const label = 'Last backup';
 	if (!backup) return stat({ label, value: '—', hint: 'Not known now' });
@@ -90,10 +78,7 @@ function lastBackup(backup) {
 	return stat({ label, value, hint: size ? `${bytes(size)} of metadata` : 'Metadata only', tone });
 }
 
-/**
- * @param {Status} status
- * @returns {HTMLElement[]}
- */
+/** @type {(status: Status) => HTMLElement[]} */
 export function figures({ usage, space, failuresTolerated, backup }) {
 	return [
 		stat({

@@ -1,9 +1,18 @@
 // The Overview: health, capacity, traffic, nodes and background work, refreshed while it is open.
 
-import { admin, ApiError } from '../../lib/api.js';
-import { div, h, replace, userText } from '../../lib/dom.js';
-import { plural } from '../../lib/format.js';
-import { errorState, loadingState, pageHeader, poll } from '../../lib/ui.js';
+import {
+	admin,
+	ApiError,
+	div,
+	errorState,
+	h,
+	loadingState,
+	pageHeader,
+	plural,
+	poll,
+	replace,
+	userText,
+} from '../../lib/index.js';
 import { figures, healthPanel } from './health.js';
 import { maintenanceCard } from './maintenance.js';
 import { nodesCard } from './nodes.js';
@@ -13,10 +22,7 @@ import { trafficCard } from './traffic.js';
 
 const STATUS_MILLISECONDS = 2000;
 
-/**
- * @param {AbortSignal} signal
- * @returns {Promise<Status>}
- */
+/** @type {(signal: AbortSignal) => Promise<Status>} */
 async function fetchStatus(signal) {
 	const status = await admin('GET', '/status', { signal, timeout: TIMEOUT_MILLISECONDS });
 	if (status.health) return status;

@@ -1,10 +1,22 @@
 // The progress of repair, scrub and fsck.
 
-import { admin } from '../../lib/api.js';
-import { div, h, muted } from '../../lib/dom.js';
-import { ago, bytes, count, duration, plural, sum } from '../../lib/format.js';
-import { link } from '../../lib/router.js';
-import { badge, card, poll, progress } from '../../lib/ui.js';
+import {
+	admin,
+	ago,
+	badge,
+	bytes,
+	card,
+	count,
+	div,
+	duration,
+	h,
+	link,
+	muted,
+	plural,
+	poll,
+	progress,
+	sum,
+} from '../../lib/index.js';
 import { withCommands } from './health.js';
 import { redraw, TIMEOUT_MILLISECONDS } from './refresh.js';
 
@@ -130,10 +142,7 @@ function task(title, path, summarize, signal) {
 	return element;
 }
 
-/**
- * @param {AbortSignal} signal
- * @returns {HTMLElement}
- */
+/** @type {(signal: AbortSignal) => HTMLElement} */
 export function maintenanceCard(signal) {
 	return card(
 		{ title: 'Background work', actions: h('a', { href: link(['operations']) }, 'Manage') },

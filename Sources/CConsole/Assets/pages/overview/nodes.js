@@ -1,8 +1,17 @@
 // The nodes, grouped by zone and machine.
 
-import { div, h, muted, userText, visible } from '../../lib/dom.js';
-import { bytes, plural } from '../../lib/format.js';
-import { badge, card, progress } from '../../lib/ui.js';
+import {
+	badge,
+	bytes,
+	card,
+	div,
+	h,
+	muted,
+	plural,
+	progress,
+	userText,
+	visible,
+} from '../../lib/index.js';
 
 const ROLES = ['coordinator', 'storage', 'gateway'];
 /** @type {Record<string, Tone>} */
@@ -10,10 +19,7 @@ const STATE_TONES = { up: 'ok', suspect: 'warn', down: 'danger' };
 const NEARLY_FULL = 0.85;
 const byName = new Intl.Collator('en', { numeric: true }).compare;
 
-/**
- * @param {ClusterNode} node
- * @returns {HTMLElement}
- */
+/** @type {(node: ClusterNode) => HTMLElement} */
 function freeSpace({ label, state, capacityBytes, freeBytes }) {
 	const used = Math.max(0, 1 - freeBytes / capacityBytes);
 	const fullness = used >= NEARLY_FULL ? 'warn' : 'info';
@@ -28,11 +34,7 @@ function freeSpace({ label, state, capacityBytes, freeBytes }) {
 	);
 }
 
-/**
- * @param {ClusterNode} node
- * @param {boolean} isLeader
- * @returns {HTMLElement}
- */
+/** @type {(node: ClusterNode, isLeader: boolean) => HTMLElement} */
 function nodeRow(node, isLeader) {
 	return h(
 		'li',
@@ -57,11 +59,7 @@ function nodeRow(node, isLeader) {
 	);
 }
 
-/**
- * @param {ClusterNode[]} nodes
- * @param {Status} status
- * @returns {HTMLElement}
- */
+/** @type {(nodes: ClusterNode[], status: Status) => HTMLElement} */
 export function nodesCard(nodes, { ranges, isStale }) {
 	const leader = ranges.find((range) => range.name === 'system')?.leader;
 	const sorted = nodes.toSorted(

@@ -1,8 +1,6 @@
 // What may fail, the erasure profile and the progress of conversion.
 
-import { h } from '../../lib/dom.js';
-import { bytes, plural } from '../../lib/format.js';
-import { card } from '../../lib/ui.js';
+import { bytes, card, h, plural } from '../../lib/index.js';
 import { taskView } from './maintenance.js';
 
 /** @type {(title: string, state: string, warns: boolean, ...lines: (string | false)[]) => Child} */

@@ -1,6 +1,6 @@
 // What the Overview's panels share to stay current.
 
-import { h, replace } from '../../lib/dom.js';
+import { h, replace } from '../../lib/index.js';
 
 /** Shorter than the default, because the next poll is the retry. */
 export const TIMEOUT_MILLISECONDS = 20_000;

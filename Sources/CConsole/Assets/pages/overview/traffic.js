@@ -1,9 +1,17 @@
 // Live charts of the S3 requests of all gateways. The history exists only in this tab.
 
-import { admin, describeError } from '../../lib/api.js';
-import { div, muted, visible } from '../../lib/dom.js';
-import { bytes, count } from '../../lib/format.js';
-import { card, notice, poll } from '../../lib/ui.js';
+import {
+	admin,
+	bytes,
+	card,
+	count,
+	describeError,
+	div,
+	muted,
+	notice,
+	poll,
+	visible,
+} from '../../lib/index.js';
 import { chart } from './chart.js';
 import { ratesBetween } from './rates.js';
 import { redraw, TIMEOUT_MILLISECONDS } from './refresh.js';
@@ -60,10 +68,7 @@ function record(values) {
 	samples = [...samples.filter((old) => time - old.time <= HISTORY_MILLISECONDS), { time, values }];
 }
 
-/**
- * @param {AbortSignal} signal
- * @returns {HTMLElement}
- */
+/** @type {(signal: AbortSignal) => HTMLElement} */
 export function trafficCard(signal) {
 	const charts = CHARTS.map(chart);
 	const warning = div('traffic-warning');

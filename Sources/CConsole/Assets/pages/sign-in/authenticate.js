@@ -1,11 +1,16 @@
 // Turns an access key into a sign-in, by asking the gateway what the key may do.
 
-import { ADMIN_PATH, ApiError } from '../../lib/api.js';
-import { isInvalidKey } from '../../lib/errors.js';
-import { SESSION_MILLISECONDS } from '../../lib/session.js';
-import { deriveSigningKeys, signHeaders, UNSIGNED_PAYLOAD } from '../../lib/sigv4.js';
-import { send } from '../../lib/transport.js';
-import { childText } from '../../lib/xml.js';
+import {
+	ADMIN_PATH,
+	ApiError,
+	childText,
+	deriveSigningKeys,
+	isInvalidKey,
+	send,
+	SESSION_MILLISECONDS,
+	signHeaders,
+	UNSIGNED_PAYLOAD,
+} from '../../lib/index.js';
 
 // One attempt each to learn the region and the time, and one to succeed.
 const ATTEMPTS_MAX = 3;
@@ -27,8 +32,7 @@ function createSession(accessKey, secret, gateway) {
 
 /**
  * Requests the cluster's status, which a gateway serves even without a quorum.
- * @param {Session} candidate
- * @returns {Promise<Response>}
+ * @type {(candidate: Session) => Promise<Response>}
  */
 function probe(candidate) {
 	const path = `${ADMIN_PATH}/status`;
@@ -37,10 +41,7 @@ function probe(candidate) {
 	return send(url, { headers }, {});
 }
 
-/**
- * @param {string | null | undefined} serverTime
- * @returns {number}
- */
+/** @type {(serverTime: string | null | undefined) => number} */
 function clockOffsetFrom(serverTime) {
 	const offset = Date.parse(serverTime ?? '') - Date.now();
 	return Math.abs(offset) > CLOCK_TOLERANCE_MILLISECONDS ? offset : 0;

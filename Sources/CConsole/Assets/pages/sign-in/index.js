@@ -1,11 +1,17 @@
 // The sign-in screen.
 
-import { ApiError } from '../../lib/api.js';
-import { div, h } from '../../lib/dom.js';
-import { isInvalidKey } from '../../lib/errors.js';
-import { icon } from '../../lib/icons.js';
-import { themeButtons } from '../../lib/theme.js';
-import { field, form, InputError, notice } from '../../lib/ui.js';
+import {
+	ApiError,
+	div,
+	field,
+	form,
+	h,
+	icon,
+	InputError,
+	isInvalidKey,
+	notice,
+	themeButtons,
+} from '../../lib/index.js';
 import { authenticate } from './authenticate.js';
 
 /** @type {Record<string, [string, string]>} */

@@ -1,10 +1,21 @@
 // The list of uploads, which stays in a corner of every page.
 
-import { div, h, muted, userText, visible } from '../../../lib/dom.js';
-import { bytes, count, plural } from '../../../lib/format.js';
-import { icon } from '../../../lib/icons.js';
-import { sessionSignal } from '../../../lib/session.js';
-import { button, confirmAction, iconButton, progress } from '../../../lib/ui.js';
+import {
+	button,
+	bytes,
+	confirmAction,
+	count,
+	div,
+	h,
+	icon,
+	iconButton,
+	muted,
+	plural,
+	progress,
+	sessionSignal,
+	userText,
+	visible,
+} from '../../../lib/index.js';
 import { baseName } from '../paths.js';
 import { adoptUploads, queueEvents, remove, start, uploads } from './queue.js';
 
@@ -26,10 +37,7 @@ const LOOKS = {
 /** @type {(...states: string[]) => Upload[]} */
 const inState = (...states) => [...uploads].filter(({ state }) => states.includes(state));
 
-/**
- * @param {Upload} upload
- * @returns {string}
- */
+/** @type {(upload: Upload) => string} */
 function statusOf({ state, problem, transfer: { file, sent, retrying } }) {
 	if (state === 'failed') return visible(problem ?? '');
 	if (state === 'conflict') return 'An object of this name exists.';

@@ -1,16 +1,11 @@
 // Takes files and folders from the file chooser and from drag and drop.
 
-import { h, userText } from '../../../lib/dom.js';
-import { icon } from '../../../lib/icons.js';
-import { button, reportError } from '../../../lib/ui.js';
+import { button, h, icon, reportError, userText } from '../../../lib/index.js';
 import { enqueue, FILES_MAX, tooManyFiles } from './queue.js';
 
 /** @typedef {import('./queue.js').Source} Source */
 
-/**
- * @param {Folder} folder
- * @returns {HTMLElement[]}
- */
+/** @type {(folder: Folder) => HTMLElement[]} */
 export function uploadButtons(folder) {
 	/** @type {(label: string, isFolder: boolean) => HTMLElement[]} */
 	const chooser = (label, isFolder) => {

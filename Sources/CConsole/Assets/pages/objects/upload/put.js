@@ -1,16 +1,11 @@
 // Sends one body with its CRC32. XMLHttpRequest is used because `fetch` reports no upload progress.
 
-import { ApiError, errorFrom, sign } from '../../../lib/api.js';
-import { crc32, crc32Base64 } from '../../../lib/crc32.js';
+import { ApiError, crc32, crc32Base64, errorFrom, sign } from '../../../lib/index.js';
 
 const STALL_MILLISECONDS = 60_000;
 const READ_BYTES = 2 * 1024 ** 2;
 
-/**
- * @param {Blob} body
- * @param {AbortSignal} signal
- * @returns {Promise<string>}
- */
+/** @type {(body: Blob, signal: AbortSignal) => Promise<string>} */
 export async function checksumOf(body, signal) {
 	let crc = 0;
 	for (let start = 0; start < body.size; start += READ_BYTES) {

@@ -1,9 +1,6 @@
 // The uploads of this tab. They continue from page to page, until the sign-in ends.
 
-import { describeError } from '../../../lib/api.js';
-import { count } from '../../../lib/format.js';
-import { session, sessionSignal } from '../../../lib/session.js';
-import { reportError } from '../../../lib/ui.js';
+import { count, describeError, reportError, session, sessionSignal } from '../../../lib/index.js';
 import { isConflict, REQUESTS_MAX, Transfer } from './transfer.js';
 
 /** @typedef {'waiting' | 'running' | 'done' | 'failed' | 'conflict'} State */

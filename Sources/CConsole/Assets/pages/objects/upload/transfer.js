@@ -1,6 +1,6 @@
 // Uploads one file, in parts if it is large. A second run sends only the parts that are missing.
 
-import { ApiError } from '../../../lib/api.js';
+import { ApiError } from '../../../lib/index.js';
 import { headObject } from '../head.js';
 import { abortUpload, completeUpload, createUpload, partRanges } from '../multipart.js';
 import { checksumOf, put } from './put.js';

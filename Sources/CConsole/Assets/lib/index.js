@@ -1,0 +1,18 @@
+// The library, as pages import it.
+
+export * from './api.js';
+export * from './crc32.js';
+export * from './dom.js';
+export * from './errors.js';
+export * from './format.js';
+export * from './icons.js';
+export * from './inputs.js';
+export * from './paged-table.js';
+export * from './permissions.js';
+export * from './router.js';
+export * from './session.js';
+export * from './sigv4.js';
+export * from './theme.js';
+export * from './transport.js';
+export * from './ui.js';
+export * from './xml.js';
