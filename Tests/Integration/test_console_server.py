@@ -10,6 +10,7 @@ from xml.etree import ElementTree
 import boto3
 
 from cluster import Cluster, wait_until
+from iam_case import allow, aws_client, create_user
 from raw_s3 import RawS3
 from s3_case import S3Case
 
@@ -161,6 +162,21 @@ class ConsoleServer(S3Case):
                 target = f"/{self.name}/{check.get('key', '')}?{check.get('query', '')}"
                 status = client.request(method, target, check.get("headers")).status
                 self.assertIn(status, (200, 204, 404, 412) if name in expected else (403,), name)
+
+    def test_a_caller_learns_its_admin_and_iam_rights(self):
+        def caller(key):
+            return json.loads(RawS3(self.cluster.endpoint, *key).request("GET", "/-/admin/v1/permissions").body)
+
+        root = (self.cluster.access_key, self.cluster.secret_key)
+        iam = aws_client("iam", self.cluster.endpoint, root)
+        everything = caller(root)["actions"]
+        self.assertLessEqual({"admin:Administer", "admin:GetStatus", "iam:CreateRole"}, set(everything))
+        user = create_user(iam, attach=["administrator"])
+        expected = {"account": "dstorage", "isRoot": False, "name": user["UserName"], "actions": everything}
+        self.assertEqual(caller(user["Key"]), expected)
+        user = create_user(iam, allow(["*", "admin:GetStatus", "admin:Administer"]))
+        self.assertEqual(caller(user["Key"])["actions"], ["admin:GetStatus", "iam:GetAccountAuthorizationDetails"])
+        self.assertEqual(self.fetch("/-/admin/v1/permissions").status, 403)
 
     def test_permissions_for_a_new_bucket_and_bad_checks(self):
         client = self.new_key(policy=policy_of(

@@ -11,6 +11,10 @@ extension S3Application {
     func permissions(
         _ exchange: Exchange, of identity: Authenticator.Identity
     ) async throws -> Reply {
+        if exchange.head.method == "GET" {
+            let authorizer = try await authorizer(of: identity, exchange)
+            return try AdminApplication.json(CallerReport(account: identity.user, authorizer))
+        }
         let body = try await exchange.collect(
             identity.proof, bytesMax: PermissionQuery.bytesMax, tooLarge: .entityTooLarge
         ) { bytes in
