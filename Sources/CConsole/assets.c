@@ -85,225 +85,258 @@ static const unsigned char file26[] = {
 #embed "Assets/pages/access/create-key.js"
 };
 static const unsigned char file27[] = {
-#embed "Assets/pages/access/index.js"
+#embed "Assets/pages/access/explain.js"
 };
 static const unsigned char file28[] = {
-#embed "Assets/pages/access/key-policy.js"
+#embed "Assets/pages/access/index.js"
 };
 static const unsigned char file29[] = {
-#embed "Assets/pages/access/keys.js"
+#embed "Assets/pages/access/key-policy.js"
 };
 static const unsigned char file30[] = {
-#embed "Assets/pages/access/parts.js"
+#embed "Assets/pages/access/keys.js"
 };
 static const unsigned char file31[] = {
-#embed "Assets/pages/access/tokens.js"
+#embed "Assets/pages/access/limits.js"
 };
 static const unsigned char file32[] = {
-#embed "Assets/pages/access/users.js"
+#embed "Assets/pages/access/parts.js"
 };
 static const unsigned char file33[] = {
-#embed "Assets/pages/buckets/cors.js"
+#embed "Assets/pages/access/sections.js"
 };
 static const unsigned char file34[] = {
-#embed "Assets/pages/buckets/create.js"
+#embed "Assets/pages/access/tokens.js"
 };
 static const unsigned char file35[] = {
-#embed "Assets/pages/buckets/general.js"
+#embed "Assets/pages/access/users.js"
 };
 static const unsigned char file36[] = {
-#embed "Assets/pages/buckets/header.js"
+#embed "Assets/pages/buckets/cors.js"
 };
 static const unsigned char file37[] = {
-#embed "Assets/pages/buckets/index.js"
+#embed "Assets/pages/buckets/create.js"
 };
 static const unsigned char file38[] = {
-#embed "Assets/pages/buckets/lifecycle-filter.js"
+#embed "Assets/pages/buckets/encryption.js"
 };
 static const unsigned char file39[] = {
-#embed "Assets/pages/buckets/lifecycle.js"
+#embed "Assets/pages/buckets/general.js"
 };
 static const unsigned char file40[] = {
-#embed "Assets/pages/buckets/list.js"
+#embed "Assets/pages/buckets/header.js"
 };
 static const unsigned char file41[] = {
-#embed "Assets/pages/buckets/markup.js"
+#embed "Assets/pages/buckets/index.js"
 };
 static const unsigned char file42[] = {
-#embed "Assets/pages/buckets/policy.js"
+#embed "Assets/pages/buckets/lifecycle-filter.js"
 };
 static const unsigned char file43[] = {
-#embed "Assets/pages/buckets/protection.js"
+#embed "Assets/pages/buckets/lifecycle.js"
 };
 static const unsigned char file44[] = {
-#embed "Assets/pages/buckets/public-access.js"
+#embed "Assets/pages/buckets/list.js"
 };
 static const unsigned char file45[] = {
-#embed "Assets/pages/buckets/public-mark.js"
+#embed "Assets/pages/buckets/markup.js"
 };
 static const unsigned char file46[] = {
-#embed "Assets/pages/buckets/rule-list.js"
+#embed "Assets/pages/buckets/policy.js"
 };
 static const unsigned char file47[] = {
-#embed "Assets/pages/buckets/sections.js"
+#embed "Assets/pages/buckets/protection.js"
 };
 static const unsigned char file48[] = {
-#embed "Assets/pages/buckets/setting-card.js"
+#embed "Assets/pages/buckets/public-access.js"
 };
 static const unsigned char file49[] = {
-#embed "Assets/pages/buckets/settings-api.js"
+#embed "Assets/pages/buckets/public-mark.js"
 };
 static const unsigned char file50[] = {
-#embed "Assets/pages/buckets/usage.js"
+#embed "Assets/pages/buckets/rule-list.js"
 };
 static const unsigned char file51[] = {
-#embed "Assets/pages/objects/copy.js"
+#embed "Assets/pages/buckets/sections.js"
 };
 static const unsigned char file52[] = {
-#embed "Assets/pages/objects/delete.js"
+#embed "Assets/pages/buckets/setting-card.js"
 };
 static const unsigned char file53[] = {
-#embed "Assets/pages/objects/details.js"
+#embed "Assets/pages/buckets/settings-api.js"
 };
 static const unsigned char file54[] = {
-#embed "Assets/pages/objects/folder-table.js"
+#embed "Assets/pages/buckets/usage.js"
 };
 static const unsigned char file55[] = {
-#embed "Assets/pages/objects/folder.js"
+#embed "Assets/pages/iam/api.js"
 };
 static const unsigned char file56[] = {
-#embed "Assets/pages/objects/head.js"
+#embed "Assets/pages/iam/index.js"
 };
 static const unsigned char file57[] = {
-#embed "Assets/pages/objects/index.js"
+#embed "Assets/pages/iam/parts.js"
 };
 static const unsigned char file58[] = {
-#embed "Assets/pages/objects/links.js"
+#embed "Assets/pages/iam/policy.js"
 };
 static const unsigned char file59[] = {
-#embed "Assets/pages/objects/listing.js"
+#embed "Assets/pages/iam/principals.js"
 };
 static const unsigned char file60[] = {
-#embed "Assets/pages/objects/multipart.js"
+#embed "Assets/pages/iam/provider.js"
 };
 static const unsigned char file61[] = {
-#embed "Assets/pages/objects/needs.js"
+#embed "Assets/pages/objects/copy.js"
 };
 static const unsigned char file62[] = {
-#embed "Assets/pages/objects/object.js"
+#embed "Assets/pages/objects/delete.js"
 };
 static const unsigned char file63[] = {
-#embed "Assets/pages/objects/pager.js"
+#embed "Assets/pages/objects/details.js"
 };
 static const unsigned char file64[] = {
-#embed "Assets/pages/objects/pairs.js"
+#embed "Assets/pages/objects/folder-table.js"
 };
 static const unsigned char file65[] = {
-#embed "Assets/pages/objects/paths.js"
+#embed "Assets/pages/objects/folder.js"
 };
 static const unsigned char file66[] = {
-#embed "Assets/pages/objects/preview.js"
+#embed "Assets/pages/objects/head.js"
 };
 static const unsigned char file67[] = {
-#embed "Assets/pages/objects/tags.js"
+#embed "Assets/pages/objects/index.js"
 };
 static const unsigned char file68[] = {
-#embed "Assets/pages/objects/upload/panel.js"
+#embed "Assets/pages/objects/links.js"
 };
 static const unsigned char file69[] = {
-#embed "Assets/pages/objects/upload/pick.js"
+#embed "Assets/pages/objects/listing.js"
 };
 static const unsigned char file70[] = {
-#embed "Assets/pages/objects/upload/put.js"
+#embed "Assets/pages/objects/multipart.js"
 };
 static const unsigned char file71[] = {
-#embed "Assets/pages/objects/upload/queue.js"
+#embed "Assets/pages/objects/needs.js"
 };
 static const unsigned char file72[] = {
-#embed "Assets/pages/objects/upload/transfer.js"
+#embed "Assets/pages/objects/object.js"
 };
 static const unsigned char file73[] = {
-#embed "Assets/pages/objects/versions.js"
+#embed "Assets/pages/objects/pager.js"
 };
 static const unsigned char file74[] = {
-#embed "Assets/pages/operations/backups.js"
+#embed "Assets/pages/objects/pairs.js"
 };
 static const unsigned char file75[] = {
-#embed "Assets/pages/operations/fsck.js"
+#embed "Assets/pages/objects/paths.js"
 };
 static const unsigned char file76[] = {
-#embed "Assets/pages/operations/index.js"
+#embed "Assets/pages/objects/preview.js"
 };
 static const unsigned char file77[] = {
-#embed "Assets/pages/operations/live.js"
+#embed "Assets/pages/objects/tags.js"
 };
 static const unsigned char file78[] = {
-#embed "Assets/pages/operations/nodes.js"
+#embed "Assets/pages/objects/upload/panel.js"
 };
 static const unsigned char file79[] = {
-#embed "Assets/pages/operations/scrub.js"
+#embed "Assets/pages/objects/upload/pick.js"
 };
 static const unsigned char file80[] = {
-#embed "Assets/pages/operations/upgrade.js"
+#embed "Assets/pages/objects/upload/put.js"
 };
 static const unsigned char file81[] = {
-#embed "Assets/pages/overview/chart.js"
+#embed "Assets/pages/objects/upload/queue.js"
 };
 static const unsigned char file82[] = {
-#embed "Assets/pages/overview/health.js"
+#embed "Assets/pages/objects/upload/transfer.js"
 };
 static const unsigned char file83[] = {
-#embed "Assets/pages/overview/index.js"
+#embed "Assets/pages/objects/versions.js"
 };
 static const unsigned char file84[] = {
-#embed "Assets/pages/overview/maintenance.js"
+#embed "Assets/pages/operations/backups.js"
 };
 static const unsigned char file85[] = {
-#embed "Assets/pages/overview/nodes.js"
+#embed "Assets/pages/operations/fsck.js"
 };
 static const unsigned char file86[] = {
-#embed "Assets/pages/overview/rates.js"
+#embed "Assets/pages/operations/index.js"
 };
 static const unsigned char file87[] = {
-#embed "Assets/pages/overview/redundancy.js"
+#embed "Assets/pages/operations/live.js"
 };
 static const unsigned char file88[] = {
-#embed "Assets/pages/overview/refresh.js"
+#embed "Assets/pages/operations/nodes.js"
 };
 static const unsigned char file89[] = {
-#embed "Assets/pages/overview/traffic.js"
+#embed "Assets/pages/operations/scrub.js"
 };
 static const unsigned char file90[] = {
-#embed "Assets/pages/sign-in/authenticate.js"
+#embed "Assets/pages/operations/upgrade.js"
 };
 static const unsigned char file91[] = {
-#embed "Assets/pages/sign-in/index.js"
+#embed "Assets/pages/overview/chart.js"
 };
 static const unsigned char file92[] = {
-#embed "Assets/styles/access.css"
+#embed "Assets/pages/overview/health.js"
 };
 static const unsigned char file93[] = {
-#embed "Assets/styles/base.css"
+#embed "Assets/pages/overview/index.js"
 };
 static const unsigned char file94[] = {
-#embed "Assets/styles/buckets.css"
+#embed "Assets/pages/overview/maintenance.js"
 };
 static const unsigned char file95[] = {
-#embed "Assets/styles/components.css"
+#embed "Assets/pages/overview/nodes.js"
 };
 static const unsigned char file96[] = {
-#embed "Assets/styles/controls.css"
+#embed "Assets/pages/overview/rates.js"
 };
 static const unsigned char file97[] = {
-#embed "Assets/styles/objects.css"
+#embed "Assets/pages/overview/redundancy.js"
 };
 static const unsigned char file98[] = {
-#embed "Assets/styles/operations.css"
+#embed "Assets/pages/overview/refresh.js"
 };
 static const unsigned char file99[] = {
-#embed "Assets/styles/overview.css"
+#embed "Assets/pages/overview/traffic.js"
 };
 static const unsigned char file100[] = {
+#embed "Assets/pages/sign-in/authenticate.js"
+};
+static const unsigned char file101[] = {
+#embed "Assets/pages/sign-in/index.js"
+};
+static const unsigned char file102[] = {
+#embed "Assets/pages/sign-in/sso.js"
+};
+static const unsigned char file103[] = {
+#embed "Assets/styles/access.css"
+};
+static const unsigned char file104[] = {
+#embed "Assets/styles/base.css"
+};
+static const unsigned char file105[] = {
+#embed "Assets/styles/buckets.css"
+};
+static const unsigned char file106[] = {
+#embed "Assets/styles/components.css"
+};
+static const unsigned char file107[] = {
+#embed "Assets/styles/controls.css"
+};
+static const unsigned char file108[] = {
+#embed "Assets/styles/objects.css"
+};
+static const unsigned char file109[] = {
+#embed "Assets/styles/operations.css"
+};
+static const unsigned char file110[] = {
+#embed "Assets/styles/overview.css"
+};
+static const unsigned char file111[] = {
 #embed "Assets/styles/shell.css"
 };
 
@@ -335,80 +368,91 @@ static const dst_console_asset assets[] = {
     {"lib/ui/states.js", file24, sizeof file24},
     {"lib/xml.js", file25, sizeof file25},
     {"pages/access/create-key.js", file26, sizeof file26},
-    {"pages/access/index.js", file27, sizeof file27},
-    {"pages/access/key-policy.js", file28, sizeof file28},
-    {"pages/access/keys.js", file29, sizeof file29},
-    {"pages/access/parts.js", file30, sizeof file30},
-    {"pages/access/tokens.js", file31, sizeof file31},
-    {"pages/access/users.js", file32, sizeof file32},
-    {"pages/buckets/cors.js", file33, sizeof file33},
-    {"pages/buckets/create.js", file34, sizeof file34},
-    {"pages/buckets/general.js", file35, sizeof file35},
-    {"pages/buckets/header.js", file36, sizeof file36},
-    {"pages/buckets/index.js", file37, sizeof file37},
-    {"pages/buckets/lifecycle-filter.js", file38, sizeof file38},
-    {"pages/buckets/lifecycle.js", file39, sizeof file39},
-    {"pages/buckets/list.js", file40, sizeof file40},
-    {"pages/buckets/markup.js", file41, sizeof file41},
-    {"pages/buckets/policy.js", file42, sizeof file42},
-    {"pages/buckets/protection.js", file43, sizeof file43},
-    {"pages/buckets/public-access.js", file44, sizeof file44},
-    {"pages/buckets/public-mark.js", file45, sizeof file45},
-    {"pages/buckets/rule-list.js", file46, sizeof file46},
-    {"pages/buckets/sections.js", file47, sizeof file47},
-    {"pages/buckets/setting-card.js", file48, sizeof file48},
-    {"pages/buckets/settings-api.js", file49, sizeof file49},
-    {"pages/buckets/usage.js", file50, sizeof file50},
-    {"pages/objects/copy.js", file51, sizeof file51},
-    {"pages/objects/delete.js", file52, sizeof file52},
-    {"pages/objects/details.js", file53, sizeof file53},
-    {"pages/objects/folder-table.js", file54, sizeof file54},
-    {"pages/objects/folder.js", file55, sizeof file55},
-    {"pages/objects/head.js", file56, sizeof file56},
-    {"pages/objects/index.js", file57, sizeof file57},
-    {"pages/objects/links.js", file58, sizeof file58},
-    {"pages/objects/listing.js", file59, sizeof file59},
-    {"pages/objects/multipart.js", file60, sizeof file60},
-    {"pages/objects/needs.js", file61, sizeof file61},
-    {"pages/objects/object.js", file62, sizeof file62},
-    {"pages/objects/pager.js", file63, sizeof file63},
-    {"pages/objects/pairs.js", file64, sizeof file64},
-    {"pages/objects/paths.js", file65, sizeof file65},
-    {"pages/objects/preview.js", file66, sizeof file66},
-    {"pages/objects/tags.js", file67, sizeof file67},
-    {"pages/objects/upload/panel.js", file68, sizeof file68},
-    {"pages/objects/upload/pick.js", file69, sizeof file69},
-    {"pages/objects/upload/put.js", file70, sizeof file70},
-    {"pages/objects/upload/queue.js", file71, sizeof file71},
-    {"pages/objects/upload/transfer.js", file72, sizeof file72},
-    {"pages/objects/versions.js", file73, sizeof file73},
-    {"pages/operations/backups.js", file74, sizeof file74},
-    {"pages/operations/fsck.js", file75, sizeof file75},
-    {"pages/operations/index.js", file76, sizeof file76},
-    {"pages/operations/live.js", file77, sizeof file77},
-    {"pages/operations/nodes.js", file78, sizeof file78},
-    {"pages/operations/scrub.js", file79, sizeof file79},
-    {"pages/operations/upgrade.js", file80, sizeof file80},
-    {"pages/overview/chart.js", file81, sizeof file81},
-    {"pages/overview/health.js", file82, sizeof file82},
-    {"pages/overview/index.js", file83, sizeof file83},
-    {"pages/overview/maintenance.js", file84, sizeof file84},
-    {"pages/overview/nodes.js", file85, sizeof file85},
-    {"pages/overview/rates.js", file86, sizeof file86},
-    {"pages/overview/redundancy.js", file87, sizeof file87},
-    {"pages/overview/refresh.js", file88, sizeof file88},
-    {"pages/overview/traffic.js", file89, sizeof file89},
-    {"pages/sign-in/authenticate.js", file90, sizeof file90},
-    {"pages/sign-in/index.js", file91, sizeof file91},
-    {"styles/access.css", file92, sizeof file92},
-    {"styles/base.css", file93, sizeof file93},
-    {"styles/buckets.css", file94, sizeof file94},
-    {"styles/components.css", file95, sizeof file95},
-    {"styles/controls.css", file96, sizeof file96},
-    {"styles/objects.css", file97, sizeof file97},
-    {"styles/operations.css", file98, sizeof file98},
-    {"styles/overview.css", file99, sizeof file99},
-    {"styles/shell.css", file100, sizeof file100},
+    {"pages/access/explain.js", file27, sizeof file27},
+    {"pages/access/index.js", file28, sizeof file28},
+    {"pages/access/key-policy.js", file29, sizeof file29},
+    {"pages/access/keys.js", file30, sizeof file30},
+    {"pages/access/limits.js", file31, sizeof file31},
+    {"pages/access/parts.js", file32, sizeof file32},
+    {"pages/access/sections.js", file33, sizeof file33},
+    {"pages/access/tokens.js", file34, sizeof file34},
+    {"pages/access/users.js", file35, sizeof file35},
+    {"pages/buckets/cors.js", file36, sizeof file36},
+    {"pages/buckets/create.js", file37, sizeof file37},
+    {"pages/buckets/encryption.js", file38, sizeof file38},
+    {"pages/buckets/general.js", file39, sizeof file39},
+    {"pages/buckets/header.js", file40, sizeof file40},
+    {"pages/buckets/index.js", file41, sizeof file41},
+    {"pages/buckets/lifecycle-filter.js", file42, sizeof file42},
+    {"pages/buckets/lifecycle.js", file43, sizeof file43},
+    {"pages/buckets/list.js", file44, sizeof file44},
+    {"pages/buckets/markup.js", file45, sizeof file45},
+    {"pages/buckets/policy.js", file46, sizeof file46},
+    {"pages/buckets/protection.js", file47, sizeof file47},
+    {"pages/buckets/public-access.js", file48, sizeof file48},
+    {"pages/buckets/public-mark.js", file49, sizeof file49},
+    {"pages/buckets/rule-list.js", file50, sizeof file50},
+    {"pages/buckets/sections.js", file51, sizeof file51},
+    {"pages/buckets/setting-card.js", file52, sizeof file52},
+    {"pages/buckets/settings-api.js", file53, sizeof file53},
+    {"pages/buckets/usage.js", file54, sizeof file54},
+    {"pages/iam/api.js", file55, sizeof file55},
+    {"pages/iam/index.js", file56, sizeof file56},
+    {"pages/iam/parts.js", file57, sizeof file57},
+    {"pages/iam/policy.js", file58, sizeof file58},
+    {"pages/iam/principals.js", file59, sizeof file59},
+    {"pages/iam/provider.js", file60, sizeof file60},
+    {"pages/objects/copy.js", file61, sizeof file61},
+    {"pages/objects/delete.js", file62, sizeof file62},
+    {"pages/objects/details.js", file63, sizeof file63},
+    {"pages/objects/folder-table.js", file64, sizeof file64},
+    {"pages/objects/folder.js", file65, sizeof file65},
+    {"pages/objects/head.js", file66, sizeof file66},
+    {"pages/objects/index.js", file67, sizeof file67},
+    {"pages/objects/links.js", file68, sizeof file68},
+    {"pages/objects/listing.js", file69, sizeof file69},
+    {"pages/objects/multipart.js", file70, sizeof file70},
+    {"pages/objects/needs.js", file71, sizeof file71},
+    {"pages/objects/object.js", file72, sizeof file72},
+    {"pages/objects/pager.js", file73, sizeof file73},
+    {"pages/objects/pairs.js", file74, sizeof file74},
+    {"pages/objects/paths.js", file75, sizeof file75},
+    {"pages/objects/preview.js", file76, sizeof file76},
+    {"pages/objects/tags.js", file77, sizeof file77},
+    {"pages/objects/upload/panel.js", file78, sizeof file78},
+    {"pages/objects/upload/pick.js", file79, sizeof file79},
+    {"pages/objects/upload/put.js", file80, sizeof file80},
+    {"pages/objects/upload/queue.js", file81, sizeof file81},
+    {"pages/objects/upload/transfer.js", file82, sizeof file82},
+    {"pages/objects/versions.js", file83, sizeof file83},
+    {"pages/operations/backups.js", file84, sizeof file84},
+    {"pages/operations/fsck.js", file85, sizeof file85},
+    {"pages/operations/index.js", file86, sizeof file86},
+    {"pages/operations/live.js", file87, sizeof file87},
+    {"pages/operations/nodes.js", file88, sizeof file88},
+    {"pages/operations/scrub.js", file89, sizeof file89},
+    {"pages/operations/upgrade.js", file90, sizeof file90},
+    {"pages/overview/chart.js", file91, sizeof file91},
+    {"pages/overview/health.js", file92, sizeof file92},
+    {"pages/overview/index.js", file93, sizeof file93},
+    {"pages/overview/maintenance.js", file94, sizeof file94},
+    {"pages/overview/nodes.js", file95, sizeof file95},
+    {"pages/overview/rates.js", file96, sizeof file96},
+    {"pages/overview/redundancy.js", file97, sizeof file97},
+    {"pages/overview/refresh.js", file98, sizeof file98},
+    {"pages/overview/traffic.js", file99, sizeof file99},
+    {"pages/sign-in/authenticate.js", file100, sizeof file100},
+    {"pages/sign-in/index.js", file101, sizeof file101},
+    {"pages/sign-in/sso.js", file102, sizeof file102},
+    {"styles/access.css", file103, sizeof file103},
+    {"styles/base.css", file104, sizeof file104},
+    {"styles/buckets.css", file105, sizeof file105},
+    {"styles/components.css", file106, sizeof file106},
+    {"styles/controls.css", file107, sizeof file107},
+    {"styles/objects.css", file108, sizeof file108},
+    {"styles/operations.css", file109, sizeof file109},
+    {"styles/overview.css", file110, sizeof file110},
+    {"styles/shell.css", file111, sizeof file111},
 };
 
 const dst_console_asset *dst_console_assets(size_t *count) {

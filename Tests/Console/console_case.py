@@ -168,6 +168,12 @@ class ConsoleCase(unittest.TestCase):
         self.submit_key(key or self.cluster.access_key, secret or self.cluster.secret_key)
         expect(self.page.get_by_role("button", name="Sign out")).to_be_visible()
 
+    def sign_out(self):
+        self.page.get_by_role("button", name="Sign out").click()
+
+    def expect_areas(self, *names):
+        expect(self.page.get_by_role("navigation", name="Main").get_by_role("link")).to_have_text(list(names))
+
     def open(self, fragment):
         """Opens a route, such as `#/buckets`. The current one is rendered again."""
         fragment = "#" + fragment.removeprefix("#")
@@ -229,6 +235,34 @@ class FormCase(ConsoleCase):
 
     def control(self, label):
         return self.page.get_by_label(label, exact=True)
+
+    def row(self, text):
+        return self.page.get_by_role("row").filter(has_text=text)
+
+    def take_secret(self, label):
+        """Reads the secret and closes its dialog, after which the page must not hold it."""
+        secret = self.control(label).input_value()
+        self.dialog.get_by_role("button", name="Done").click()
+        expect(self.page.locator("dialog")).to_have_count(0)
+        state = self.page.evaluate("JSON.stringify([location.href, {...localStorage}, {...sessionStorage}])")
+        self.assertNotIn(secret, state + self.page.content())
+        return secret
+
+    def fill_dialog(self, button, values=None):
+        """Presses the button, and enters values by label. For a select, a value is an option's label."""
+        self.press(button)
+        for label, value in (values or {}).items():
+            control = self.dialog.get_by_label(label, exact=True)
+            if control.evaluate("(control) => control.matches('select')"):
+                control.select_option(label=value)
+            else:
+                control.fill(value)
+
+    def change(self, button, values=None):
+        """Saves a dialog, and waits until the page shows the result."""
+        self.fill_dialog(button, values)
+        self.save()
+        expect(self.page.locator(".busy")).to_have_count(0)
 
     def expect_error(self, label, text):
         expect(self.control(label)).to_have_attribute("aria-invalid", "true")

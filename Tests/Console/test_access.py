@@ -16,25 +16,13 @@ class AccessTests(FormCase):
     def control(self, label):
         return self.dialog.get_by_label(label, exact=True)
 
-    def row(self, text):
-        return self.page.get_by_role("row").filter(has_text=text)
-
-    def take_secret(self, label):
-        """Reads the secret and closes its dialog, after which the page must not hold it."""
-        secret = self.control(label).input_value()
-        self.dialog.get_by_role("button", name="Done").click()
-        expect(self.page.locator("dialog")).to_have_count(0)
-        state = self.page.evaluate("JSON.stringify([location.href, {...localStorage}, {...sessionStorage}])")
-        self.assertNotIn(secret, state + self.page.content())
-        return secret
-
     def listed(self, kind, field, value):
         return next((item for item in self.admin("GET", f"/{kind}")[kind] if item[field] == value), None)
 
     def test_a_user_is_created_disabled_deleted_and_its_name_reused(self):
         name = "carol+ci@team"
         self.open("#/access")
-        self.press("Create user")
+        self.press("Create account")
         self.control("Name").fill("no spaces")
         self.submit()
         self.expect_error("Name", "The name of a user")
@@ -58,10 +46,10 @@ class AccessTests(FormCase):
         self.save()
         self.assertIsNone(self.listed("users", "name", name))
 
-        self.press("Create user")
+        self.press("Create account")
         self.control("Name").fill(name)
         self.submit()
-        self.expect_error("Name", "A deleted user")
+        self.expect_error("Name", "A deleted account")
         self.control("Reuse the name").check()
         self.save()
         self.assertTrue(self.listed("users", "name", name)["isEnabled"])
@@ -158,6 +146,30 @@ class AccessTests(FormCase):
         self.assertEqual(self.listed("tokens", "label", "edge")["state"], "revoked")
         self.assert_accessible()
 
+    def test_the_limits_of_an_account_are_set_and_removed(self):
+        self.admin("POST", "/users", {"name": "noisy"})
+        self.open("#/access/users")
+        self.press("Limits of noisy")
+        expect(self.dialog).to_contain_text("0 B used")
+        values = {"Stored size": "2", "Requests per second": "500", "Transfer per second": "8"}
+        for label, value in values.items():
+            self.control(label).fill(value)
+        self.control("Transfer per second: unit").select_option(label="B")
+        self.submit()
+        expect(self.dialog.get_by_role("alert")).to_be_visible()
+        self.control("Transfer per second: unit").select_option(label="MiB")
+        self.assert_accessible()
+        self.save()
+        expect(self.row("noisy")).to_contain_text("Limited")
+        expected = {"bytes": 2 << 30, "requestsPerSecond": 500, "bytesPerSecond": 8 << 20}
+        self.assertEqual(self.listed("users", "name", "noisy")["limits"], expected)
+        self.press("Limits of noisy")
+        for label, value in values.items():
+            expect(self.control(label)).to_have_value(value)
+            self.control(label).clear()
+        self.save()
+        self.assertEqual(self.listed("users", "name", "noisy")["limits"], {})
+
     def test_a_long_list_has_pages_and_a_filter(self):
         users = [{"name": f"user-{n:03}", "isEnabled": True, "keyCount": 0, "bucketCount": 0} for n in range(51)]
         self.page.route("**/-/admin/v1/users", lambda route: route.fulfill(json={"users": users}))
@@ -166,5 +178,5 @@ class AccessTests(FormCase):
         expect(names).to_have_count(50)
         self.press("Next")
         expect(names).to_have_text(["user-050"])
-        self.page.get_by_label("Filter users").fill("USER-007")
+        self.page.get_by_label("Filter accounts").fill("USER-007")
         expect(names).to_have_text(["user-007"])

@@ -243,7 +243,7 @@ class BucketsTests(FormCase):
             self.press("Add a grant")
             self.control("Grant").select_option(grant)
             if grant == "write":
-                self.control("User").fill("dstorage")
+                self.control("Account").fill("dstorage")
             self.control("Prefix").fill(f"{grant}/")
             self.save()
         self.press("Save policy")

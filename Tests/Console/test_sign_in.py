@@ -82,14 +82,13 @@ class SignIn(ConsoleCase):
         self.sign_in()
         expect(self.page.get_by_role("link", name=bucket, exact=True)).to_be_visible()
 
-    def test_another_key_sees_only_buckets_until_it_is_disabled(self):
+    def test_another_key_sees_only_its_account_until_it_is_disabled(self):
         self.admin("POST", "/users", {"name": "sign-in-user"})
         key = self.admin("POST", "/users/sign-in-user/keys", {"label": "sign-in"})
         self.sign_in(key["id"], key["secret"])
-        areas = self.page.get_by_role("navigation", name="Main").get_by_role("link")
-        expect(areas).to_have_text(["Buckets"])
+        self.expect_areas("Buckets", "IAM")
         self.open("#/overview")
-        expect(self.page.get_by_text("This page needs the root key")).to_be_visible()
+        expect(self.page.get_by_text("This page needs further rights")).to_be_visible()
         for unknown in ("#/nowhere", "#/%E0"):
             self.open(unknown)
             expect(self.page.get_by_text("Page not found")).to_be_visible()

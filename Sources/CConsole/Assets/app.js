@@ -3,6 +3,7 @@
 import {
 	ApiError,
 	applyTheme,
+	can,
 	checkExpiry,
 	closeDialogs,
 	currentRoute,
@@ -20,6 +21,7 @@ import {
 	loadingState,
 	muted,
 	pageHeader,
+	readCaller,
 	replace,
 	reportError,
 	sessionSignal,
@@ -34,16 +36,26 @@ import { signInScreen } from './pages/sign-in/index.js';
 /** @typedef {{render: (main: HTMLElement, route: Route) => unknown}} Page */
 
 const AREAS = [
-	{ name: 'overview', label: 'Overview', icon: 'overview', needsAdmin: true },
-	{ name: 'buckets', label: 'Buckets', icon: 'bucket', needsAdmin: false },
-	{ name: 'access', label: 'Access', icon: 'access', needsAdmin: true },
-	{ name: 'operations', label: 'Operations', icon: 'operations', needsAdmin: true },
+	{ name: 'overview', label: 'Overview', icon: 'overview', needs: ['admin:GetStatus'] },
+	{ name: 'buckets', label: 'Buckets', icon: 'bucket' },
+	{
+		name: 'access',
+		label: 'Access',
+		icon: 'access',
+		needs: ['admin:ListIdentities', 'admin:ListJoinTokens', 'admin:ExplainPolicy'],
+	},
+	{
+		name: 'iam',
+		label: 'IAM',
+		icon: 'user',
+		needs: ['admin:ListIdentities', 'iam:GetAccountAuthorizationDetails'],
+	},
+	{ name: 'operations', label: 'Operations', icon: 'operations', needs: ['admin:GetStatus'] },
 ];
 const EXPIRY_CHECK_MILLISECONDS = 5000;
 const IMPORT_MILLISECONDS = 45_000;
 
-/** @type {(session: Session) => typeof AREAS} */
-const areasOf = (session) => AREAS.filter((area) => session.isAdmin || !area.needsAdmin);
+const shownAreas = () => AREAS.filter(({ needs }) => needs?.some((action) => can(action)) ?? true);
 
 /**
  * @param {string} name A folder of `pages`.
@@ -67,20 +79,23 @@ function importPage(name) {
 /**
  * @param {HTMLElement} page
  * @param {Route | null} route
- * @param {Session} session
  */
-async function renderPage(page, route, session) {
+async function renderPage(page, route) {
 	const area = AREAS.find(({ name }) => name === route?.parts[0]);
-	const home = areasOf(session)[0];
+	const home = shownAreas()[0];
 	const action = h('a', { class: 'button', href: link([home.name]) }, `Go to ${home.label}`);
 	if (!route || !area) {
 		const text = 'The console has no page at this address.';
 		const state = emptyState({ icon: 'search', title: 'Page not found', text, action });
 		replace(page, pageHeader({ title: 'Not found' }), state);
-	} else if (area.needsAdmin && !session.isAdmin) {
-		const text =
-			'Your key can work with buckets and objects. Sign in with the root key to manage the cluster.';
-		const state = emptyState({ icon: 'lock', title: 'This page needs the root key', text, action });
+	} else if (!shownAreas().includes(area)) {
+		const text = `Ask an administrator for ${area.needs?.join(' or ')}.`;
+		const state = emptyState({
+			icon: 'lock',
+			title: 'This page needs further rights',
+			text,
+			action,
+		});
 		replace(page, pageHeader({ title: area.label }), state);
 	} else {
 		replace(page, loadingState());
@@ -96,6 +111,7 @@ async function renderPage(page, route, session) {
 
 /** @type {(session: Session, links: HTMLElement[]) => HTMLElement} */
 function sidebar(session, links) {
+	const { caller } = session;
 	const signOut = () => {
 		endSession('signed-out');
 		history.replaceState(null, '', location.pathname);
@@ -105,14 +121,17 @@ function sidebar(session, links) {
 		{ class: 'sidebar' },
 		h('a', { class: 'brand', href: '#/' }, h('span', { class: 'logo' }, icon('logo')), 'dstorage'),
 		h('nav', { class: 'areas', 'aria-label': 'Main' }, links),
-		h('div', { class: 'segmented', role: 'group', 'aria-label': 'Theme' }, themeButtons()),
+		themeButtons(),
 		div(
 			'account',
 			h(
 				'div',
 				{ class: 'account-text', title: `Signed in until ${dateTime(session.expires)}` },
-				muted('span', session.isAdmin ? 'Root key' : 'Access key'),
-				userText(session.accessKey),
+				muted(
+					'span',
+					caller?.isRoot ? 'Root key' : caller ? `Account ${caller.account}` : 'Access key',
+				),
+				userText(caller?.name ?? session.accessKey),
 			),
 			iconButton('Sign out', 'sign-out', { onclick: signOut }),
 		),
@@ -120,15 +139,23 @@ function sidebar(session, links) {
 }
 
 /** @param {Session} session */
-function showConsole(session) {
+async function showConsole(session) {
 	startSession(session);
 	const signedIn = sessionSignal();
-	const areas = areasOf(session);
+	let visit = new AbortController();
+	signedIn.addEventListener('abort', () => {
+		visit.abort();
+		closeDialogs();
+		const ending = signedIn.reason.message;
+		showSignIn(session.isSso && ending !== 'expired' ? `sso-${ending}` : ending);
+	});
+	await readCaller();
+	if (signedIn.aborted) return;
+	const areas = shownAreas();
 	const links = areas.map((area) =>
 		h('a', { href: link([area.name]) }, icon(area.icon), area.label),
 	);
 	const main = h('main', { tabindex: -1 });
-	let visit = new AbortController();
 
 	const showRoute = () => {
 		visit.abort();
@@ -146,7 +173,7 @@ function showConsole(session) {
 		main.replaceChildren(page, deniedNote);
 		main.focus({ preventScroll: true });
 		window.scrollTo(0, 0);
-		renderPage(page, route, session).catch((error) => {
+		renderPage(page, route).catch((error) => {
 			if (signal.aborted) return;
 			console.error(error);
 			replace(
@@ -157,13 +184,6 @@ function showConsole(session) {
 		});
 	};
 
-	signedIn.addEventListener('abort', () => {
-		visit.abort();
-		closeDialogs();
-		showSignIn(signedIn.reason.message);
-	});
-	checkExpiry();
-	if (signedIn.aborted) return;
 	const skip = h(
 		'button',
 		{ class: 'button skip', onclick: () => main.focus() },
@@ -190,5 +210,5 @@ window.addEventListener('unhandledrejection', (event) => {
 // A timer for the expiry itself would be late after the computer has slept.
 setInterval(checkExpiry, EXPIRY_CHECK_MILLISECONDS);
 const stored = storedSession();
-if (stored) showConsole(stored);
+if (stored) void showConsole(stored);
 else showSignIn();

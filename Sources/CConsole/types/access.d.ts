@@ -1,6 +1,7 @@
 // The shared types of Assets/pages/access. Only the type checker reads this file.
 
 interface Visit {
+	parts: string[];
 	query: URLSearchParams;
 	signal: AbortSignal;
 	view: TableView;
@@ -10,8 +11,12 @@ interface Visit {
 interface Section {
 	label: string;
 	subtitle: string;
-	createLabel: string;
-	create: (visit: Visit) => Promise<unknown>;
+	/** The action without which the section is hidden. */
+	needs?: string;
+	createLabel?: string;
+	create?: (visit: Visit) => Promise<unknown>;
+	/** By default, only an administrator may. */
+	mayCreate?: (visit: Visit) => boolean;
 	list: (visit: Visit) => Promise<Child>;
 }
 
@@ -19,6 +24,7 @@ type Key = {
 	id: string;
 	label: string;
 	user?: string;
+	iamUser?: string;
 	isUserDisabled?: boolean;
 	hasPolicy?: boolean;
 	isEnabled: boolean;
@@ -42,6 +48,8 @@ type User = {
 	email?: string;
 	isEnabled: boolean;
 	createdMilliseconds?: number;
+	accountId?: string;
+	limits?: { bytes?: number; requestsPerSecond?: number; bytesPerSecond?: number };
 	keyCount: number;
 	bucketCount: number;
 };

@@ -33,18 +33,39 @@ interface Route {
 	signal: AbortSignal;
 }
 
+/** The response of `GET /permissions`. */
+interface Caller {
+	account: string;
+	isRoot: boolean;
+	/** Of an IAM principal. */
+	name?: string;
+	actions: string[];
+}
+
+/** In the response of `POST /-/sso/finish`. */
+interface SsoCredentials {
+	account: string;
+	accessKey: string;
+	secretKey: string;
+	sessionToken: string;
+	expires: string;
+}
+
 interface Session {
 	accessKey: string;
 	/** Of temporary credentials. */
 	token?: string;
-	/** Whether the key may use the admin API. */
+	/** Whether it began at an OIDC provider. */
+	isSso?: boolean;
+	/** Whether the key could read the cluster's status. It decides while `caller` is unknown. */
 	isAdmin: boolean;
+	caller?: Caller;
 	/** Milliseconds since 1970, by this browser's clock. */
 	expires: number;
 	region: string;
 	/** The gateway's clock minus this browser's, in milliseconds. */
 	clockOffset: number;
-	/** By SigV4 date, such as `20260131`. */
+	/** By SigV4 date and service, such as `20260131/s3`. */
 	signingKeys: Record<string, number[]>;
 }
 
@@ -89,4 +110,10 @@ interface Column<Row> {
 	numeric?: boolean;
 	/** Hidden on phones. */
 	secondary?: boolean;
+}
+
+interface Limits {
+	signal?: AbortSignal;
+	/** Milliseconds to wait for the response, and for each part of its body. */
+	timeout?: number;
 }

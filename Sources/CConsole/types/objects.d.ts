@@ -1,7 +1,7 @@
 // The shared types of Assets/pages/objects. Only the type checker reads this file.
 
 /** `next` is the following page's cursor. */
-type Page = { entries: import('../Assets/pages/objects/listing.js').Entry[]; next?: string };
+type Page = { entries: Entry[]; next?: string };
 
 type Versioning = 'Enabled' | 'Suspended' | 'Off' | 'Unknown';
 
@@ -13,3 +13,13 @@ type Pair = [string, string];
 type Folder = { bucket: string; prefix: string };
 
 type Address = { bucket: string; key: string; version?: string };
+
+interface Entry {
+	key: string;
+	/** `marker` is a delete marker. */
+	kind: 'folder' | 'object' | 'marker';
+	size: number;
+	modified: number;
+	version?: string;
+	isLatest: boolean;
+}

@@ -81,3 +81,10 @@ interface ClusterNode {
 	problems: string[];
 	isLowOnSpace?: boolean;
 }
+
+interface Summary {
+	state: string;
+	tone: Tone;
+	lines: (string | false)[];
+	percent?: number;
+}

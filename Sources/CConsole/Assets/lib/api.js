@@ -67,7 +67,7 @@ export function sign({ method = 'GET', bucket, key, query = {}, headers = {}, bo
  * @param {Pick<S3Request, 'method' | 'body' | 'signal' | 'timeout'>} request
  * @returns {Promise<Response>}
  */
-async function sendSigned({ url, headers }, { method, body, signal, timeout }) {
+export async function sendSigned({ url, headers }, { method, body, signal, timeout }) {
 	const signer = session();
 	// As a Blob, a string gets no Content-Type from the browser.
 	const payload = typeof body === 'string' ? new Blob([body]) : body;
@@ -109,13 +109,13 @@ export function presign({ bucket, key, query = {}, seconds }) {
 }
 
 /**
- * For responses that are not JSON, such as a backup's stream.
  * @param {string} method
  * @param {string} path Below `/-/admin/v1`, with its segments percent-encoded.
  * @param {AdminOptions} [options]
- * @returns {Promise<Response>}
+ * @returns {Promise<any>} The response's JSON, or undefined if it has no body.
+ * @throws {ApiError}
  */
-export async function adminResponse(method, path, { body, query = {}, signal, timeout } = {}) {
+export async function admin(method, path, { body, query = {}, signal, timeout } = {}) {
 	if (path.split('/').some(isDotSegment)) {
 		const message = 'A browser cannot address a name that consists of dots.';
 		throw new ApiError(400, 'InvalidURI', message, 'Use the dstnode command.');
@@ -133,17 +133,6 @@ export async function adminResponse(method, path, { body, query = {}, signal, ti
 		headers: text === undefined ? {} : { 'content-type': 'application/json' },
 		payloadHash: hex(sha256(text ?? '')),
 	});
-	return sendSigned(signed, { method, body: text, signal, timeout });
-}
-
-/**
- * @param {string} method
- * @param {string} path Below `/-/admin/v1`, with its segments percent-encoded.
- * @param {AdminOptions} [options]
- * @returns {Promise<any>} The response's JSON, or undefined if it has no body.
- * @throws {ApiError}
- */
-export async function admin(method, path, options) {
-	const text = await readText(await adminResponse(method, path, options));
-	return text === '' ? undefined : JSON.parse(text);
+	const reply = await readText(await sendSigned(signed, { method, body: text, signal, timeout }));
+	return reply === '' ? undefined : JSON.parse(reply);
 }

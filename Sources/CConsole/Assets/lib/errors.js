@@ -78,6 +78,8 @@ export function errorFrom(status, text) {
 	let root;
 	try {
 		root = text.includes('<Error') ? parseXml(text) : undefined;
+		// IAM wraps it.
+		root = root?.querySelector('Error') ?? root;
 	} catch {
 		// A proxy's page or a truncated document: only the status is known.
 		return new ApiError(status, code, message);

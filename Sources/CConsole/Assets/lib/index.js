@@ -11,6 +11,7 @@ export * from './paged-table.js';
 export * from './permissions.js';
 export * from './router.js';
 export * from './session.js';
+export * from './sha256.js';
 export * from './sigv4.js';
 export * from './theme.js';
 export * from './transport.js';

@@ -42,7 +42,6 @@ export function numberOf(input) {
  * @param {HTMLSelectElement} control
  * @param {string[]} values
  * @param {...Child} children
- * @returns {HTMLElement}
  */
 export function shownFor(control, values, ...children) {
 	const group = h('fieldset', null, children);
@@ -87,7 +86,7 @@ export async function submitPolicy(editor, send) {
 	try {
 		return await send();
 	} catch (error) {
-		if (!(error instanceof ApiError) || error.code !== 'MalformedPolicy') throw error;
+		if (!(error instanceof ApiError) || !error.code.startsWith('MalformedPolicy')) throw error;
 		const lines = editor.value.split('\n');
 		const index = Number(childText(error.document, 'Line')) - 1;
 		if (index in lines) {

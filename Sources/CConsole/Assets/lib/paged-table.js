@@ -10,7 +10,6 @@ const PAGE_ROWS = 50;
  * @template Row
  * @param {{caption: string, columns: Column<Row>[], rows: Row[],
  *   view: TableView, text: (row: Row) => string}} options The filter searches `text`.
- * @returns {HTMLElement}
  */
 export function pagedTable({ caption, columns, rows, view, text }) {
 	const body = div('stack');

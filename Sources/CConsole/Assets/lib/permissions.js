@@ -27,6 +27,16 @@ function drawNote() {
 	replace(deniedNote, text, button(showsAll ? 'Hide them' : 'Show them', { small: true, onclick }));
 }
 
+/** Without a response, as without a quorum, `can` goes by what the sign-in found. */
+export async function readCaller() {
+	const current = session();
+	try {
+		current.caller = await admin('GET', '/permissions', { timeout: TIMEOUT_MILLISECONDS });
+	} catch (error) {
+		if (!(error instanceof ApiError)) throw error;
+	}
+}
+
 /**
  * If the gateway cannot tell, as release 0.2.0 cannot, all is offered and may be refused later.
  * @template {string} Name

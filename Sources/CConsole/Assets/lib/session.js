@@ -3,7 +3,7 @@
 /** @typedef {'signed-out' | 'expired' | 'revoked'} EndReason */
 
 export const SESSION_MILLISECONDS = 8 * 3600 * 1000;
-const STORAGE_KEY = 'dstorage.session';
+const STORAGE_KEY = 'dstorage.session.2';
 
 /** @type {Session | null} */
 let current = null;
@@ -15,7 +15,7 @@ let lifetime = new AbortController();
  * @param {(storage: Storage) => T} use
  * @returns {T | null}
  */
-function withStorage(use) {
+export function withStorage(use) {
 	try {
 		return use(sessionStorage);
 	} catch (error) {
@@ -57,6 +57,12 @@ export function session() {
 	checkExpiry();
 	if (!current) throw new DOMException('The sign-in has ended.', 'AbortError');
 	return current;
+}
+
+/** @param {string} action Such as `admin:GetStatus`. Only an administrator has the default. */
+export function can(action = 'admin:Administer') {
+	const { caller, isAdmin } = session();
+	return caller?.actions.includes(action) ?? isAdmin;
 }
 
 /**

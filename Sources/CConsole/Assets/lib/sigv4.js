@@ -29,20 +29,22 @@ function timestamp(milliseconds) {
  * @param {string} secret
  * @param {string} region
  * @param {number[]} times
- * @returns {Record<string, number[]>} The signing key for the UTC date of each time.
+ * @returns {Record<string, number[]>} The signing keys for the UTC date of each time.
  */
 export function deriveSigningKeys(secret, region, times) {
 	return Object.fromEntries(
-		times.map((time) => {
-			const date = timestamp(time).slice(0, 8);
-			const key = hmac(hmac(hmac(hmac(`AWS4${secret}`, date), region), 's3'), 'aws4_request');
-			return [date, [...key]];
-		}),
+		times.flatMap((time) =>
+			['s3', 'iam'].map((service) => {
+				const date = timestamp(time).slice(0, 8);
+				const key = hmac(hmac(hmac(hmac(`AWS4${secret}`, date), region), service), 'aws4_request');
+				return [`${date}/${service}`, [...key]];
+			}),
+		),
 	);
 }
 
 /** @type {(query: Query) => string} */
-function canonicalQuery(query) {
+export function canonicalQuery(query) {
 	return Object.entries(query)
 		.filter(([, value]) => value !== null && value !== undefined)
 		.map(([name, value]) => [uriEncode(name), uriEncode(String(value))])
@@ -55,12 +57,12 @@ function canonicalQuery(query) {
  * The credential and the signing function for one request, at the gateway's current time.
  * @param {Session} session
  */
-function signer(session) {
+function signer(session, service = 's3') {
 	const time = timestamp(Date.now() + session.clockOffset);
 	const date = time.slice(0, 8);
-	const key = session.signingKeys[date];
+	const key = session.signingKeys[`${date}/${service}`];
 	if (!key) throw new ApiError(0, 'RequestTimeTooSkewed', 'The sign-in is not valid on this date.');
-	const scope = `${date}/${session.region}/s3/aws4_request`;
+	const scope = `${date}/${session.region}/${service}/aws4_request`;
 	/** @type {(lines: string[]) => string} */
 	const signature = (lines) => {
 		const digest = hex(sha256(lines.join('\n')));
@@ -72,11 +74,11 @@ function signer(session) {
 /**
  * @param {Session} session
  * @param {{method: string, path: string, query: Query, headers: Record<string, string>,
- *   payloadHash: string}} request The path is encoded already.
+ *   payloadHash: string, service?: string}} request The path is encoded already.
  * @returns {{url: string, headers: Record<string, string>}}
  */
-export function signHeaders(session, { method, path, query, headers, payloadHash }) {
-	const { time, credential, signature } = signer(session);
+export function signHeaders(session, { method, path, query, headers, payloadHash, service }) {
+	const { time, credential, signature } = signer(session, service);
 	/** @type {Record<string, string>} */
 	const sent = { 'x-amz-content-sha256': payloadHash, 'x-amz-date': time };
 	for (const [name, value] of Object.entries(headers)) sent[name.toLowerCase()] = value;

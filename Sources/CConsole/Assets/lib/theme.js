@@ -1,5 +1,6 @@
 // The colour theme: the only thing that the console keeps in persistent storage.
 
+import { h } from './dom.js';
 import { iconButton } from './ui.js';
 
 const STORAGE_KEY = 'dstorage.theme';
@@ -24,7 +25,7 @@ export function applyTheme(chosen) {
 	document.documentElement.dataset.theme = name ?? 'system';
 }
 
-/** @returns {HTMLButtonElement[]} One toggle button for each theme. */
+/** One toggle button for each theme. */
 export function themeButtons() {
 	const mark = () => {
 		const current = document.documentElement.dataset.theme;
@@ -40,5 +41,5 @@ export function themeButtons() {
 		return iconButton(label, icon, { small: true, onclick });
 	});
 	mark();
-	return buttons;
+	return h('div', { class: 'segmented', role: 'group', 'aria-label': 'Theme' }, buttons);
 }

@@ -5,12 +5,6 @@ import { ApiError, errorFrom } from './errors.js';
 const TIMEOUT_MILLISECONDS = 45_000;
 
 /**
- * @typedef {object} Limits
- * @property {AbortSignal} [signal]
- * @property {number} [timeout] Milliseconds to wait for the response, and for each part of its body.
- */
-
-/**
  * @param {string} url
  * @param {RequestInit} init
  * @param {Limits} limits

@@ -24,7 +24,6 @@ export function asUserText(content) {
  * The page's heading. It also sets the tab's title.
  * @param {{title: Child, subtitle?: Child, crumbs?: {label: Child, href?: string}[],
  *   actions?: Child}} options
- * @returns {HTMLElement}
  */
 export function pageHeader({ title, subtitle, crumbs = [], actions }) {
 	const heading = h('h1', null, asUserText(title));
@@ -46,7 +45,6 @@ export function pageHeader({ title, subtitle, crumbs = [], actions }) {
  * A panel. A table that is its only content reaches to its edges.
  * @param {{title?: Child, subtitle?: Child, actions?: Child}} options
  * @param {...Child} children
- * @returns {HTMLElement}
  */
 export function card({ title, subtitle, actions }, ...children) {
 	const header = h(
@@ -76,7 +74,6 @@ export function stat({ label, value, hint, tone }) {
 /**
  * @param {Child} text
  * @param {Tone} [tone]
- * @returns {HTMLElement}
  */
 export function badge(text, tone = 'neutral') {
 	return h('span', { class: `badge tone-${tone}` }, text);
@@ -86,7 +83,6 @@ export function badge(text, tone = 'neutral') {
  * @param {Tone} tone
  * @param {Child} title
  * @param {...Child} children
- * @returns {HTMLElement}
  */
 export function notice(tone, title, ...children) {
 	return h(
@@ -101,7 +97,6 @@ export function notice(tone, title, ...children) {
  * @template Row
  * @param {{caption: string, columns: Column<Row>[], rows: Row[]}} options The caption is for
  *   screen readers.
- * @returns {HTMLElement}
  */
 export function table({ caption, columns, rows }) {
 	const classes = columns.map(({ label, numeric, secondary }) =>
@@ -154,7 +149,6 @@ export function facts(entries) {
 /**
  * @param {{label: string, href: string, current?: boolean}[]} items
  * @param {string} [name] Tells several sets of tabs on a page apart.
- * @returns {HTMLElement}
  */
 export function tabs(items, name = 'Sections') {
 	const links = items.map(({ label, href, current }) =>

@@ -16,10 +16,7 @@ const HEADLINES = {
 	Timeout: ['clock', 'No response'],
 };
 
-/**
- * @param {{icon?: string, title: Child, text?: Child, action?: Child}} options
- * @returns {HTMLElement}
- */
+/** @param {{icon?: string, title: Child, text?: Child, action?: Child}} options */
 export function emptyState({ icon: name = 'info', title, text, action }) {
 	return div(
 		'state',

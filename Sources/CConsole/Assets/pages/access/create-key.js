@@ -24,7 +24,7 @@ import { bucketKeyPolicy } from './key-policy.js';
 import { expiryField, labelField, showOnce } from './parts.js';
 
 const SCOPES = {
-	full: 'Everything that the user may do',
+	full: 'Everything that the account may do',
 	write: 'Read and write in one bucket',
 	read: 'Read only in one bucket',
 	custom: 'What a policy allows',
@@ -96,7 +96,7 @@ export async function createKey(visit, preset = visit.query.get('user') ?? BUILT
 	const onsubmit = async () => {
 		const user = users.find(({ name }) => name === userInput.value.trim());
 		if (!user)
-			throw new InputError(userInput, 'There is no such user. Create it under Users first.');
+			throw new InputError(userInput, 'There is no such account. Create it under Accounts first.');
 		const { policy, bucket } = permissions.read();
 		const body = { label: label.read(), expiresSeconds: expiry.read(), policy };
 		const warning = bucket && (await ownerWarning(bucket, user.name));
@@ -110,13 +110,13 @@ export async function createKey(visit, preset = visit.query.get('user') ?? BUILT
 			copyField('Secret key', key.secret),
 			key.expiresMilliseconds && muted('p', `It expires on ${dateTime(key.expiresMilliseconds)}.`),
 			warning && notice('info', null, warning),
-			!user.isEnabled && notice('info', null, 'The key works once its user is enabled.'),
+			!user.isEnabled && notice('info', null, 'The key works once its account is enabled.'),
 		];
 	};
 	const isCreated = await formDialog(
 		{ title: 'Create access key', submit: 'Create', onsubmit },
 		label.field,
-		field('User', userInput),
+		field('Account', userInput),
 		names,
 		permissions.fields,
 		expiry.field,

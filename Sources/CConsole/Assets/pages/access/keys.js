@@ -5,6 +5,7 @@ import {
 	ago,
 	badge,
 	button,
+	can,
 	copyText,
 	dateTime,
 	dialog,
@@ -18,11 +19,10 @@ import {
 	rowAction,
 	toast,
 	userText,
-	visible,
 } from '../../lib/index.js';
 import { BUILT_IN_USER } from '../buckets/usage.js';
 import { createKey } from './create-key.js';
-import { confirmChange, expiryField, labelled, when } from './parts.js';
+import { confirmChange, expiryField, labelled, policyText, when } from './parts.js';
 
 /** @type {(key: Key) => string} */
 const pathOf = (key) => `/keys/${encodeURIComponent(key.id)}`;
@@ -33,7 +33,7 @@ const userOf = (key) => key.user ?? BUILT_IN_USER;
 /** @param {Key} key */
 function state(key) {
 	if (!key.isEnabled) return badge('Disabled');
-	if (key.isUserDisabled) return badge('User disabled');
+	if (key.isUserDisabled) return badge('Account disabled');
 	return key.isExpired ? badge('Expired', 'warn') : badge('Active', 'ok');
 }
 
@@ -47,11 +47,7 @@ async function showPolicy({ signal }, key) {
 	dialog(
 		{ title: `Policy of ${key.id}`, wide: true },
 		muted('p', 'To change it, create a new key and delete this one.'),
-		h(
-			'pre',
-			{ class: 'policy-text', tabindex: 0 },
-			policy.split(/([\t\r\n])/).map((part, i) => (i % 2 ? part : visible(part))),
-		),
+		policyText(policy),
 		div('form-actions', button('Copy', { icon: 'copy', onclick: () => copyText(policy) })),
 	);
 }
@@ -124,11 +120,11 @@ function actions(visit, key) {
 			done: `Deleted ${id}.`,
 		});
 	return [
-		rowAction('Change expiry', 'clock', id, () => changeExpiry(visit, key)),
+		can() && rowAction('Change expiry', 'clock', id, () => changeExpiry(visit, key)),
 		key.isEnabled
-			? rowAction('Disable', 'ban', id, disable)
-			: rowAction('Enable', 'play', id, enable),
-		rowAction('Delete', 'trash', id, remove),
+			? can('admin:DisableAccess') && rowAction('Disable', 'ban', id, disable)
+			: can() && rowAction('Enable', 'play', id, enable),
+		can() && rowAction('Delete', 'trash', id, remove),
 	];
 }
 
@@ -156,22 +152,27 @@ async function list(visit) {
 	/** @param {Key} key */
 	const permissions = (key) => {
 		const onclick = () => showPolicy(visit, key);
-		if (!key.hasPolicy) return muted('span', 'Full');
+		if (!key.hasPolicy) return muted('span', key.iamUser ? `IAM user ${key.iamUser}` : 'Full');
 		return button('Restricted', { icon: 'eye', name: `Restricted: policy of ${key.id}`, onclick });
 	};
 	/** @type {(key: Key) => Child} Phones have no room for the columns. */
 	const keyCell = (key) => [
 		labelled(key.id, key.label),
-		div('row phone-only', state(key), userText(userOf(key)), key.hasPolicy && permissions(key)),
+		div(
+			'row phone-only',
+			state(key),
+			userText(userOf(key)),
+			(key.hasPolicy || key.iamUser) && permissions(key),
+		),
 	];
 	const table = pagedTable({
 		caption: 'Keys',
 		rows,
 		view: visit.view,
-		text: (key) => `${key.id} ${key.label} ${userOf(key)}`,
+		text: (key) => `${key.id} ${key.label} ${userOf(key)} ${key.iamUser ?? ''}`,
 		columns: [
 			{ label: 'Key', cell: keyCell },
-			{ label: 'User', secondary: true, cell: (key) => userText(userOf(key)) },
+			{ label: 'Account', secondary: true, cell: (key) => userText(userOf(key)) },
 			{ label: 'State', secondary: true, cell: state },
 			{ label: 'Permissions', secondary: true, cell: permissions },
 			{ label: 'Last used', secondary: true, cell: (key) => when(key.lastUsedMilliseconds) },
@@ -185,7 +186,9 @@ async function list(visit) {
 /** @type {Section} */
 export const keys = {
 	label: 'Access keys',
-	subtitle: 'A key acts for one user. A policy can narrow it to a bucket or a prefix.',
+	needs: 'admin:ListIdentities',
+	subtitle:
+		'A key acts for an account or an IAM user. A policy can narrow it to a bucket or a prefix.',
 	createLabel: 'Create key',
 	create: (visit) => createKey(visit),
 	list,

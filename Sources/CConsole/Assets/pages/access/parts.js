@@ -1,4 +1,4 @@
-// What the sections of the Access page share.
+// What the sections of the Access and IAM areas share.
 
 import {
 	ago,
@@ -18,6 +18,7 @@ import {
 	textInput,
 	toast,
 	userText,
+	visible,
 } from '../../lib/index.js';
 
 const UNITS = { minutes: 60, hours: 3600, days: 86400, years: 31557600 };
@@ -34,6 +35,14 @@ export const labelled = (id, label) =>
 		'lines',
 		label && h('strong', null, userText(label)),
 		h('span', { class: 'mono identifier' }, id),
+	);
+
+/** @param {string} text */
+export const policyText = (text) =>
+	h(
+		'pre',
+		{ class: 'policy-text', tabindex: 0 },
+		text.split(/([\t\r\n])/).map((part, i) => (i % 2 ? part : visible(part))),
 	);
 
 /**

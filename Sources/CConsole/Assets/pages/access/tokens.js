@@ -3,6 +3,7 @@
 import {
 	admin,
 	badge,
+	can,
 	copyField,
 	dateTime,
 	emptyState,
@@ -90,7 +91,9 @@ async function list(visit) {
 			{
 				label: '',
 				cell: (token) =>
-					token.state === 'valid' && rowAction('Revoke', 'ban', token.id, () => revoke(token)),
+					token.state === 'valid' &&
+					can('admin:RevokeJoinToken') &&
+					rowAction('Revoke', 'ban', token.id, () => revoke(token)),
 			},
 		],
 	});
@@ -99,6 +102,7 @@ async function list(visit) {
 /** @type {Section} */
 export const tokens = {
 	label: 'Join tokens',
+	needs: 'admin:ListJoinTokens',
 	subtitle: 'A join token lets new nodes join without CLUSTER_SECRET.',
 	createLabel: 'Create token',
 	create,

@@ -1,9 +1,10 @@
-// The list of users, and what can be done to one.
+// The list of accounts (users, in the admin API), and what can be done to one.
 
 import {
 	admin,
 	ApiError,
 	badge,
+	can,
 	checkbox,
 	checkInput,
 	count,
@@ -24,6 +25,7 @@ import {
 } from '../../lib/index.js';
 import { BUILT_IN_USER } from '../buckets/usage.js';
 import { createKey } from './create-key.js';
+import { editLimits } from './limits.js';
 import { confirmChange } from './parts.js';
 
 /** @param {Visit} visit */
@@ -34,7 +36,7 @@ async function create(visit) {
 	const reuseField = checkbox(
 		'Reuse the name',
 		reuse,
-		'The new user inherits the objects and grants of the deleted one.',
+		'The new account inherits the objects and grants of the deleted one.',
 	);
 	reuseField.hidden = true;
 	name.addEventListener('input', () => {
@@ -57,13 +59,13 @@ async function create(visit) {
 			reuseField.hidden = false;
 			throw new InputError(
 				name,
-				'A deleted user had this name. Choose another, or reuse it below.',
+				'A deleted account had this name. Choose another, or reuse it below.',
 			);
 		}
-		toast(`Created the user ${body.name}. It needs a key to sign in.`);
+		toast(`Created the account ${body.name}. It needs a key to sign in.`);
 	};
 	const isCreated = await formDialog(
-		{ title: 'Create user', submit: 'Create', onsubmit, errorAt: name },
+		{ title: 'Create account', submit: 'Create', onsubmit, errorAt: name },
 		field('Name', name, 'Up to 64 letters, digits and . _ - + = @'),
 		reuseField,
 		field('E-mail address', email, 'Optional. An ACL can name it; nothing is sent to it.'),
@@ -75,11 +77,17 @@ async function create(visit) {
  * @param {Visit} visit
  * @param {User} user
  */
-function actions(visit, { name, isEnabled, keyCount, bucketCount }) {
+function actions(visit, { name, isEnabled, keyCount, bucketCount, limits }) {
 	const path = `/users/${encodeURIComponent(name)}`;
 	const newKey = rowAction('Create a key for', 'key', name, () => createKey(visit, name));
 	newKey.title = 'Create a key';
-	if (name === BUILT_IN_USER) return newKey;
+	const common = [
+		limits &&
+			can('admin:GetAccountLimits') &&
+			rowAction('Limits', 'operations', `of ${name}`, () => editLimits(visit, name)),
+		can() && newKey,
+	];
+	if (name === BUILT_IN_USER) return common;
 	const enable = async () => {
 		await admin('POST', `${path}/enable`);
 		toast(`Enabled ${name}.`);
@@ -89,19 +97,19 @@ function actions(visit, { name, isEnabled, keyCount, bucketCount }) {
 		confirmChange(visit, {
 			title: `Disable ${name}?`,
 			text: 'All its keys and shared links stop working at once. What it has granted to others or made public stays accessible.',
-			submit: 'Disable user',
+			submit: 'Disable account',
 			action: () => admin('POST', `${path}/disable`),
 			done: `Disabled ${name}.`,
 		});
 	const remove = () => {
 		if (bucketCount > 0)
 			throw new Error(
-				`${name} owns ${plural(bucketCount, 'bucket')}. Delete those first, or disable the user.`,
+				`${name} owns ${plural(bucketCount, 'bucket')}. Delete those first, or disable the account.`,
 			);
 		return confirmChange(visit, {
 			title: `Delete ${name}?`,
-			text: `This permanently deletes the user and its ${plural(keyCount, 'key')}.`,
-			submit: 'Delete user',
+			text: `This permanently deletes the account and its ${plural(keyCount, 'key')}.`,
+			submit: 'Delete account',
 			typed: name,
 			action: () => admin('DELETE', path),
 			done: `Deleted ${name}.`,
@@ -109,10 +117,10 @@ function actions(visit, { name, isEnabled, keyCount, bucketCount }) {
 	};
 	return [
 		isEnabled
-			? rowAction('Disable', 'ban', name, disable)
-			: rowAction('Enable', 'play', name, enable),
-		rowAction('Delete', 'trash', name, remove),
-		newKey,
+			? can('admin:DisableAccess') && rowAction('Disable', 'ban', name, disable)
+			: can() && rowAction('Enable', 'play', name, enable),
+		can() && rowAction('Delete', 'trash', name, remove),
+		common,
 	];
 }
 
@@ -129,15 +137,21 @@ async function list(visit) {
 		return div('lines', h('strong', null, userText(name)), note && muted('span', userText(note)));
 	};
 	return pagedTable({
-		caption: 'Users',
+		caption: 'Accounts',
 		rows,
 		view: visit.view,
 		text: (user) => `${user.name} ${user.email ?? ''}`,
 		columns: [
-			{ label: 'User', cell: nameCell },
+			{ label: 'Account', cell: nameCell },
+			{ label: 'ID', secondary: true, cell: (user) => user.accountId },
 			{
 				label: 'State',
-				cell: (user) => (user.isEnabled ? badge('Active', 'ok') : badge('Disabled')),
+				cell: (user) =>
+					div(
+						'row',
+						user.isEnabled ? badge('Active', 'ok') : badge('Disabled'),
+						Object.keys(user.limits ?? {}).length > 0 && badge('Limited', 'info'),
+					),
 			},
 			{
 				label: 'Keys',
@@ -165,9 +179,10 @@ async function list(visit) {
 
 /** @type {Section} */
 export const users = {
-	label: 'Users',
-	subtitle: 'A user owns the buckets that it creates, and acts through its keys.',
-	createLabel: 'Create user',
+	label: 'Accounts',
+	needs: 'admin:ListIdentities',
+	subtitle: 'An account owns buckets, and acts through its keys and its IAM users and roles.',
+	createLabel: 'Create account',
 	create,
 	list,
 };

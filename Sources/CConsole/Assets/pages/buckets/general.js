@@ -1,6 +1,7 @@
-// The first section of a bucket's settings: usage, protection of versions, and deletion.
+// The first section of a bucket's settings: usage, protection of versions, encryption and deletion.
 
-import { button, card, confirmAction, navigate, s3, session, toast } from '../../lib/index.js';
+import { button, can, card, confirmAction, navigate, s3, toast } from '../../lib/index.js';
+import { encryptionCard } from './encryption.js';
 import { protectionCards } from './protection.js';
 import { usageSection } from './usage.js';
 
@@ -8,7 +9,7 @@ import { usageSection } from './usage.js';
 async function deleteBucket(bucket) {
 	const isDeleted = await confirmAction({
 		title: `Delete ${bucket}?`,
-		text: 'Its policy, rules and quota are deleted with it, and any user can then take the name.',
+		text: 'Its policy, rules and quota are deleted with it, and any account can then take the name.',
 		submit: 'Delete bucket',
 		typed: bucket,
 		action: () => s3({ method: 'DELETE', bucket }),
@@ -22,8 +23,9 @@ async function deleteBucket(bucket) {
 export function generalSettings(scope) {
 	const onclick = () => deleteBucket(scope.bucket);
 	return [
-		session().isAdmin && usageSection(scope),
+		can('admin:ListBuckets') && usageSection(scope),
 		protectionCards(scope),
+		encryptionCard(scope),
 		scope.may.DeleteBucket &&
 			card(
 				{

@@ -9,7 +9,6 @@ import { hasSettings } from './sections.js';
  * @param {'objects' | 'settings'} current
  * @param {AbortSignal} signal
  * @param {Child} [actions]
- * @returns {HTMLElement}
  */
 export function bucketHeader(name, current, signal, actions) {
 	const header = pageHeader({

@@ -1,4 +1,4 @@
-// The buckets that the key can see: all of them for the root key, its user's for another.
+// The buckets that the key can see: all with admin:ListBuckets, otherwise its account's.
 
 import {
 	admin,
@@ -6,6 +6,7 @@ import {
 	badge,
 	button,
 	bytes,
+	can,
 	children,
 	childText,
 	count,
@@ -23,7 +24,6 @@ import {
 	permittedActions,
 	replace,
 	s3Xml,
-	session,
 	userText,
 } from '../../lib/index.js';
 import { createBucket, openBucket } from './create.js';
@@ -52,7 +52,7 @@ async function readPages(readPage) {
 
 /** @type {(owner: string | null, signal: AbortSignal) => Promise<Listing>} */
 async function readBuckets(owner, signal) {
-	if (session().isAdmin) {
+	if (can('admin:ListBuckets')) {
 		try {
 			return await readPages(async (after = '') => {
 				const query = { after, ...(owner ? { owner } : {}) };
@@ -108,7 +108,7 @@ function lazyCells(placeholder, produce) {
 
 /** @param {Bucket} bucket */
 function nameCell({ name, usage }) {
-	// The root key cannot read another user's objects unless that is granted.
+	// Admin rights give no access to another account's objects.
 	const section = usage && usage.owner !== BUILT_IN_USER ? 'settings' : 'objects';
 	const href = link(['buckets', name, section]);
 	return div(
@@ -169,7 +169,7 @@ function bucketTable(rows, signal) {
  * @param {AbortSignal} signal
  */
 export async function renderList(main, query, signal) {
-	const owner = session().isAdmin ? query.get('owner') : null;
+	const owner = can('admin:ListBuckets') ? query.get('owner') : null;
 	const may = await permittedActions({ bucket: ANY_NAME, isNew: true, signal }, CREATION);
 	const create = button('Create bucket', {
 		kind: 'primary',
@@ -184,7 +184,7 @@ export async function renderList(main, query, signal) {
 		h('a', { href: link(['buckets']) }, 'Show all'),
 	];
 	const body = div('stack');
-	const actions = [!session().isAdmin && open, may.CreateBucket && create];
+	const actions = [!can('admin:ListBuckets') && open, may.CreateBucket && create];
 	replace(main, pageHeader({ title: 'Buckets', subtitle, actions }), body);
 	load(body, signal, async () => {
 		try {
@@ -196,7 +196,7 @@ export async function renderList(main, query, signal) {
 			const cut = `Only the first ${count(buckets.length)} buckets are listed.`;
 			return [next && notice('info', null, cut), bucketTable(buckets, signal)];
 		} catch (error) {
-			if (!hasCode(error, 'AccessDenied') || session().isAdmin) throw error;
+			if (!hasCode(error, 'AccessDenied') || can('admin:ListBuckets')) throw error;
 			return emptyState({
 				icon: 'lock',
 				title: 'This key cannot list buckets',

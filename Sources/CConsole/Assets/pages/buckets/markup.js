@@ -1,6 +1,6 @@
 // Writes parsed XML out again with every element and attribute, known to the console or not.
 
-import { parseXml, textOf, Xml, xml } from '../../lib/index.js';
+import { parseXml, textOf, xml, Xml } from '../../lib/index.js';
 
 /** @type {(text: string) => string} */
 const escaped = (text) => String(xml('_', text)).slice(3, -4);

@@ -23,8 +23,8 @@ import { objectPattern, POLICY_VERSION } from '../access/key-policy.js';
 import { changedElsewhere, unlessUnset } from './settings-api.js';
 
 const GRANTS = {
-	read: 'A user can list and download',
-	write: 'A user can list, download, upload and delete',
+	read: 'An account can list and download',
+	write: 'An account can list, download, upload and delete',
 	public: 'Anyone can download, without signing in',
 };
 
@@ -81,7 +81,7 @@ async function addGrant(bucket, editor) {
 		const name = user.value.trim();
 		const isPublic = grant.value === 'public';
 		if (!isPublic && !/^[a-z0-9][\w.+=@-]*$/i.test(name))
-			throw new InputError(user, 'Enter the name of one user.');
+			throw new InputError(user, 'Enter the name of one account.');
 		const base = { Effect: 'Allow', Principal: isPublic ? '*' : { AWS: name } };
 		const arn = `arn:aws:s3:::${bucket}`;
 		const writes = ['s3:PutObject', 's3:DeleteObject', 's3:AbortMultipartUpload'];
@@ -98,7 +98,7 @@ async function addGrant(bucket, editor) {
 	await formDialog(
 		{ title: 'Add a grant', submit: 'Add to the text', onsubmit },
 		field('Grant', grant, 'It takes effect when you save the policy.'),
-		shownFor(grant, ['read', 'write'], field('User', user)),
+		shownFor(grant, ['read', 'write'], field('Account', user)),
 		field('Prefix', prefix, 'Leave it empty for the whole bucket.'),
 	);
 }

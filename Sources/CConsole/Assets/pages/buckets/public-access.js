@@ -29,7 +29,7 @@ const BLOCKS = [
 	[
 		'RestrictPublicBuckets',
 		'Disable a public policy',
-		'It then allows nothing, even to users that it names.',
+		'It then allows nothing, even to accounts that it names.',
 	],
 	['BlockPublicAcls', 'Refuse new public ACLs', 'Stored ACLs still apply.'],
 	['IgnorePublicAcls', 'Ignore public ACLs', 'Those of the bucket and of its objects.'],
@@ -83,7 +83,7 @@ async function publicGrants({ bucket, signal, may }, onchange) {
 	};
 	const submit = 'Remove public grants';
 	const onclick = () =>
-		confirmAction({ title: `${submit}?`, text: 'Grants to named users stay.', submit, action });
+		confirmAction({ title: `${submit}?`, text: 'Grants to named accounts stay.', submit, action });
 	const permissions = [...new Set(grants.map((grant) => childText(grant, 'Permission')))].join(
 		', ',
 	);
@@ -164,7 +164,8 @@ export function accessSettings(scope, redrawMark) {
 		may.GetBucketPolicy,
 		{
 			title: 'Bucket policy',
-			subtitle: "Grants access to other users, or denies it to anyone, in AWS's policy language.",
+			subtitle:
+				"Grants access to other accounts, or denies it to anyone, in AWS's policy language.",
 		},
 		(reload) => policyForm(scope, () => Promise.all([reload(), refresh()])),
 	);

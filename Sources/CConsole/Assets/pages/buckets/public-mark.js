@@ -3,12 +3,12 @@
 import {
 	admin,
 	badge,
+	can,
 	childText,
 	describeError,
 	h,
 	icon,
 	isAbort,
-	session,
 	visible,
 } from '../../lib/index.js';
 import { hasCode, readSetting } from './settings-api.js';
@@ -19,7 +19,8 @@ import { hasCode, readSetting } from './settings-api.js';
  */
 export async function clusterBlocksPublicAccess(signal) {
 	return (
-		session().isAdmin && (await admin('GET', '/settings', { signal })).blockPublicAccess === true
+		can('admin:GetSettings') &&
+		(await admin('GET', '/settings', { signal })).blockPublicAccess === true
 	);
 }
 

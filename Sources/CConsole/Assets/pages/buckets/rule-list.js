@@ -22,8 +22,8 @@ import {
 	table,
 	toast,
 	userText,
-	xml,
 	Xml,
+	xml,
 } from '../../lib/index.js';
 import { isSame, markup, withContent } from './markup.js';
 import { settingCard } from './setting-card.js';

@@ -1,19 +1,23 @@
 // The sections of a bucket's settings that the key can use.
 
-import { permittedActions, session } from '../../lib/index.js';
+import { can, permittedActions } from '../../lib/index.js';
 
 const ACTIONS = `DeleteBucket GetBucketVersioning PutBucketVersioning PutBucketAcl
   GetBucketObjectLockConfiguration PutBucketObjectLockConfiguration GetBucketPolicyStatus
   GetBucketPolicy PutBucketPolicy DeleteBucketPolicy GetBucketPublicAccessBlock
   PutBucketPublicAccessBlock GetLifecycleConfiguration PutLifecycleConfiguration GetBucketCORS
-  PutBucketCORS`.split(/\s+/);
+  PutBucketCORS GetEncryptionConfiguration PutEncryptionConfiguration`.split(/\s+/);
 
 /** @param {BucketVisit} visit */
 export async function readSections(visit) {
 	const may = await permittedActions(visit, ACTIONS);
 	const seesProtection = may.GetBucketVersioning || may.GetBucketObjectLockConfiguration;
 	const shown = {
-		general: session().isAdmin || seesProtection || may.DeleteBucket,
+		general:
+			can('admin:ListBuckets') ||
+			seesProtection ||
+			may.GetEncryptionConfiguration ||
+			may.DeleteBucket,
 		policy: may.GetBucketPolicy || may.GetBucketPolicyStatus || may.GetBucketPublicAccessBlock,
 		lifecycle: may.GetLifecycleConfiguration,
 		cors: may.GetBucketCORS,
@@ -23,5 +27,5 @@ export async function readSections(visit) {
 
 /** @param {BucketVisit} visit */
 export async function hasSettings(visit) {
-	return session().isAdmin || (await readSections(visit)).names.length > 0;
+	return can('admin:ListBuckets') || (await readSections(visit)).names.length > 0;
 }

@@ -1,8 +1,9 @@
-// A bucket's usage and quota, which only the root key can read.
+// A bucket's usage and quota, from the admin API.
 
 import {
 	admin,
 	bytes,
+	can,
 	card,
 	count,
 	dateTime,
@@ -86,7 +87,10 @@ function quotaCard(usage, reload) {
 				'The quota is reached',
 				'Writes that exceed it fail. Delete objects or raise the limit.',
 			),
-		form({ submit: 'Save quota', onsubmit }, div('field-row', fields)),
+		form(
+			{ submit: 'Save quota', onsubmit, readOnly: !can('admin:SetBucketQuota') },
+			div('field-row', fields),
+		),
 	);
 }
 

@@ -1,7 +1,7 @@
 // Copies a version onto its own key, which restores it or changes its metadata.
 
 import { childText, reportError, s3Xml, uriEncode } from '../../lib/index.js';
-import { METADATA_PREFIX } from './head.js';
+import { KMS_KEY, METADATA_PREFIX } from './head.js';
 import { abortUpload, completeUpload, createUpload, partRanges } from './multipart.js';
 import { readTags } from './tags.js';
 
@@ -39,15 +39,24 @@ export async function copyOntoKey(source, head, replacement) {
 	// A change of metadata must not undo an upload that commits during the copy.
 	/** @type {Record<string, string>} */
 	const conditions = replacement ? { 'if-match': etag } : {};
+	// Otherwise the copy would get the bucket's default encryption.
+	const kmsKey = head.get(KMS_KEY);
+	const kms = kmsKey ? { 'x-amz-server-side-encryption': 'aws:kms', [KMS_KEY]: kmsKey } : null;
 	const size = Number(head.get('content-length'));
 	if (size <= COPY_BYTES_MAX) {
 		const changes = replacement && { ...replacement, 'x-amz-metadata-directive': 'REPLACE' };
-		await s3Xml({ method: 'PUT', bucket, key, headers: { ...from, ...conditions, ...changes } });
+		await s3Xml({
+			method: 'PUT',
+			bucket,
+			key,
+			headers: { ...from, ...conditions, ...changes, ...kms },
+		});
 		return;
 	}
 	const tags = (await readTags(source)).map((pair) => pair.map(uriEncode).join('=')).join('&');
 	const attributes = {
 		...(replacement ?? attributesOf(head)),
+		...kms,
 		...(tags && { 'x-amz-tagging': tags }),
 	};
 	const uploadId = await createUpload(source, attributes);

@@ -120,7 +120,7 @@ export function confirmDelete(bucket, entries, versioning) {
 
 /**
  * @param {string} bucket
- * @param {import('./listing.js').Entry} entry A version or a delete marker.
+ * @param {Entry} entry A version or a delete marker.
  * @returns {Promise<boolean>}
  */
 export function confirmDeleteVersion(bucket, entry) {

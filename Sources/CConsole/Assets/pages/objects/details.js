@@ -23,7 +23,7 @@ import {
 	userText,
 } from '../../lib/index.js';
 import { attributesOf, copyOntoKey } from './copy.js';
-import { encodeWords, METADATA_PREFIX, userMetadata } from './head.js';
+import { encodeWords, KMS_KEY, METADATA_PREFIX, userMetadata } from './head.js';
 import { pairEditor, pairList } from './pairs.js';
 
 const EDITED_HEADERS = { 'content-type': 'Content type', 'cache-control': 'Cache control' };
@@ -81,6 +81,7 @@ export function detailsCard(address, head, signal) {
 				.filter((name) => /^x-amz-checksum-(?!type)/.test(name))
 				.map((name) => fact(name.split('-')[3].toUpperCase(), name)),
 			fact('Version', 'x-amz-version-id'),
+			fact('KMS key', KMS_KEY),
 			['ACL', acl],
 			fact(
 				'Locked until',
@@ -141,7 +142,6 @@ function editMetadata(address, head) {
  * @param {Headers} head
  * @param {boolean} isEditable
  * @param {() => unknown} onchange
- * @returns {HTMLElement}
  */
 export function metadataCard(address, head, isEditable, onchange) {
 	const standard = Object.entries(attributesOf(head)).filter(

@@ -21,17 +21,17 @@ import { confirmDelete } from './delete.js';
 import { download, share } from './links.js';
 import { folderLink, objectLink } from './paths.js';
 
-/** @typedef {import('./listing.js').Entry & {may: {read: boolean, remove: boolean}}} Entry */
+/** @typedef {Entry & {may: {read: boolean, remove: boolean}}} Row */
 
 const IMAGE_NAME = /\.(avif|bmp|gif|jpe?g|png|svg|webp)$/i;
 
-/** @type {(entry: Entry) => string} An object that ends with a slash has its folder's key. */
+/** @type {(entry: Row) => string} An object that ends with a slash has its folder's key. */
 const idOf = ({ kind, key }) => `${kind} ${key}`;
 
-/** @type {(folder: Folder, entry: Entry) => string} */
+/** @type {(folder: Folder, entry: Row) => string} */
 const nameOf = ({ prefix }, { key }) => key.slice(prefix.length) || '(folder object)';
 
-/** @type {(folder: Folder, entry: Entry) => HTMLElement} */
+/** @type {(folder: Folder, entry: Row) => HTMLElement} */
 function nameCell(folder, entry) {
 	const { bucket } = folder;
 	const { kind, key } = entry;
@@ -47,8 +47,8 @@ function nameCell(folder, entry) {
 
 /**
  * @param {Folder} folder
- * @param {Entry} entry
- * @param {(entries: Entry[]) => Promise<void>} remove
+ * @param {Row} entry
+ * @param {(entries: Row[]) => Promise<void>} remove
  * @returns {HTMLElement | null}
  */
 function rowActions(folder, entry, remove) {
@@ -68,13 +68,13 @@ function rowActions(folder, entry, remove) {
 }
 
 /**
- * @param {{folder: Folder, entries: Entry[], selected: Set<string>, pages: HTMLElement | null,
+ * @param {{folder: Folder, entries: Row[], selected: Set<string>, pages: HTMLElement | null,
  *   versioning: Promise<Versioning>, reload: () => Promise<void>}} options
  *   `selected` outlives the table, so that a refresh keeps the selection.
  * @returns {HTMLElement[]}
  */
 export function folderTable({ folder, entries, selected, pages, versioning, reload }) {
-	/** @param {Entry[]} doomed */
+	/** @param {Row[]} doomed */
 	const remove = async (doomed) => {
 		const isDone = await confirmDelete(folder.bucket, doomed, await versioning);
 		if (isDone) for (const entry of doomed) selected.delete(idOf(entry));
@@ -95,7 +95,7 @@ export function folderTable({ folder, entries, selected, pages, versioning, relo
 			return [entry, box];
 		}),
 	);
-	/** @type {(changed: Entry[], isOn: boolean) => void} */
+	/** @type {(changed: Row[], isOn: boolean) => void} */
 	const select = (changed, isOn) => {
 		for (const entry of changed) selected[isOn ? 'add' : 'delete'](idOf(entry));
 		for (const [entry, box] of boxes) box.checked = selected.has(idOf(entry));
@@ -117,7 +117,7 @@ export function folderTable({ folder, entries, selected, pages, versioning, relo
 	all.addEventListener('change', () => select(selectable, all.checked));
 	select([], false);
 
-	/** @type {Column<Entry>[]} */
+	/** @type {Column<Row>[]} */
 	const columns = [
 		{ label: all, cell: (entry) => boxes.get(entry) },
 		{ label: 'Name', cell: (entry) => nameCell(folder, entry) },

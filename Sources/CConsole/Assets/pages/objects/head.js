@@ -2,6 +2,7 @@
 
 import { ApiError, s3 } from '../../lib/index.js';
 
+export const KMS_KEY = 'x-amz-server-side-encryption-aws-kms-key-id';
 export const METADATA_PREFIX = 'x-amz-meta-';
 
 /**

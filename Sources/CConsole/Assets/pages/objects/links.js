@@ -11,6 +11,7 @@ import {
 	muted,
 	presign,
 	replace,
+	select,
 	serverNow,
 	session,
 	uriEncode,
@@ -20,7 +21,7 @@ import { headObject } from './head.js';
 import { baseName } from './paths.js';
 
 const DOWNLOAD_SECONDS = 900;
-const LIFETIMES = { '15 minutes': 900, '1 hour': 3600, '1 day': 86_400, '7 days': 604_800 };
+const LIFETIMES = { 900: '15 minutes', 3600: '1 hour', 86400: '1 day', 604800: '7 days' };
 
 /** @type {(address: Address, seconds: number, isAttachment: boolean) => string} */
 function objectUrl({ bucket, key, version }, seconds, isAttachment) {
@@ -54,8 +55,7 @@ export async function download(address) {
  */
 export async function share(address) {
 	await headObject(address);
-	const options = Object.entries(LIFETIMES).map(([label, value]) => h('option', { value }, label));
-	const lifetime = h('select', { value: LIFETIMES['1 hour'] }, options);
+	const lifetime = select(LIFETIMES, '3600');
 	const attachment = h('input', { type: 'checkbox' });
 	const result = div('stack');
 	const update = () => {
@@ -67,9 +67,11 @@ export async function share(address) {
 			muted(
 				'p',
 				`Anyone with the link can read ${subject} until ${dateTime(serverNow() + seconds * 1000)}. `,
-				session().isAdmin
-					? 'Signing out does not end it; only changing the root key does.'
-					: 'Signing out does not end it; disabling your access key does.',
+				session().isSso
+					? 'Signing out does not end it.'
+					: (session().caller?.isRoot ?? session().isAdmin)
+						? 'Signing out does not end it; only changing the root key does.'
+						: 'Signing out does not end it; disabling your access key does.',
 				session().token && ' It also ends when your temporary credentials expire.',
 			),
 		);

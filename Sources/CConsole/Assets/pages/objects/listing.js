@@ -3,15 +3,6 @@
 import { ApiError, children, childText, s3Xml } from '../../lib/index.js';
 
 /**
- * @typedef {object} Entry
- * @property {string} key
- * @property {'folder' | 'object' | 'marker'} kind `marker` is a delete marker.
- * @property {number} size
- * @property {number} modified
- * @property {string} [version]
- * @property {boolean} isLatest
- */
-/**
  * @typedef {{bucket: string, prefix: string, delimiter?: string, limit: number, cursor?: string,
  *   signal?: AbortSignal}} Listing
  */

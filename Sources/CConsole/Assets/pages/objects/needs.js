@@ -15,7 +15,7 @@ export const folderNeeds = (prefix, limit) => ({
 	listDeleted: versionList(prefix, `delimiter=/&max-keys=${limit}`),
 });
 
-/** @param {import('./listing.js').Entry} entry */
+/** @param {Entry} entry */
 export const entryNeeds = ({ kind, key }) => ({
 	read: kind === 'object' ? [{ action: 'GetObject', key }] : [],
 	remove: [{ action: 'DeleteObject', key: kind === 'folder' ? key + ANY_NAME : key }],

@@ -5,7 +5,6 @@ import { button, div, h, iconButton, InputError, muted, userText } from '../../l
 /**
  * @param {Pair[]} pairs
  * @param {string} none The text for an empty list.
- * @returns {HTMLElement}
  */
 export function pairList(pairs, none) {
 	if (pairs.length === 0) return muted('p', none);

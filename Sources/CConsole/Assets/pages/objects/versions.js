@@ -26,11 +26,11 @@ import { versionNeeds } from './needs.js';
 import { pager } from './pager.js';
 import { objectLink } from './paths.js';
 
-/** @typedef {import('./listing.js').Entry & {may: Record<string, boolean>}} Entry */
+/** @typedef {Entry & {may: Record<string, boolean>}} Row */
 
 export const PAGE_SIZE = 20;
 
-/** @type {(bucket: string, entry: Entry, versioning: Versioning) => Promise<boolean>} */
+/** @type {(bucket: string, entry: Row, versioning: Versioning) => Promise<boolean>} */
 function confirmRestore(bucket, { key, version, modified }, versioning) {
 	const action = async () => {
 		const source = { bucket, key, version };
@@ -65,13 +65,12 @@ function confirmRestore(bucket, { key, version, modified }, versioning) {
 
 /**
  * @param {Address} address
- * @param {Entry[]} rows
+ * @param {Row[]} rows
  * @param {Versioning} versioning
  * @param {() => unknown} onchange
- * @returns {HTMLElement}
  */
 function versionTable({ bucket, key, version: shown }, rows, versioning, onchange) {
-	/** @param {Entry} entry */
+	/** @param {Row} entry */
 	const when = ({ kind, version, modified, isLatest, may }) => {
 		const href = objectLink({ bucket, key, version: isLatest ? undefined : version });
 		const isShown = shown ? shown === version : isLatest;
@@ -83,7 +82,7 @@ function versionTable({ bucket, key, version: shown }, rows, versioning, onchang
 			kind === 'marker' ? badge('Delete marker', 'warn') : isLatest && badge('Current', 'ok'),
 		);
 	};
-	/** @param {Entry} entry */
+	/** @param {Row} entry */
 	const actions = (entry) => {
 		const { kind, version, isLatest, may } = entry;
 		/** @type {(label: string, icon: string, onclick: () => unknown) => HTMLElement} */
@@ -103,7 +102,7 @@ function versionTable({ bucket, key, version: shown }, rows, versioning, onchang
 				),
 		);
 	};
-	/** @type {Column<Entry>[]} */
+	/** @type {Column<Row>[]} */
 	const columns = [
 		{ label: 'Written', cell: when },
 		{
@@ -127,7 +126,6 @@ function versionTable({ bucket, key, version: shown }, rows, versioning, onchang
  * @param {Versioning} versioning
  * @param {() => unknown} onchange
  * @param {AbortSignal} signal
- * @returns {HTMLElement}
  */
 export function versionsCard(address, versioning, onchange, signal) {
 	const content = div('stack');

@@ -5,6 +5,7 @@ import {
 	badge,
 	button,
 	bytes,
+	can,
 	card,
 	dateTime,
 	div,
@@ -34,7 +35,7 @@ export function backupsCard(signal) {
 		return view(list);
 	});
 	const subtitle = 'The catalogue and small objects, not the chunks on the storage nodes.';
-	return card({ title: 'Backups', subtitle, actions: start }, element);
+	return card({ title: 'Backups', subtitle, actions: can('admin:StartBackup') && start }, element);
 }
 
 /** @type {(list: {backups: Backup[], configuredTarget?: string}) => Child} */

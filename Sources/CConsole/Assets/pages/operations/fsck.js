@@ -3,6 +3,7 @@
 import {
 	admin,
 	button,
+	can,
 	card,
 	count,
 	emptyState,
@@ -28,7 +29,7 @@ export function fsckCard(signal) {
 		{
 			title: 'Fsck',
 			subtitle: 'Checks that every object has all its copies.',
-			actions: button('Start fsck', { icon: 'play', onclick: start }),
+			actions: can('admin:RunFsck') && button('Start fsck', { icon: 'play', onclick: start }),
 		},
 		element,
 	);
@@ -77,7 +78,6 @@ function running(ranges, waiting) {
  * @param {number} missing Copies.
  * @param {number} unknown Copies on nodes that did not respond.
  * @param {number} differing Ranges whose replicas differ.
- * @returns {HTMLElement}
  */
 function verdict(missing, unknown, differing) {
 	const findings = [

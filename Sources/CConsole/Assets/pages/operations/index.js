@@ -1,6 +1,6 @@
 // Operations: nodes, verification, backups and upgrades.
 
-import { div, pageHeader, replace } from '../../lib/index.js';
+import { can, div, pageHeader, replace } from '../../lib/index.js';
 import { backupsCard } from './backups.js';
 import { fsckCard } from './fsck.js';
 import { nodesCard } from './nodes.js';
@@ -20,7 +20,7 @@ export function render(main, { signal }) {
 		}),
 		nodesCard(signal),
 		div('operations-pair', scrubCard(signal), fsckCard(signal)),
-		backupsCard(signal),
+		can('admin:ListBackups') && backupsCard(signal),
 		upgradeCard(signal),
 	);
 }

@@ -4,6 +4,7 @@ import {
 	admin,
 	badge,
 	button,
+	can,
 	card,
 	confirmAction,
 	count,
@@ -69,8 +70,9 @@ function state({ state, membership, partitions }) {
 
 /** @type {(node: ClusterNode, refresh: Refresh) => HTMLElement} */
 function actions(node, refresh) {
-	/** @type {(label: string, run: (node: ClusterNode) => Promise<unknown>) => HTMLElement} */
+	/** @type {(label: string, run: (node: ClusterNode) => Promise<unknown>) => Child} */
 	const action = (label, run) =>
+		can(run === remove ? 'admin:RemoveNode' : 'admin:DrainNode') &&
 		button(label, {
 			small: true,
 			name: `${label} ${node.label}`,

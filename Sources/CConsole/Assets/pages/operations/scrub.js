@@ -5,6 +5,7 @@ import {
 	ago,
 	badge,
 	button,
+	can,
 	card,
 	count,
 	div,
@@ -32,7 +33,7 @@ export function scrubCard(signal) {
 		{
 			title: 'Scrub',
 			subtitle: 'Reads every copy and replaces corrupt ones.',
-			actions: button('Start scrub', { icon: 'play', onclick: start }),
+			actions: can('admin:StartScrub') && button('Start scrub', { icon: 'play', onclick: start }),
 		},
 		element,
 	);

@@ -3,6 +3,7 @@
 import {
 	admin,
 	button,
+	can,
 	card,
 	confirmAction,
 	dateTime,
@@ -48,7 +49,10 @@ export function upgradeCard(signal) {
 		];
 	});
 	const subtitle = 'New features stay off, and a rollback possible, until it is finalized.';
-	return card({ title: 'Upgrade', subtitle, actions: finalize }, element);
+	return card(
+		{ title: 'Upgrade', subtitle, actions: can('admin:FinalizeUpgrade') && finalize },
+		element,
+	);
 }
 
 /** @type {(upgrade: Upgrade) => HTMLElement} */

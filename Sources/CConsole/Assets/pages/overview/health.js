@@ -53,7 +53,6 @@ export function healthPanel(status) {
  * @param {string} label
  * @param {number | undefined} spare
  * @param {string} consequence What the next failure beyond that number brings.
- * @returns {HTMLElement}
  */
 function tolerance(label, spare, consequence) {
 	if (spare === undefined) return stat({ label, value: '—', hint: 'Not known now' });

@@ -20,14 +20,6 @@ import {
 import { withCommands } from './health.js';
 import { redraw, TIMEOUT_MILLISECONDS } from './refresh.js';
 
-/**
- * @typedef {object} Summary
- * @property {string} state
- * @property {Tone} tone
- * @property {(string | false)[]} lines
- * @property {number} [percent]
- */
-
 const POLL_MILLISECONDS = 5000;
 
 /**
@@ -124,7 +116,6 @@ export const taskView = (title, { state, tone, lines, percent }) => [
  * @param {string} path
  * @param {(report: any) => Summary} summarize
  * @param {AbortSignal} signal
- * @returns {HTMLElement}
  */
 function task(title, path, summarize, signal) {
 	const element = h('div', { class: 'task', role: 'group', 'aria-label': title });

@@ -64,7 +64,7 @@ export async function authenticate(accessKey, secret, token) {
 			return createSession(accessKey, secret, { ...gateway, clockOffset, isAdmin: true });
 		} catch (error) {
 			if (!(error instanceof ApiError) || isInvalidKey(error)) throw error;
-			// The signature is right, but the key is not the root key.
+			// The signature is right, but the key may not read the status.
 			if (error.code === 'AccessDenied' && error.document)
 				return createSession(accessKey, secret, gateway);
 			const region = childText(error.document, 'Region');

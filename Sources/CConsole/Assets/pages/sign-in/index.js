@@ -13,6 +13,7 @@ import {
 	themeButtons,
 } from '../../lib/index.js';
 import { authenticate } from './authenticate.js';
+import { singleSignOn } from './sso.js';
 
 /** @type {Record<string, [string, string]>} */
 const ENDINGS = {
@@ -20,6 +21,14 @@ const ENDINGS = {
 	revoked: [
 		'Your access key is no longer valid',
 		'It was disabled or deleted, or it has expired. Sign in with another key.',
+	],
+	'sso-revoked': [
+		'Your sign-in is no longer valid',
+		'Its provider or account was removed or disabled.',
+	],
+	'sso-signed-out': [
+		'You are signed out',
+		'On a shared computer, sign out at your identity provider too.',
 	],
 };
 
@@ -31,8 +40,7 @@ const WRONG_SECRET =
 
 /**
  * @param {string | undefined} ending Why the previous sign-in ended.
- * @param {(session: Session) => void} onSignIn
- * @returns {HTMLElement}
+ * @param {(session: Session) => Promise<void>} onSignIn
  */
 export function signInScreen(ending, onSignIn) {
 	document.title = 'Sign in · dstorage';
@@ -52,7 +60,7 @@ export function signInScreen(ending, onSignIn) {
 				token.value.trim() || undefined,
 			);
 			secret.value = '';
-			onSignIn(started);
+			await onSignIn(started);
 		} catch (error) {
 			const code = error instanceof ApiError ? error.code : '';
 			if (code === 'InvalidToken' || code === 'ExpiredToken')
@@ -76,6 +84,7 @@ export function signInScreen(ending, onSignIn) {
 				h('p', { class: 'subtitle' }, `to ${location.host}`),
 			),
 			message && h('div', { role: 'alert' }, notice('warn', ...message)),
+			singleSignOn(onSignIn),
 			form(
 				{ submit: 'Sign in', onsubmit },
 				field('Access key ID', key),
@@ -94,6 +103,6 @@ export function signInScreen(ending, onSignIn) {
 			{ class: 'sign-in-note' },
 			'The secret is neither sent nor stored. A sign-in lasts 8 hours, in this tab only.',
 		),
-		h('div', { class: 'segmented', role: 'group', 'aria-label': 'Theme' }, themeButtons()),
+		themeButtons(),
 	);
 }
