@@ -131,7 +131,7 @@ function sidebar(session, links) {
 					'span',
 					caller?.isRoot ? 'Root key' : caller ? `Account ${caller.account}` : 'Access key',
 				),
-				userText(caller?.name ?? session.accessKey),
+				userText(session.name ?? caller?.name ?? session.accessKey),
 			),
 			iconButton('Sign out', 'sign-out', { onclick: signOut }),
 		),

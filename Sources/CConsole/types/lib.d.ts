@@ -46,6 +46,7 @@ interface Caller {
 interface SsoCredentials {
 	account: string;
 	accessKey: string;
+	name: string;
 	secretKey: string;
 	sessionToken: string;
 	expires: string;
@@ -57,6 +58,8 @@ interface Session {
 	token?: string;
 	/** Whether it began at an OIDC provider. */
 	isSso?: boolean;
+	/** What that provider calls the user. */
+	name?: string;
 	/** Whether the key could read the cluster's status. It decides while `caller` is unknown. */
 	isAdmin: boolean;
 	caller?: Caller;

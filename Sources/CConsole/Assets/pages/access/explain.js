@@ -49,7 +49,7 @@ async function list() {
 	const fields = [
 		div(
 			'field-row',
-			field('Account', account, 'Empty means an anonymous request.'),
+			field('Account', account, 'Empty: anonymous, or dstorage for IAM.'),
 			field('Caller', caller),
 			shownFor(caller, ['iamUser', 'role'], field('Name', name)),
 		),

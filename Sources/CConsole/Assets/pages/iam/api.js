@@ -13,6 +13,7 @@ import {
 } from '../../lib/index.js';
 
 const PAGES_MAX = 100;
+export const BUILT_IN = 'arn:aws:iam::aws:';
 export const PROVIDER = 'OpenIDConnectProvider';
 
 /** @type {(element: Element) => any} An empty text or list is undefined. */

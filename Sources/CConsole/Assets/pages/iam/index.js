@@ -20,7 +20,7 @@ import {
 } from '../../lib/index.js';
 import { renderSections } from '../access/sections.js';
 import { BUILT_IN_USER } from '../buckets/usage.js';
-import { entities, iam, PROVIDER } from './api.js';
+import { BUILT_IN, entities, iam, PROVIDER } from './api.js';
 import { ask, policyQuestion, required } from './parts.js';
 import { policyCards } from './policy.js';
 import { groupCards, roleCards, userCards } from './principals.js';
@@ -79,7 +79,7 @@ const KINDS = [
 /** @type {(visit: Visit, kind: EntityKind, entity: Entity) => Promise<Child>} */
 async function entityPage(visit, { type, noun, cards }, entity) {
 	const { name, Arn } = entity;
-	const mayChange = can(`iam:Create${type}`) && !Arn.includes('::aws:');
+	const mayChange = can(`iam:Create${type}`) && !Arn.startsWith(BUILT_IN);
 	const self =
 		type === 'Policy' || type === PROVIDER ? { [`${type}Arn`]: Arn } : { [`${type}Name`]: name };
 	/** @type {EntityPage['call']} */
@@ -94,7 +94,9 @@ async function entityPage(visit, { type, noun, cards }, entity) {
 	const submit = `Delete ${noun}`;
 	const remove = async () => {
 		const text =
-			type === PROVIDER ? 'Its sessions end at once.' : 'First remove what is attached to it.';
+			type === PROVIDER
+				? 'Its mappings are lost, and its sessions end.'
+				: 'First remove what is attached to it.';
 		const action = () => call(`Delete${type}`);
 		if (await confirmAction({ title: `Delete ${name}?`, text, submit, action }))
 			navigate(visit.parts.slice(0, 2), visit.query);

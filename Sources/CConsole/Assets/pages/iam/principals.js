@@ -12,7 +12,7 @@ import {
 	userText,
 } from '../../lib/index.js';
 import { showOnce } from '../access/parts.js';
-import { entities } from './api.js';
+import { BUILT_IN, entities } from './api.js';
 import { ask, collection, editable, policyQuestion, showPolicy } from './parts.js';
 
 /** @type {(page: EntityPage, type: EntityType, action: string) => Collection['add']} */
@@ -23,7 +23,7 @@ const choose =
 		const all = await entities(visit, type);
 		const choices = all.map(({ Arn, name }) => [
 			by === 'Arn' ? Arn : name,
-			Arn.includes('::aws:') ? `${name} (built in)` : name,
+			Arn.startsWith(BUILT_IN) ? `${name} (built in)` : name,
 		]);
 		const control = select({ '': 'Choose…', ...Object.fromEntries(choices) }, '');
 		control.required = true;

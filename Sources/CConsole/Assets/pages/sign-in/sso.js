@@ -58,7 +58,7 @@ export function singleSignOn(onSignIn) {
 	const enter = async (issued) => {
 		const started = await authenticate(issued.accessKey, issued.secretKey, issued.sessionToken);
 		const expires = Math.min(started.expires, Date.parse(issued.expires) - started.clockOffset);
-		await onSignIn({ ...started, expires, isSso: true });
+		await onSignIn({ ...started, expires, isSso: true, name: issued.name });
 	};
 	/** @param {SsoCredentials[]} all */
 	const choose = (all) =>
