@@ -293,7 +293,7 @@ let package = Package(
             dependencies: [
                 "CAllocator", "CBuild", "CSQLite", "CTasks", "Core", "Messages", "Raft",
                 "Catalogue", "ChunkStore", "Wire", "ClusterView", "Cloud", "Discovery", "Gateway",
-                "Coordinator", "StorageNode", "Simulation", "S3", "S3Base", "S3Client",
+                "Coordinator", "StorageNode", "Simulation", "S3", "S3Base", "S3Client", "IAM",
                 "NodeConfiguration", "AdminAPI", "Backup", "HTTPServer", "Audit", "Jobs",
                 "AdminServer", "Vault", argumentParser, asyncHTTPClient, histogram, lifecycle,
                 unixSignals,

@@ -9,7 +9,13 @@ extension AdminPaths {
 /// What provisioning has changed, or would change. It never holds a secret.
 package struct ProvisionReport: Codable, Sendable, Equatable {
     package struct Change: Codable, Sendable, Equatable {
-        package enum Kind: String, Codable, Sendable { case user, bucket, key }
+        package enum Kind: String, Codable, Sendable, CustomStringConvertible {
+            case user, bucket, key, group, role, policy, provider
+            case iamUser = "iam-user"
+
+            package var description: String { rawValue }
+        }
+
         package enum Action: String, Codable, Sendable { case create, update }
 
         package var action: Action

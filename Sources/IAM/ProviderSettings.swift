@@ -94,7 +94,8 @@ package struct ProviderSettings: Codable, Equatable, Sendable {
         entity.provider.console = stored
     }
 
-    private static func ids(
+    /// Resolves names or ARNs, each once.
+    package static func ids(
         of names: [String]?, _ kind: ProtoEntityKind, in account: IAMAccount
     ) throws(S3Error) -> [String] {
         var ids: [String] = []

@@ -35,27 +35,37 @@ package struct ProvisionFile {
             throw ProvisionProblem(error.text, error.advice)
         }
         var document = try YAMLTree.parse(text)
-        guard var keys = document["keys"]?.items else { return document }
+        var keys = document["keys"]?.items ?? []
         let isStream = path.hasPrefix("/dev/fd/") || path == "/dev/stdin"
         let directory = isStream ? "" : path.lastIndex(of: "/").map { String(path[...$0]) } ?? ""
         for index in keys.indices {
             for name in ["access_key", "secret"] {
-                try resolve(name, in: &keys[index], at: index, directory, environment)
+                try resolve(name, in: &keys[index], at: "keys[\(index)]", directory, environment)
             }
         }
-        document["keys"]?.content = .list(keys)
+        if !keys.isEmpty { document["keys"]?.content = .list(keys) }
+        guard var providers = document["iam"]?["providers"]?.items else { return document }
+        for index in providers.indices {
+            let place = "iam.providers[\(index)]"
+            try resolve("ca_certificates", in: &providers[index], at: place, directory, environment)
+            guard var console = providers[index]["console"] else { continue }
+            try resolve(
+                "client_secret", in: &console, at: place + ".console", directory, environment)
+            providers[index]["console"] = console
+        }
+        document["iam"]?["providers"]?.content = .list(providers)
         return document
     }
 
     /// Replaces `NAME_file` or `NAME_env` by `NAME`.
     private static func resolve(
-        _ name: String, in key: inout DocumentValue, at index: Int, _ directory: String,
+        _ name: String, in key: inout DocumentValue, at place: String, _ directory: String,
         _ environment: [String: String]
     ) throws(ProvisionProblem) {
         let given = [name, name + "_file", name + "_env"].filter { key[$0] != nil }
         guard let field = given.last, field != name, let reference = key[field] else { return }
         func problem(_ text: String, _ advice: String) -> ProvisionProblem {
-            ProvisionProblem(text, advice, path: "keys[\(index)].\(field)", line: reference.line)
+            ProvisionProblem(text, advice, path: "\(place).\(field)", line: reference.line)
         }
         guard given.count == 1 else {
             throw problem("conflicts with \(given[0])", "keep one of them")

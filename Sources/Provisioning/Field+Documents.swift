@@ -7,10 +7,11 @@ extension Field {
 
     func policy(kind: Policy.Kind) throws(ProvisionProblem) -> [UInt8] {
         if let text = value.text, !text.contains("{") {
+            let isOfBucket = if case .bucket = kind { true } else { false }
             throw invalid(
                 "a policy",
                 "write the policy itself, as YAML or JSON"
-                    + (kind == .key ? "" : ", or use anonymous: public"))
+                    + (isOfBucket ? ", or use anonymous: public" : ""))
         }
         let document = Array((value.text ?? value.json).utf8)
         do { _ = try Policy(document, kind: kind) } catch {

@@ -10,6 +10,8 @@ struct Field {
         "accesskeyid": "access_key", "objectlock": "lock", "public": "anonymous",
         "expiration": "expire_days", "days": "expire_days", "status": "enabled",
         "filter": "prefix", "bytes": "size", "policy": "grants", "policies": "grants",
+        "issuer": "url", "audiences": "client_ids", "trustpolicy": "trust",
+        "assumerolepolicydocument": "trust", "maxsessionduration": "max_session",
     ]
 
     let value: DocumentValue
@@ -43,6 +45,14 @@ struct Field {
     func required(_ name: String) throws(ProvisionProblem) -> Field {
         guard let field = self[name] else { throw problem("has no \(name)", "add it") }
         return field
+    }
+
+    /// A field that a file may give as `NAME_file` or `NAME_env`, which its reader has replaced.
+    func resolved(_ name: String) throws(ProvisionProblem) -> Field? {
+        if let reference = self[name + "_file"] ?? self[name + "_env"] {
+            throw reference.problem("is not resolved for a request", "send the value itself")
+        }
+        return self[name]
     }
 
     /// Refuses anything but a mapping with these fields.
@@ -83,6 +93,18 @@ struct Field {
         throw problem(
             value.content == .null ? "is empty" : "is a list or a mapping",
             "put one value after the colon")
+    }
+
+    func secret(named name: String) throws(ProvisionProblem) -> String {
+        let secret = try text()
+        if secret.hasPrefix("${") && secret.hasSuffix("}")
+            || secret.hasPrefix("$(") && secret.hasSuffix(")")
+            || secret.hasPrefix("$")
+                && secret.dropFirst().allSatisfy({ $0.isUppercase || $0 == "_" })
+        {
+            throw problem("is a variable, which is not expanded", "use \(name)_env: NAME")
+        }
+        return secret
     }
 
     func flag() throws(ProvisionProblem) -> Bool {

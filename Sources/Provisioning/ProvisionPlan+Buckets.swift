@@ -93,7 +93,9 @@ extension ProvisionPlan {
             merged = try access.merged(into: old, bucket: bucket.name)
             guard merged.isChanged, merged.policy?.isPublic != true else { return }
         }
-        if let policy = access.policy { admit(policy, kind: .bucket(bucket.name), of: subject) }
+        if let policy = access.policy {
+            admit(policy, kind: .bucket(bucket.name), owner: step.owner, of: subject)
+        }
         step.documents[.policy] = merged.document
         step.removesPolicy = merged.document == nil
         step.isPolicyPublic = merged.policy?.isPublic == true

@@ -1,4 +1,6 @@
 import Core
+import IAM
+import Messages
 import S3
 
 /// The steps that make a cluster match a declaration. Keys come last, so that an application
@@ -17,12 +19,16 @@ package struct ProvisionPlan {
     let trigger: Trigger
     /// The users and keys that exist or are declared.
     private let callers: CallerDirectory
+    private let iam: IAMPlan
 
     package init(_ spec: ProvisionSpec, state: ProvisionState, trigger: Trigger) {
         self.state = state
         self.trigger = trigger
         let users = Set(state.users.keys).union(spec.users.map(\.name) + [UserName.builtIn])
-        callers = CallerDirectory(users: users.sorted()) { id in
+        iam = IAMPlan(spec.entities, state: state, trigger: trigger)
+        let hasIAM = state.featureVersion >= FeatureVersion.interoperability
+        let principals = hasIAM ? iam.directory.principals : nil
+        callers = CallerDirectory(users: users.sorted(), principals: principals) { id in
             if id == state.rootAccessKey { return UserName.builtIn }
             return state.keys[id]?.user ?? spec.keys.first { $0.id == id }?.user
         }
@@ -31,6 +37,7 @@ package struct ProvisionPlan {
             requireVersion4("provisioning users and keys")
         }
         for user in spec.users { plan(user) }
+        if !spec.entities.isEmpty { planEntities() }
         for bucket in spec.buckets { plan(bucket) }
         for key in spec.keys { plan(key) }
         if !conflicts.isEmpty { steps = [] }
@@ -45,11 +52,13 @@ package struct ProvisionPlan {
     }
 
     /// The checks of a policy that depend on the cluster.
-    mutating func admit(_ document: [UInt8], kind: Policy.Kind, of subject: String) {
+    mutating func admit(
+        _ document: [UInt8], kind: Policy.Kind, owner: String? = nil, of subject: String
+    ) {
         do throws(S3Error) {
             let policy = try Policy(document, kind: kind)
-            try policy.checkDenies(against: callers)
-            if let element = policy.firstVersion4Element {
+            try policy.checkDenies(against: callers, owner: owner)
+            if let element = policy.version4Element(among: callers) {
                 requireVersion4("\(subject): a policy with \(element)")
             }
         } catch { conflicts.append("\(subject): policy: \(error.message)") }
@@ -82,7 +91,27 @@ package struct ProvisionPlan {
         }
     }
 
+    private mutating func planEntities() {
+        requireVersion4("provisioning IAM entities")
+        steps += iam.steps
+        warnings += iam.warnings
+        conflicts += iam.conflicts
+        for (account, policy) in iam.newPolicies {
+            do { try policy.checkDenies(against: callers, owner: account) } catch {
+                conflicts.append("IAM of the account \(account): \(error.message)")
+            }
+        }
+    }
+
     private mutating func plan(_ key: ProvisionSpec.Key) {
+        var key = key
+        let account = iam.directory[account: key.user]
+        if let name = key.iamUser {
+            // The user or its account stays deleted, which has been reported.
+            guard let user = account.entity(.user, named: name), !iam.skipped.contains(user.id)
+            else { return }
+            key.iamUserID = user.id
+        }
         let subject = "key \(key.id)"
         guard key.id != state.rootAccessKey else {
             return conflicts.append("\(subject) is the root key; use another access_key")
@@ -94,6 +123,9 @@ package struct ProvisionPlan {
                     "\(subject) was deleted, and stays deleted; remove it from the file, or "
                         + "create it again with `dstnode apply`")
             }
+            if key.iamUser == nil, account.entity(.user, named: key.id) != nil {
+                conflicts.append("\(subject) would have the ARN of that IAM user; add iam_user")
+            }
             if let policy = key.policy { admit(policy, kind: .key, of: subject) }
             return steps.append(.createKey(key))
         }
@@ -102,6 +134,9 @@ package struct ProvisionPlan {
             + "`dstnode apply`"
         if stored.user != key.user {
             conflicts.append("\(subject) belongs to the user \(stored.user), \(remedy)")
+        } else if stored.iamUserID != key.iamUserID {
+            let owner = account[id: stored.iamUserID].map { "the IAM user \($0.name)" }
+            conflicts.append("\(subject) belongs to \(owner ?? "the account itself"), \(remedy)")
         } else if Self.canonical(stored.policy) != Self.canonical(key.policy) {
             conflicts.append("\(subject) exists with other restrictions, \(remedy)")
         }

@@ -18,15 +18,22 @@ extension ProvisionSpec {
         var spec = ProvisionSpec()
         var found: [Problem] = []
         let users = (document["users"]?.items ?? []).compactMap { $0["name"]?.text }
+        let iamUsers = document["iam"]?["users"]?.items ?? []
         do throws(Problem) {
-            try root.expect(["buckets", "users", "keys"])
+            for name in EntitySpec.sectionNames where name != "users" {
+                if let list = root[name] { throw list.problem("is misplaced", "put it under iam") }
+            }
+            try root.expect(["buckets", "users", "keys", "iam"])
+            if let iam = root["iam"] {
+                spec.entities = try EntitySpec.read(iam, accounts: users, problems: &found)
+            }
             for section in ["buckets", "users", "keys"] {
                 for entry in try root[section]?.items() ?? [] {
                     do throws(Problem) {
                         switch section {
                         case "buckets": try spec.addBucket(entry, users: users)
                         case "users": try spec.addUser(entry)
-                        default: try spec.addKey(entry, users: users)
+                        default: try spec.addKey(entry, users: users, iamUsers: iamUsers)
                         }
                     } catch { found.append(error) }
                 }
@@ -42,10 +49,13 @@ extension ProvisionSpec {
         var keys = document["keys"]?.items ?? []
         for index in keys.indices { keys[index]["secret"] = nil }
         document["keys"] = DocumentValue(.list(keys))
+        var providers = document["iam"]?["providers"]?.items ?? []
+        for index in providers.indices { providers[index]["console"]?["client_secret"] = nil }
+        document["iam"]?["providers"] = DocumentValue(.list(providers))
         return document
     }
 
-    private static func user(_ field: Field?, among users: [String]) throws(Problem) -> String {
+    static func user(_ field: Field?, among users: [String]) throws(ProvisionProblem) -> String {
         guard let field else { return UserName.builtIn }
         let name = try field.text()
         if name == UserName.builtIn || users.contains(name) { return name }
@@ -117,6 +127,9 @@ extension ProvisionSpec {
         if let keys = entry["keys"] {
             throw keys.problem("is not a field of a user", "list keys at the top, with user: NAME")
         }
+        if let groups = entry["groups"] {
+            throw groups.problem("is not a field of an account", "list IAM users under iam.users")
+        }
         try entry.expect(["name", "email", "grants"])
         let name = try entry.required("name")
         var user = User(name: try name.text())
@@ -172,15 +185,15 @@ extension ProvisionSpec {
 
     // MARK: Keys
 
-    private mutating func addKey(_ entry: Field, users: [String]) throws(Problem) {
+    private mutating func addKey(_ entry: Field, users: [String], iamUsers: [DocumentValue])
+        throws(Problem)
+    {
         try entry.expect(
             [
                 "access_key", "secret", "user", "label", "bucket", "prefix", "read_only",
-                "allow_retention", "policy",
+                "allow_retention", "policy", "iam_user",
             ] + Self.references)
-        if let reference = Self.references.compactMap({ entry[$0] }).first {
-            throw reference.problem("is not resolved for a request", "send the value itself")
-        }
+        _ = try entry.resolved("access_key")
         let id = try entry.required("access_key")
         var key = Key(id: try id.text(), secret: try Self.secret(of: entry))
         let isPlain = key.id.allSatisfy {
@@ -193,7 +206,21 @@ extension ProvisionSpec {
         guard !keys.contains(where: { $0.id == key.id }) else {
             throw id.problem("the key \(key.id) is listed twice", "keep one entry")
         }
+        if let user = entry["user"], let name = user.value.text, name != UserName.builtIn,
+            !users.contains(name), iamUsers.contains(where: { $0["name"]?.text == name })
+        {
+            throw user.invalid("an account", "for an IAM user, write iam_user")
+        }
         key.user = try Self.user(entry["user"], among: users)
+        if let field = entry["iam_user"] {
+            key.iamUser = try field.text()
+            let own = iamUsers.filter { $0["account"]?.text ?? UserName.builtIn == key.user }
+            guard own.contains(where: { $0["name"]?.text == key.iamUser }) else {
+                throw field.invalid(
+                    "listed under iam.users for the account \(key.user)",
+                    "add it there, even if it exists, or name its account with user")
+            }
+        }
         if let label = entry["label"] {
             let text = try label.text()
             guard text.count <= 64, text.utf8.count <= 128, text.printable == text else {
@@ -206,17 +233,10 @@ extension ProvisionSpec {
     }
 
     private static func secret(of entry: Field) throws(Problem) -> String {
-        guard let field = entry["secret"] else {
+        guard let field = try entry.resolved("secret") else {
             throw entry.problem("has no secret", "add secret, secret_file or secret_env")
         }
-        let secret = try field.text()
-        if secret.hasPrefix("${") && secret.hasSuffix("}")
-            || secret.hasPrefix("$(") && secret.hasSuffix(")")
-            || secret.hasPrefix("$")
-                && secret.dropFirst().allSatisfy({ $0.isUppercase || $0 == "_" })
-        {
-            throw field.problem("is a variable, which is not expanded", "use secret_env: NAME")
-        }
+        let secret = try field.secret(named: "secret")
         guard (8...128).contains(secret.utf8.count),
             secret.utf8.allSatisfy({ (0x21...0x7E).contains($0) })
         else {

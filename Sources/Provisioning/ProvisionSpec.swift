@@ -1,7 +1,7 @@
 import Core
 import S3
 
-/// Validated buckets, users and keys that a cluster must have. It holds secrets: never log it.
+/// Validated buckets, identities and keys that a cluster must have. It holds secrets: never log it.
 package struct ProvisionSpec: Sendable, Equatable {
     /// A setting that is `nil` stays as it is in the cluster.
     package struct Bucket: Sendable, Equatable {
@@ -37,6 +37,9 @@ package struct ProvisionSpec: Sendable, Equatable {
         package let id: String
         package let secret: String
         package var user = UserName.builtIn
+        var iamUser: String?
+        /// Of that IAM user, once a plan has resolved it; empty for an account key.
+        package var iamUserID = ""
         package var label: String?
         package var policy: [UInt8]?
     }
@@ -49,12 +52,15 @@ package struct ProvisionSpec: Sendable, Equatable {
     package internal(set) var buckets: [Bucket] = []
     package internal(set) var users: [User] = []
     package internal(set) var keys: [Key] = []
+    package internal(set) var entities: [EntitySpec] = []
     /// Identifies the declaration apart from its secrets, so that it may be stored.
     package internal(set) var fingerprint: [UInt8] = []
 
     package init() {}
 
-    package var isEmpty: Bool { buckets.isEmpty && users.isEmpty && keys.isEmpty }
+    package var isEmpty: Bool {
+        buckets.isEmpty && users.isEmpty && keys.isEmpty && entities.isEmpty
+    }
 
     /// Adds the entries of DEFAULT_BUCKETS: `uploads,assets:public`.
     package mutating func addDefaultBuckets(_ text: String) throws(ProvisionProblem) {

@@ -1,5 +1,6 @@
 import AdminAPI
 import Core
+import IAM
 import S3
 
 /// What a plan needs to know of the cluster.
@@ -28,6 +29,7 @@ package struct ProvisionState: Sendable {
 
     package struct Key: Sendable {
         package var user: String
+        package var iamUserID = ""
         package var label = ""
         package var policy: [UInt8]?
         package var hasDeclaredSecret = true
@@ -49,6 +51,12 @@ package struct ProvisionState: Sendable {
     package var keys: [String: Key] = [:]
     package var deletedUsers: Set<String> = []
     package var deletedKeys: Set<String> = []
+    package var directory = IAMDirectory()
+    /// Decrypted, by the id of their provider.
+    package var clientSecrets: [String: String] = [:]
+    /// The first ``EntitySpec/idPrefixCount`` characters of their ids.
+    package var deletedEntities: Set<String> = []
+    package var now = WallTime(milliseconds: 0)
 
     package init(featureVersion: Int) { self.featureVersion = featureVersion }
 }

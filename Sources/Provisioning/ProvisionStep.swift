@@ -1,20 +1,22 @@
 import AdminAPI
 import S3
 
-/// All changes to one user, bucket or key.
+/// All changes to one user, bucket or key, or to some IAM entities of one account.
 package enum ProvisionStep: Sendable {
     case createUser(ProvisionSpec.User)
+    case entities(account: String, [EntityStep])
     case bucket(BucketStep)
     case createKey(ProvisionSpec.Key)
     case replaceSecret(ProvisionSpec.Key)
 
-    package var change: ProvisionReport.Change {
+    package var changes: [ProvisionReport.Change] {
         switch self {
-        case .createUser(let user): .init(.create, .user, user.name)
+        case .createUser(let user): [.init(.create, .user, user.name)]
+        case .entities(_, let steps): steps.map(\.change)
         case .bucket(let step):
-            .init(step.isNew ? .create : .update, .bucket, step.name, settings: step.settings)
-        case .createKey(let key): .init(.create, .key, key.id)
-        case .replaceSecret(let key): .init(.update, .key, key.id, settings: ["secret"])
+            [.init(step.isNew ? .create : .update, .bucket, step.name, settings: step.settings)]
+        case .createKey(let key): [.init(.create, .key, key.id)]
+        case .replaceSecret(let key): [.init(.update, .key, key.id, settings: ["secret"])]
         }
     }
 }

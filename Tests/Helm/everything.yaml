@@ -9,6 +9,8 @@ defaultBuckets: [uploads, "assets:public"]
 provisioning:
   buckets:
     - {name: logs, quota: {objects: 10000000}}
+  iam:
+    groups: [{name: ops, policies: [operator]}]
 settings: {LIFECYCLE_RATE: 1000000, AUDIT_READS: true}
 extraEnv: [{name: S3_REGION, value: eu}]
 extraEnvFrom: [{secretRef: {name: backup}}]

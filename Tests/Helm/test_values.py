@@ -92,6 +92,7 @@ class Values(ReleaseCase):
         self.assertEqual(variables(objects["Deployment", f"{NAME}-gateway"])["LIFECYCLE_RATE"], "1000000")
         file = objects["Secret", f"{NAME}-provisioning"]["data"]["provisioning.json"]
         self.assertIn(b'"objects": 10000000', base64.b64decode(file))
+        self.assertIn(b'"operator"', base64.b64decode(file))
         self.assertEqual(len(objects["Ingress", NAME]["spec"]["rules"]), 2)
 
         monitor = objects["ServiceMonitor", NAME]["spec"]

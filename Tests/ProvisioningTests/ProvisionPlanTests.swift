@@ -1,4 +1,7 @@
 import AdminAPI
+import Foundation
+import IAM
+import Messages
 import NodeConfiguration
 import S3
 import Testing
@@ -29,6 +32,15 @@ import Testing
                 state.users[user.name] = .init(email: user.email ?? "", isEnabled: true)
             case .createKey(let key), .replaceSecret(let key):
                 state.keys[key.id] = .init(user: key.user)
+                state.keys[key.id]?.iamUserID = key.iamUserID
+            case .entities(let account, let steps):
+                for var step in steps {
+                    if let secret = step.clientSecret {
+                        step.entity.provider.console.encryptedClientSecret = Data(secret.utf8)
+                        state.clientSecrets[step.entity.id] = secret
+                    }
+                    state.directory.apply(IAMChange(put: [step.entity]), to: account)
+                }
             case .bucket(let step):
                 var bucket = state.buckets[step.name] ?? .init()
                 bucket.owner = step.owner
@@ -59,7 +71,9 @@ import Testing
     @Test(arguments: 0...4) mutating func `an interrupted run is completed`(done: Int) throws {
         commit(try plan().steps.prefix(done))
         let rest = try plan()
-        #expect(rest.steps.map(\.change.name) == Array(["app", "data", "own", "app-key"][done...]))
+        #expect(
+            rest.steps.flatMap(\.changes).map(\.name)
+                == Array(["app", "data", "own", "app-key"][done...]))
         #expect(rest.warnings.isEmpty && rest.conflicts.isEmpty)
     }
 
@@ -67,7 +81,7 @@ import Testing
         commit(try plan().steps)
         state.buckets["data"]?.lock?.defaultRetention = nil
         state.buckets["data"]?.quota = BucketQuota(objects: 5)
-        #expect(try plan().steps.map(\.change.settings) == [["lock", "quota"]])
+        #expect(try plan().steps.flatMap(\.changes).map(\.settings) == [["lock", "quota"]])
         commit(try plan().steps)
         #expect(state.buckets["data"]?.quota == BucketQuota(bytes: 1000, objects: 5))
     }
@@ -101,7 +115,7 @@ import Testing
         #expect(try plan().conflicts.count == 2)
         let start = try plan(Self.file, .start)
         #expect(start.warnings.count == 2)
-        #expect(start.steps.map(\.change.name) == ["data"])
+        #expect(start.steps.flatMap(\.changes).map(\.name) == ["data"])
         commit(start.steps)
         #expect(!policy.contains("anonymous"))
     }

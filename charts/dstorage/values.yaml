@@ -49,6 +49,8 @@ provisioning:
   users: []
   # To take a key's secret from a Secret, give it `secret_env: NAME`, and set NAME in extraEnv.
   keys: []
+  # Lists of IAM policies, groups, users, roles and providers.
+  iam: {}
 
 # More of docs/reference/configuration.md, such as `REPAIR_DELAY: 30m`. Pass secrets in extraEnv.
 settings: {}

@@ -3,6 +3,7 @@ import Access
 import AdminAPI
 import ClusterView
 import Core
+import IAM
 import Messages
 import ObjectStore
 import Provisioning
@@ -10,6 +11,8 @@ import S3
 
 /// The current state of what a declaration names, and the records that changes are conditional on.
 struct ProvisionSnapshot: Sendable {
+    private static let feedPagesMax = 1_000
+
     private(set) var state: ProvisionState
     private(set) var buckets: [String: BucketAccess] = [:]
     let accessKeys: [String: ProtoAccessKey]
@@ -33,6 +36,7 @@ struct ProvisionSnapshot: Sendable {
             guard let stored = accessKeys[declared.id], var key = state.keys[declared.id] else {
                 continue
             }
+            key.iamUserID = stored.iamUser
             key.label = stored.label
             key.isEnabled = stored.isEnabled
             key.isExpired =
@@ -42,6 +46,7 @@ struct ProvisionSnapshot: Sendable {
                 ofKey: stored.id, revision: stored.policyRevision)?.text
             state.keys[stored.id] = key
         }
+        try await readEntities(of: spec, provisioner)
         for name in spec.buckets.map(\.name) {
             guard let bucket = try await context.access.bucket(named: name, isCurrent: true) else {
                 continue
@@ -50,6 +55,30 @@ struct ProvisionSnapshot: Sendable {
             let usage = try await context.objects.usage(of: [bucket.info])[0]
             state.buckets[name] = try Self.state(of: bucket, usage)
         }
+    }
+
+    private mutating func readEntities(
+        of spec: ProvisionSpec, _ provisioner: Provisioner
+    ) async throws {
+        let context = provisioner.context
+        let directory = try await context.access.directory()
+        (state.directory, state.now) = (directory, context.clocks.wall)
+        for provider in directory[account: UserName.builtIn].all(.provider) {
+            state.clientSecrets[provider.id] = provisioner.keys.clientSecret(of: provider)
+        }
+        let isAnyMissing = spec.entities.contains {
+            directory[account: $0.account].entity($0.kind, named: $0.name) == nil
+        }
+        guard isAnyMissing, directory.revision != 0 else { return }
+        var query = ProtoGetIAMChanges()
+        for _ in 0..<Self.feedPagesMax {
+            let page = try await context.system.ask(.getIamChanges(query)).iamChanges
+            state.deletedEntities.formUnion(
+                page.deleted.map { String($0.id.prefix(EntitySpec.idPrefixCount)) })
+            if page.next == 0 { return }
+            query.since = page.next
+        }
+        throw S3Error(.operationAborted, "Other requests keep changing IAM entities. Try again.")
     }
 
     /// Returns once the watch shows all that was committed before the call.

@@ -3,6 +3,7 @@ import Access
 import AdminAPI
 import Core
 import Foundation
+import IAM
 import Messages
 import ObjectStore
 import Provisioning
@@ -15,6 +16,8 @@ struct ProvisionWriter {
     let snapshot: ProvisionSnapshot
     /// Of the system range after the last command; 0 before the first.
     var revision: UInt64 = 0
+    /// By account, the revision of this writer's last change to its entities.
+    var entityRevisions: [String: UInt64] = [:]
 
     /// - Returns: `false`, with nothing changed, if another request has changed the item since the
     ///   snapshot.
@@ -25,6 +28,7 @@ struct ProvisionWriter {
                 ($0.name, $0.email) = (user.name, user.email ?? "")
             }
             return try await propose(.createUser(command), race: .preconditionFailed)
+        case .entities(let account, let steps): return try await commit(steps, of: account)
         case .bucket(let step):
             guard let bucket = try await commitDocuments(step) else { return false }
             try await commitSettings(step, of: bucket)
@@ -36,6 +40,7 @@ struct ProvisionWriter {
             command.key.isEnabled = true
             command.key.label = key.label ?? ""
             command.key.user = key.user == UserName.builtIn ? "" : key.user
+            command.key.iamUser = key.iamUserID
             command.policy = Data(key.policy ?? [])
             // That is the catalogue's failure for an id that is taken.
             return try await propose(.createAccessKey(command), race: .invalidCommand)
@@ -45,6 +50,26 @@ struct ProvisionWriter {
             return try await propose(
                 .putAccessKey(.with { $0.key = stored }), race: .noSuchAccessKey)
         }
+    }
+
+    private mutating func commit(_ steps: [EntityStep], of account: String) async throws -> Bool {
+        var command = ProtoChangeIAM()
+        (command.account, command.timeline) = (account, snapshot.state.directory.timeline)
+        command.ifRevision = entityRevisions[account] ?? snapshot.state.directory.revision
+        for step in steps {
+            var entity = step.entity
+            if let secret = step.clientSecret {
+                entity.provider.console.encryptedClientSecret =
+                    secret.isEmpty
+                    ? Data() : try keys.encrypt(clientSecret: secret, ofProvider: entity.id)
+            }
+            command.put.append(entity)
+        }
+        guard try await propose(.changeIam(command), race: .preconditionFailed) else {
+            return false
+        }
+        entityRevisions[account] = revision
+        return true
     }
 
     private mutating func propose(

@@ -43,21 +43,21 @@ package struct Provisioner: Sendable {
             let plan = ProvisionPlan(spec, state: snapshot.state, trigger: trigger)
             (report.warnings, report.conflicts) = (plan.warnings, plan.conflicts)
             if isDryRun {
-                report.changes = plan.steps.map(\.change)
+                report.changes = plan.steps.flatMap(\.changes)
                 return report
             }
             var writer = ProvisionWriter(context: context, keys: keys, snapshot: snapshot)
             var lost: ProvisionReport.Change.Kind?
             for step in plan.steps {
-                let change = step.change
-                // Buckets depend on users, and keys on both.
-                if let lost, lost != change.kind { break }
+                let (changes, kind) = (step.changes, step.changes.first?.kind)
+                // Each kind depends on those before it.
+                if let lost, lost != kind { break }
                 try Task.checkCancellation()
-                if try await audited(change, requestID, { try await writer.commit(step) }) {
-                    report.changes.append(change)
-                    log(change, trigger)
+                if try await audited(changes, requestID, { try await writer.commit(step) }) {
+                    report.changes += changes
+                    for change in changes { log(change, trigger) }
                 } else {
-                    lost = change.kind
+                    lost = kind
                 }
             }
             if writer.revision > 0 { try await context.waitUntilInEffect(writer.revision) }
@@ -81,26 +81,30 @@ package struct Provisioner: Sendable {
 
     /// - Parameter commit: Returns whether it has changed anything.
     private func audited(
-        _ change: ProvisionReport.Change, _ requestID: String, _ commit: () async throws -> Bool
+        _ changes: [ProvisionReport.Change], _ requestID: String, _ commit: () async throws -> Bool
     ) async throws -> Bool {
         guard let audit else { return try await commit() }
         let head = S3RequestHead(method: "POST", path: AdminPaths.provision, headers: S3Headers())
-        var record = AuditRecord(
-            time: context.clocks.wall, node: audit.configuration.node, requestID: requestID,
-            clientAddress: "", request: AuditedRequest(head, domain: ""))
-        record.request.operation = "Provision \(change.action) \(change.kind)"
-        record.request.resource = change.name
-        record.request.bucket = change.kind == .bucket ? change.name : nil
-        record.settings = change.settings
-        record.status = 200
-        let reserved = audit.configuration.overflow == .block ? record.bytesMax : 0
+        let records = changes.map { change in
+            var record = AuditRecord(
+                time: context.clocks.wall, node: audit.configuration.node, requestID: requestID,
+                clientAddress: "", request: AuditedRequest(head, domain: ""))
+            record.request.operation = "Provision \(change.action) \(change.kind)"
+            record.request.resource = change.name
+            record.request.bucket = change.kind == .bucket ? change.name : nil
+            record.settings = change.settings
+            record.status = 200
+            return record
+        }
+        let reserved =
+            audit.configuration.overflow == .block ? records.reduce(0) { $0 + $1.bytesMax } : 0
         if reserved > 0, await !audit.waitToReserve(reserved) {
             throw S3Error(.serviceUnavailable, "The audit log is full.")
         }
         do {
             let isDone = try await commit()
             if isDone {
-                audit.append(record.lines, reserved: reserved)
+                audit.append(records.flatMap(\.lines), reserved: reserved)
             } else {
                 audit.release(reserved)
             }
@@ -108,9 +112,13 @@ package struct Provisioner: Sendable {
         } catch {
             // A step can have several commands, so a part of it may be applied.
             let failure = Self.s3Error(error)
-            record.status = failure.status
-            record.result = AuditRecord.Result(outcome: .unknown, error: failure.code.rawValue)
-            audit.append(record.lines, reserved: reserved)
+            let lines = records.flatMap { record in
+                var record = record
+                record.status = failure.status
+                record.result = AuditRecord.Result(outcome: .unknown, error: failure.code.rawValue)
+                return record.lines
+            }
+            audit.append(lines, reserved: reserved)
             throw error
         }
     }

@@ -91,7 +91,9 @@ labels: {{- include "dstorage.labels" (prepend (rest (rest .)) $root) | nindent 
 {{/* The provisioning file; empty if it would declare nothing. */}}
 {{- define "dstorage.provisioning" -}}
 {{- with .Values.provisioning -}}
-{{- if or .buckets .users .keys }}{{ pick . "buckets" "users" "keys" | toPrettyJson }}{{ end -}}
+{{- $file := pick . "buckets" "users" "keys" -}}
+{{- with .iam }}{{ $_ := set $file "iam" . }}{{ end -}}
+{{- if or .buckets .users .keys .iam }}{{ toPrettyJson $file }}{{ end -}}
 {{- end -}}
 {{- end -}}
 
