@@ -13,7 +13,7 @@ struct Dstnode: AsyncParsableCommand {
         subcommands: [
             StartCommand.self, ServerCommand.self,
             ConfigCommand.self, StatusCommand.self, UserCommand.self,
-            KeyCommand.self,
+            KeyCommand.self, IAMCommand.self,
             BucketCommand.self, ApplyCommand.self,
             PolicyCommand.self,
             TokenCommand.self, NodeCommand.self, DiskCommand.self, DrainCommand.self,

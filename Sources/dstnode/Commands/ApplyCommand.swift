@@ -7,7 +7,7 @@ import NodeConfiguration
 struct ApplyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "apply",
-        abstract: "Create and update the buckets, users and keys of a provisioning file.",
+        abstract: "Create and update the buckets, identities and keys of a provisioning file.",
         discussion: """
             It deletes nothing, and a second run changes nothing. An invalid file exits with code \
             78, and a conflict with the cluster with code 1, both before any change. \

@@ -5,6 +5,7 @@ import Core
 import Jobs
 import Foundation
 import NodeConfiguration
+import S3
 import UnixSignals
 
 /// `dstnode backup`: backups of the catalogue.
@@ -198,6 +199,18 @@ struct BackupCommand: AsyncParsableCommand {
 
         func run() async throws { try await reporting { try await delete() } }
 
+        /// The files go before the record, so a denial must be known first. A gateway without this
+        /// route has listed the backups only for the root key.
+        private func requireRight(_ client: SignedClient) async throws {
+            struct Rights: Decodable { let actions: [String] }
+            let (path, action) = (AdminPaths.root + "/permissions", AdminAction.deleteBackup.name)
+            let response = try await client.send("GET", path)
+            if response.status == 405 { return }
+            try AdminBackupSource.check(response, of: client)
+            guard try client.decode(Rights.self, from: response, of: path).actions.contains(action)
+            else { throw CommandFailure("this key lacks \(action); nothing was deleted") }
+        }
+
         private func delete() async throws {
             let id = try BackupID(parsing: id)
             let client = try options.client()
@@ -214,6 +227,7 @@ struct BackupCommand: AsyncParsableCommand {
                     "the cluster has no record of backup \(id); to delete its files, add --from")
             }
             if !keepFiles {
+                try await requireRight(client)
                 let target = try BackupLocation(place).target(s3: try access().s3)
                 guard try await target.removeBackup(id) || record?.state == "failed" else {
                     throw CommandFailure(
