@@ -17,7 +17,8 @@ INTRODUCTION = f"""# CLI reference
 This page is generated from `dstnode help`. To regenerate it, run
 `{REGENERATE}`.
 
-Commands that talk to a gateway need the root key. They take the endpoint and the key from flags, from
+Commands that talk to a gateway need the root key or [admin rights](../access/admin-rights.md).
+They take the endpoint and the key from flags, from
 `--home`, from the `AWS_…` variables or, in a gateway's environment, from its own settings. They report
 an unreachable endpoint within 5 s and exit with code 1; a gateway that still responds to `/health` gets
 60 s per request. Invalid arguments exit with code 64. Sizes and durations are written as in the
@@ -38,9 +39,11 @@ def sections(command, settings):
     text = help_of(command)
     if command != ["start"]:
         text = text.replace(settings, "  (and the settings flags of dstnode start)\n")
+    if command[:1] == ["iam"]:
+        text = re.sub(r"(?ms)^  --endpoint .*?(?=^  --version)", "  (and the connection flags of dstnode status)\n", text)
     yield " ".join(["dstnode", *command]), text
     for name in re.findall(
-        r"^  ([a-z]+)(?: \(default\))?  ", text.partition("SUBCOMMANDS:")[2], re.MULTILINE
+        r"^  ([a-z-]+)(?: \(default\))?  ", text.partition("SUBCOMMANDS:")[2], re.MULTILINE
     ):
         yield from sections([*command, name], settings)
 
