@@ -7,8 +7,8 @@ struct UserCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "user", abstract: "Create, list, disable, enable and delete users.",
         discussion: """
-            A user owns the buckets that it creates, and has no access to others unless it is \
-            granted. Give it a key with `dstnode key create --user NAME`.
+            A user is an account: it owns the buckets that it creates, and has no access to others \
+            unless it is granted. Give it a key with `dstnode key create --user NAME`.
             """,
         subcommands: [Create.self, List.self, Disable.self, Enable.self, Delete.self])
 
@@ -45,13 +45,14 @@ struct UserCommand: AsyncParsableCommand {
             let list = try await options.client().jsonOfNewRoute(
                 "GET", AdminPaths.users, as: UserList.self)
             if json { return try Terminal.sayJSON(list) }
-            var table = TextTable(["USER", "STATE", "CREATED", "KEYS", "BUCKETS", "EMAIL"])
+            var table = TextTable(["USER", "STATE", "CREATED", "KEYS", "BUCKETS", "EMAIL", "ID"])
             for user in list.users {
                 table.append([
                     user.name, user.isEnabled ? "enabled" : "disabled",
                     user.createdMilliseconds.map { Timestamp.iso8601(WallTime(milliseconds: $0)) }
                         ?? "-",
                     "\(user.keyCount)", "\(user.bucketCount)", user.email ?? "-",
+                    user.accountId ?? "-",
                 ])
             }
             Terminal.say(table.text)
