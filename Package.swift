@@ -245,7 +245,7 @@ let package = Package(
             [
                 "Core", "Messages", "AdminAPI", "Placement", "S3", "Provisioning", "Wire", "Backup",
                 "ClusterView", "ObjectStore", "ClusterClient", "Access", "HTTPServer", "Audit",
-                "Jobs", "IAM", "IAMAPI", httpTypes, nioCore, logging, protobuf,
+                "Jobs", "IAM", "IAMAPI", "Vault", httpTypes, nioCore, logging, protobuf,
             ]),
 
         // 5: the roles.
@@ -314,6 +314,7 @@ let package = Package(
         tests("Cloud", ["Cloud", "Core", nioCore, nioPosix, nioHTTP1]),
         tests("S3Client", ["S3Client", "S3Base", "Cloud", nioCore, nioPosix, nioHTTP1]),
         tests("OIDC", ["OIDC", "Cloud", "Core", crypto, logging]),
+        tests("Vault", ["Vault", "Cloud", "Core", "S3Client"]),
         tests("Discovery", ["Discovery", "Cloud", "Core", nioCore, nioPosix, logging]),
         tests("RaftLog", ["RaftLog", "Simulation"]),
         tests("ChunkStore", ["ChunkStore", "Simulation", grdb]),
@@ -342,7 +343,8 @@ let package = Package(
                 "ErasureCoding", "Placement", nioPosix, logging,
             ]),
         tests("Simulation", ["Simulation", "Core", "Messages", "Wire", grdb, nioCore]),
-        tests("NodeConfiguration", ["NodeConfiguration", "Backup", "Core", "Wire", logging]),
+        tests(
+            "NodeConfiguration", ["NodeConfiguration", "Backup", "Core", "Vault", "Wire", logging]),
         tests(
             "Provisioning",
             [

@@ -41,9 +41,32 @@ package struct EncryptionStatus: Codable, Sendable, Equatable {
         }
     }
 
+    /// One of the cluster's keys that Vault decrypts.
+    package struct TransitKey: Codable, Sendable, Equatable {
+        package var id: String
+        package var name: String
+        package var version: Int
+
+        package init(id: String, name: String, version: Int) {
+            self.id = id
+            self.name = name
+            self.version = version
+        }
+    }
+
+    package struct VaultServer: Codable, Sendable, Equatable {
+        package var url: String
+        package var problem: String?
+
+        package init(url: String, problem: String?) {
+            self.url = url
+            self.problem = problem
+        }
+    }
+
     /// The values that decrypt the key ring, the newest first. Every gateway needs one of them.
     package var clusterKeys: [String]
-    /// The gateway's `ENCRYPTION_KEY`, in the order of the setting.
+    /// The gateway's `ENCRYPTION_KEY`, in the order of the setting, and its values from Vault.
     package var gatewayKeys: [String]
     /// The oldest of the gateway's values that is in use; `nil` if it serves no requests.
     package var activeKey: String?
@@ -51,6 +74,10 @@ package struct EncryptionStatus: Codable, Sendable, Equatable {
     package var problem: String?
     /// `nil` until the cluster has a key ring.
     package var ring: Ring?
+    /// The newest first; `nil` if there is none.
+    package var transitKeys: [TransitKey]?
+    /// `nil` without `KMS_VAULT_URL`.
+    package var vault: VaultServer?
 
     package init(
         clusterKeys: [String], gatewayKeys: [String], activeKey: String?, problem: String?
@@ -62,7 +89,7 @@ package struct EncryptionStatus: Codable, Sendable, Equatable {
     }
 }
 
-/// The wrapped key ring, which is of no use without a value of `ENCRYPTION_KEY`.
+/// The wrapped key ring, which is of no use without its `ENCRYPTION_KEY` or transit key.
 package struct ExportedKeyRing: Codable, Sendable, Equatable {
     /// The content of a key ring file; base64 in JSON.
     package var file: Data

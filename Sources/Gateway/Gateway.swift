@@ -37,7 +37,7 @@ package final class Gateway: Service {
         package var rootKey: (id: String, secret: String)?
         /// What secrets of access keys are sealed with, the current one first; see `AccessKeySeal`.
         package var sealKeys: @Sendable () -> [[UInt8]] = { [] }
-        /// `ENCRYPTION_KEY`, 32 bytes each, the current one first.
+        /// `ENCRYPTION_KEY`, 32 bytes each, the current one first. May be empty with a transit key.
         package var encryptionKeys: [[UInt8]]
         /// `nil` without `KMS_VAULT_URL`.
         package var vault: VaultClient?
@@ -129,7 +129,6 @@ package final class Gateway: Service {
 
     package init(_ configuration: Configuration, on base: Foundation) {
         GatewayLimits.check()
-        precondition(!configuration.encryptionKeys.isEmpty, "the configuration has checked it")
         self.configuration = configuration
         self.base = base
         base.pool.roundTrips.enable()
@@ -137,15 +136,11 @@ package final class Gateway: Service {
             pool: base.pool, addresses: base.addresses, clocks: base.clocks, logger: base.logger,
             seeds: base.seeds, mark: HighWaterMark(directory: base.directory, logger: base.logger))
         self.follower = follower
-        let ring = KeyRing(
-            current: configuration.encryptionKeys[0],
-            older: Array(configuration.encryptionKeys.dropFirst()))
         let catalogue = CatalogueOverWire(follower: follower, clocks: base.clocks)
-        let keyCheck = EncryptionKeyCheck(
-            values: configuration.encryptionKeys, ring: ring, follower: follower,
-            catalogue: catalogue, logger: base.logger)
         keyRing = KeyRingController(
-            check: keyCheck, follower: follower, catalogue: catalogue, logger: base.logger)
+            values: configuration.encryptionKeys, vault: configuration.vault, follower: follower,
+            catalogue: catalogue, logger: base.logger)
+        let (keyCheck, ring) = (keyRing.check, keyRing.check.ring)
         let cluster = ClusterByWatch(
             zone: configuration.node.zone, inlineBytesMax: configuration.inlineBytesMax)
         let keys = AccessKeys(root: configuration.rootKey, sealKeys: configuration.sealKeys)
@@ -231,17 +226,18 @@ package final class Gateway: Service {
     ) -> Heartbeats {
         Heartbeats(
             node: node, pool: base.pool, follower: follower, logger: base.logger,
-            report: { report(base, ring, keyRing.check, refusals) },
-            heard: { _ in refusals.heartbeatWasAccepted() }, answered: { keyRing.note($1) })
+            report: { report(base, ring, keyRing, refusals) },
+            heard: { _ in refusals.heartbeatWasAccepted() }, answered: { keyRing.note($0, $1) })
     }
 
     private static func report(
-        _ base: Foundation, _ ring: KeyRing, _ keyCheck: EncryptionKeyCheck,
+        _ base: Foundation, _ ring: KeyRing, _ keyRing: KeyRingController,
         _ refusals: RefusalReporter
     ) -> Heartbeats.Report {
         var report = Heartbeats.Report(
-            problems: base.problems() + [keyCheck.problem, ring.problem].compactMap { $0 })
-        report.encryptionKeys = keyCheck.valueIDs
+            problems: base.problems()
+                + [keyRing.check.problem, keyRing.vaultProblem, ring.problem].compactMap { $0 })
+        report.encryptionKeys = keyRing.check.reportedValueIDs
         refusals.describe(in: &report)
         return report
     }
@@ -263,6 +259,9 @@ package final class Gateway: Service {
 
     /// For metrics; `nil` until the backup records have been read.
     package var backupStatus: BackupStatus? { jobs.backups.status }
+    /// For metrics.
+    package var vault: VaultClient? { configuration.vault }
+    package var vaultProblem: String? { keyRing.vaultProblem }
     /// For metrics; `nil` in a cluster without erasure coding.
     package var conversionStatus: ConversionStatus? { jobs.conversion.status }
 

@@ -110,7 +110,8 @@ extension NodeConfiguration {
         let path = layout.path(of: setting)
         let isGiven = reader.values[setting] != nil
         guard access(path, F_OK) == 0 || errno == EACCES && layout.hasSecretsDirectory else {
-            if !isGiven { noteAbsence(of: setting, layout, &reader) }
+            let isInVault = setting == .encryptionKey && reader.values[.vaultRingKey] != nil
+            if !isGiven, !isInVault { noteAbsence(of: setting, layout, &reader) }
             return given
         }
         var fileReader = reader
@@ -138,7 +139,8 @@ extension NodeConfiguration {
                 setting,
                 "is not set and \(layout.path(of: setting)) is missing, but \(layout.path) holds "
                     + "data that was written with it",
-                "put the file back, or set \(setting.name) or \(setting.fileName) to the original")
+                "put the file back, or set \(setting.name) or \(setting.fileName) to the original"
+                    + (setting == .encryptionKey ? ", or KMS_VAULT_RING_KEY if it used Vault" : ""))
         } else if reader.namesPeers() {
             reader.miss(
                 setting, "is not set, and a node with seeds or discovery never generates it",

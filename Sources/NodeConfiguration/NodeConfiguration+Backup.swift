@@ -1,5 +1,6 @@
 import Backup
 import Core
+import Vault
 
 /// The `BACKUP_…` settings.
 extension NodeConfiguration {
@@ -16,17 +17,20 @@ extension NodeConfiguration {
         package var s3: S3TargetSettings
         /// Empty unless `ENCRYPTION_KEY` is set.
         package var encryptionKeys: [Redacted<[UInt8]>]
+        package var vault: VaultSettings?
     }
 
     /// - Throws: ``ConfigurationProblems`` of these settings alone.
     package static func loadBackupAccess(_ sources: ConfigurationSources) throws -> BackupAccess {
         var reader = SettingReader(sources)
-        var keys = reader.hexKeys(.encryptionKey, countMax: 8)
+        var keys = reader.encryptionKeys()
         let layout = AllInOneLayout(path: reader.text(.dataPath) ?? "")
         if reader.values[.encryptionKey] == nil, layout.stores(.encryptionKey) {
             keys = reader.hexKeys(.encryptionKey, inFile: layout.path(of: .encryptionKey))
         }
-        let access = BackupAccess(s3: readS3Target(&reader, sources), encryptionKeys: keys)
+        let access = BackupAccess(
+            s3: readS3Target(&reader, sources), encryptionKeys: keys,
+            vault: reader.vault(isUsed: false))
         guard reader.problems.isEmpty else {
             throw ConfigurationProblems(problems: reader.problems, warnings: reader.warnings)
         }

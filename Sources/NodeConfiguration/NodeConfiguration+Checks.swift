@@ -28,11 +28,13 @@ extension NodeConfiguration {
                 .capacity, "is not set, but a storage node needs it",
                 "set it to the gigabytes that this node may use, or to auto")
         }
-        if role == .gateway {
+        if role == .gateway, reader.values[.vaultRingKey] == nil {
             reader.miss(
                 .encryptionKey, "is not set, but a gateway needs it",
                 "use 64 hex digits, the same on all gateways; `openssl rand -hex 32` generates them"
             )
+        }
+        if role == .gateway {
             let hasRootKey = (reader.values[.rootAccessKey] ?? reader.values[.rootSecretKey]) != nil
             if !hasRootKey, isStandalone {
                 reader.miss(

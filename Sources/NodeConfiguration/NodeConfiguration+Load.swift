@@ -45,7 +45,7 @@ extension NodeConfiguration {
             bootstrapExpect: readBootstrapExpect(&reader) ?? 1,
             formation: readFormation(&reader) ?? .auto,
             rootKey: readRootKey(&reader),
-            encryptionKeys: reader.hexKeys(.encryptionKey, countMax: 8),
+            encryptionKeys: reader.encryptionKeys(),
             vault: reader.vault(isUsed: role == .gateway),
             region: reader.label(.s3Region),
             domain: domains.api, websiteDomain: domains.website,

@@ -108,6 +108,9 @@ package struct NodeConfiguration: Sendable, Equatable {
         case none, aws, gcp, azure, cloud
     }
 
+    /// Whether it has something to wrap the key ring with.
+    package var canWrapKeyRing: Bool { !encryptionKeys.isEmpty || vault?.ringKey != nil }
+
     /// `ZONE=auto`: ``zone`` is to be asked for.
     package var isZoneAutomatic: Bool { zone == Self.automaticZone }
     package static let automaticZone = "auto"

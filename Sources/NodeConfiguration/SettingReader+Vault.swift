@@ -38,6 +38,12 @@ extension SettingReader {
         return settings
     }
 
+    /// With a transit key its file may be blank, because deployment templates always name one.
+    mutating func encryptionKeys() -> [Redacted<[UInt8]>] {
+        if text(.vaultRingKey) != nil, isFileBlank(.encryptionKey) { return [] }
+        return hexKeys(.encryptionKey, countMax: 8)
+    }
+
     private mutating func vaultEndpoint() -> CloudEndpoint? {
         guard let text = text(.vaultURL) else { return nil }
         guard let endpoint = CloudEndpoint(text) else {

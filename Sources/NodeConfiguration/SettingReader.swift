@@ -98,6 +98,16 @@ struct SettingReader {
         }
     }
 
+    /// Whether the setting is given only as a file, which is missing or has no bytes.
+    func isFileBlank(_ setting: Setting) -> Bool {
+        guard lookUp(setting.key, of: setting) == nil,
+            let path = lookUp(setting.fileKey, of: setting)?.text
+        else { return false }
+        var status = stat()
+        guard stat(path, &status) == 0 else { return errno == ENOENT }
+        return status.st_mode & S_IFMT == S_IFREG && status.st_size == 0
+    }
+
     private mutating func textOrFile(_ setting: Setting) -> String? {
         let direct = lookUp(setting.key, of: setting)
         let file = lookUp(setting.fileKey, of: setting)

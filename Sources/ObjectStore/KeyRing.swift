@@ -33,6 +33,9 @@ package final class KeyRing: Sendable {
         add([current] + older)
     }
 
+    /// Without a key. Nothing may be encrypted before ``select(_:)``.
+    package init() { state = Mutex(State(current: 0)) }
+
     /// Keys are never removed: requests in flight may use them.
     package func add(_ keys: [[UInt8]]) {
         for key in keys {

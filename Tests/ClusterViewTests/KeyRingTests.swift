@@ -4,6 +4,12 @@ import Testing
 
 @testable import ClusterView
 
+extension KeyRingView {
+    init(_ ring: ProtoKeyRing, values: [[UInt8]]) {
+        self = KeyRingAccess(values: values).view(of: ring)
+    }
+}
+
 struct KeyRingTests {
     private let a = Self.value(1)
     private let b = Self.value(2)

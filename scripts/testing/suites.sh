@@ -37,6 +37,8 @@ prepare() { as_root env "PATH=$PATH" "PYTHONPATH=Tests/Integration:Tests/Compose
 integration_setup() {
     install_packages gcc libc6-dev prometheus
     install_chromium
+    local vault=$ROOT/.build/vault
+    if install_conda_packages "$vault" vault=1.21.4; then export VAULT_SERVER=$vault/bin/vault; fi
 }
 integration_suite() { suite integration Integration "$JOBS" "$@"; }
 

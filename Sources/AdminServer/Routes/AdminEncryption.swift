@@ -5,6 +5,7 @@ import ClusterView
 import Core
 import Messages
 import S3
+import Vault
 
 /// The admin API for the cluster's key ring. A gateway with a wrong key serves it too.
 package struct AdminEncryption: AdminRoute {
@@ -36,12 +37,21 @@ package struct AdminEncryption: AdminRoute {
         let check = controller.check
         let (view, refusal) = (check.loaded.view, check.refusal)
         let ring = view.ring.current
-        let value = ring.valueIDs.first(where: check.valueIDs.contains) ?? check.valueIDs[0]
+        let value = ring.valueIDs.first(where: view.valueIDs.contains) ?? view.firstID
         var status = EncryptionStatus(
             clusterKeys: ring.valueIDs.reversed().map(KeyID.name),
-            gatewayKeys: check.valueIDs.map(KeyID.name),
-            activeKey: refusal == nil ? KeyID.name(value) : nil, problem: refusal)
+            gatewayKeys: view.valueIDs.map(KeyID.name),
+            activeKey: refusal == nil ? value.map(KeyID.name) : nil, problem: refusal)
+        status.vault = controller.vault.map {
+            .init(url: "\($0.settings.endpoint)", problem: controller.vaultProblem)
+        }
         guard view.exists else { return status }
+        let transitKeys = ring.slots.reversed().filter { $0.transit != nil }.map {
+            EncryptionStatus.TransitKey(
+                id: KeyID.name($0.valueID), name: $0.transitKey,
+                version: VaultDataKey.version(of: $0.transitCiphertext))
+        }
+        status.transitKeys = transitKeys.isEmpty ? nil : transitKeys
         status.ring = EncryptionStatus.Ring(
             keys: ring.keyIds.count, isFull: view.isFull,
             activeKey: view.activeKey.map(KeyID.name),

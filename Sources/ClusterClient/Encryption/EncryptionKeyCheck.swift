@@ -4,9 +4,10 @@ import Logging
 import Messages
 import ObjectStore
 import Synchronization
+import Vault
 
-/// Loads the cluster's key ring, and keeps a gateway from serving if its `ENCRYPTION_KEY` does not
-/// decrypt that ring.
+/// Loads the cluster's key ring, and keeps a gateway from serving if it cannot decrypt that ring
+/// with its `ENCRYPTION_KEY` or through Vault.
 ///
 /// Until the cluster has a ring, as after an upgrade from release 0.1.0, the gateway compares its
 /// values with the keys of a few stored objects, and encrypts with its first value.
@@ -18,50 +19,83 @@ package final class EncryptionKeyCheck: Sendable {
 
     private struct State {
         var verdict = Verdict.pending
+        var access: KeyRingAccess
         var view: KeyRingView
         /// Of the system range, when it had that ring.
         var revision: UInt64 = 0
-        var supportsRing = false
+        /// 0 until it is known.
+        var featureVersion = 0
         /// `nil` until objects have been sampled.
         var sample: Verdict?
+        var transitFailure: VaultError?
+
+        var supportsRing: Bool { featureVersion >= FeatureVersion.recovery }
+        var supportsTransit: Bool { featureVersion >= FeatureVersion.interoperability }
     }
 
-    /// Of the values of `ENCRYPTION_KEY`, in order.
-    package let valueIDs: [UInt64]
-    private let values: [[UInt8]]
-    private let ring: KeyRing
+    package let ring: KeyRing
     private let follower: ClusterFollower
     private let catalogue: any CatalogueDoor
     private let logger: Logger
     private let state: Mutex<State>
 
     package init(
-        values: [[UInt8]], ring: KeyRing, follower: ClusterFollower, catalogue: any CatalogueDoor,
+        values: [[UInt8]], vault: VaultSettings?, follower: ClusterFollower,
+        catalogue: any CatalogueDoor,
         logger: Logger
     ) {
-        self.values = values
-        valueIDs = values.map(KeyID.of)
-        self.ring = ring
+        let access = KeyRingAccess(
+            values: values, ringKey: vault?.ringKey, oldRingKey: vault?.oldRingKey)
+        precondition(!values.isEmpty || access.ringKey != nil, "the configuration has checked it")
+        ring = values.first.map { KeyRing(current: $0, older: values) } ?? KeyRing()
         self.follower = follower
         self.catalogue = catalogue
         self.logger = logger
-        state = Mutex(State(view: KeyRingView(ProtoKeyRing(), values: values)))
+        state = Mutex(State(access: access, view: access.view(of: ProtoKeyRing())))
         follower.observe { [weak self] in self?.load($0) }
     }
 
     /// Why this gateway must not serve; `nil` if it may.
     package var refusal: String? {
-        isPending ? "the gateway has not checked its ENCRYPTION_KEY yet" : problem
+        state.withLock { state in
+            guard state.verdict != .accepted else { return nil }
+            return Self.problem(in: state) ?? Self.obstacle(in: state)
+                ?? (state.access.ringKey == nil
+                    ? "the gateway has not checked its ENCRYPTION_KEY yet"
+                    : "the gateway has not decrypted the key ring with Vault yet")
+        }
     }
 
     package var isPending: Bool { state.withLock { $0.verdict } == .pending }
 
     /// For the status: the key is known to be wrong.
-    package var problem: String? {
-        guard case .lacks(let ids) = state.withLock({ $0.verdict }) else { return nil }
-        return "this gateway's ENCRYPTION_KEY (id \(KeyID.names(valueIDs))) is not the cluster's "
-            + "(id \(KeyID.names(ids))), so it serves no requests: restart it with the value that "
-            + "the other gateways have"
+    package var problem: String? { state.withLock { Self.problem(in: $0) } }
+
+    /// Why the check is pending, if that has to do with Vault.
+    package var obstacle: String? { state.withLock { Self.obstacle(in: $0) } }
+
+    /// For heartbeats. Empty while the first value is unknown, which keeps all slots in the ring.
+    package var reportedValueIDs: [UInt64] {
+        let view = loaded.view
+        return view.firstID == nil ? [] : view.valueIDs
+    }
+
+    var access: KeyRingAccess { state.withLock { $0.access } }
+    var supportsTransit: Bool { state.withLock { $0.supportsTransit } }
+
+    /// Why the last use of the ring's transit key failed.
+    var transitFailure: VaultError? {
+        get { state.withLock { $0.transitFailure } }
+        set { state.withLock { $0.transitFailure = newValue } }
+    }
+
+    /// Takes a value that Vault has decrypted.
+    func add(_ value: [UInt8], of slot: TransitCiphertext) {
+        update { state in
+            let wrapped = state.view.ring
+            state.access.add(value, of: slot, in: wrapped)
+            decrypt(wrapped, &state)
+        }
     }
 
     /// The ring that was loaded last, and a revision of the system range that has it.
@@ -81,20 +115,24 @@ package final class EncryptionKeyCheck: Sendable {
             state.withLock({ $0.sample }) == nil
         else { return }
         let sample = StoredKeySample(catalogue: catalogue, clocks: follower.clocks)
-        let foreign = try await sample.foreignKey(in: cluster, ring: valueIDs)
+        let foreign = try await sample.foreignKey(in: cluster, ring: access.values.map(KeyID.of))
         update { $0.sample = foreign.map { .lacks([$0]) } ?? .accepted }
     }
 
     private func load(_ cluster: ClusterState) {
         guard cluster.cluster != nil else { return }
         update { state in
-            state.supportsRing = cluster.featureVersion >= FeatureVersion.recovery
+            state.featureVersion = cluster.featureVersion
             guard state.view.ring != cluster.keyRing else { return }
-            state.view = KeyRingView(cluster.keyRing, values: values)
             state.revision = cluster.revision
-            ring.add(state.view.keys)
-            if let key = state.view.activeKey { ring.select(key) }
+            decrypt(cluster.keyRing, &state)
         }
+    }
+
+    private func decrypt(_ wrapped: ProtoKeyRing, _ state: inout State) {
+        state.view = state.access.view(of: wrapped)
+        ring.add(state.view.keys)
+        if let key = state.view.activeKey { ring.select(key) }
     }
 
     private func update(_ change: (inout State) -> Void) {
@@ -112,17 +150,52 @@ package final class EncryptionKeyCheck: Sendable {
         )
     }
 
+    private static func problem(in state: State) -> String? {
+        guard case .lacks(let ids) = state.verdict else { return nil }
+        let current = state.view.ring.current
+        guard state.access.ringKey != nil || !current.transitCiphertexts.isEmpty else {
+            return "this gateway's ENCRYPTION_KEY (id \(KeyID.names(state.view.valueIDs))) is not "
+                + "the cluster's (id \(KeyID.names(ids))), so it serves no requests: restart it "
+                + "with the value that the other gateways have"
+        }
+        let needed =
+            state.view.exists
+            ? current.requirement : "the ENCRYPTION_KEY with id \(KeyID.names(ids))"
+        return "this gateway cannot decrypt the key ring, so it serves no requests: restart it "
+            + "with \(needed)"
+    }
+
+    private static func obstacle(in state: State) -> String? {
+        guard state.verdict == .pending else { return nil }
+        if let failure = state.transitFailure {
+            return "the gateway waits for the key ring's transit key: \(failure)"
+        }
+        guard state.access.ringKey != nil, state.featureVersion > 0, !state.supportsTransit else {
+            return nil
+        }
+        return "KMS_VAULT_RING_KEY needs feature version \(FeatureVersion.interoperability), and "
+            + "\(state.featureVersion) is active: remove it until the upgrade is finalized"
+    }
+
     private static func verdict(of state: State) -> Verdict {
         let view = state.view
         guard view.exists else {
+            // With a transit key, nothing is ever encrypted with ENCRYPTION_KEY itself.
+            if state.access.ringKey != nil {
+                return state.sample.flatMap { $0 == .accepted ? nil : $0 } ?? .pending
+            }
             // Waiting for the ring keeps two new gateways with different values from both serving.
             guard let sample = state.sample, sample != .accepted || !state.supportsRing else {
                 return state.verdict
             }
             return sample
         }
-        guard view.isDecrypted else { return .lacks(view.ring.current.valueIDs.reversed()) }
+        guard view.isDecrypted else {
+            return state.access.undecrypted(in: view.ring).isEmpty
+                ? .lacks(view.ring.current.valueIDs.reversed()) : .pending
+        }
         if state.verdict == .accepted { return .accepted }
+        guard view.firstID != nil else { return .pending }
         // Once a gateway is ready, it can be restarted with only its first value.
         return view.activeKey != nil && view.extended(random: .system) == nil ? .accepted : .pending
     }

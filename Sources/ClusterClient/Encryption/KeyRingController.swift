@@ -5,6 +5,7 @@ import Messages
 import ObjectStore
 import S3
 import Synchronization
+import Vault
 
 /// Proposes the changes of the key ring that ``KeyRingView`` finds due. Every gateway runs one, and
 /// the ring's generation lets only one of several concurrent changes succeed.
@@ -16,24 +17,38 @@ package final class KeyRingController: Sendable {
     private static let retryPause = Duration.seconds(1)
 
     package let check: EncryptionKeyCheck
+    package let vault: VaultClient?
+    private let transit: TransitSlots?
     private let follower: ClusterFollower
     private let system: AdminCatalogue
     private let logger: Logger
-    /// From the last heartbeat reply; `nil` before the first.
-    private let agreedGeneration = Mutex<UInt64?>(nil)
+    /// From the last heartbeat reply; `nil` before the first. It holds for the first value that the
+    /// heartbeat reported, which changes when a transit key is rotated.
+    private let agreement = Mutex<(generation: UInt64, value: UInt64?)?>(nil)
 
     package init(
-        check: EncryptionKeyCheck, follower: ClusterFollower, catalogue: any CatalogueDoor,
+        values: [[UInt8]], vault: VaultClient?, follower: ClusterFollower,
+        catalogue: any CatalogueDoor,
         logger: Logger
     ) {
+        let check = EncryptionKeyCheck(
+            values: values, vault: vault?.settings, follower: follower, catalogue: catalogue,
+            logger: logger)
         self.check = check
+        self.vault = vault
+        transit = vault.map {
+            TransitSlots(vault: $0, check: check, clocks: follower.clocks, logger: logger)
+        }
         self.follower = follower
         system = AdminCatalogue(catalogue: catalogue, clocks: follower.clocks)
         self.logger = logger
     }
 
-    package func note(_ reply: ProtoHeartbeatReply) {
-        agreedGeneration.withLock { $0 = reply.agreedKeyRing }
+    /// What is wrong with Vault, the token or the ring's transit key.
+    package var vaultProblem: String? { (vault?.problem ?? check.transitFailure)?.description }
+
+    package func note(_ request: ProtoHeartbeatRequest, _ reply: ProtoHeartbeatReply) {
+        agreement.withLock { $0 = (reply.agreedKeyRing, request.encryptionKeys.first) }
     }
 
     /// Goes on until cancelled.
@@ -58,7 +73,7 @@ package final class KeyRingController: Sendable {
 
     /// Makes the first value the only one, without waiting for the other gateways.
     package func adopt() async throws {
-        let view = check.loaded.view
+        let view = try await transit?.viewToAdopt() ?? check.loaded.view
         guard let ring = view.retired(at: follower.clocks.wall, random: .system) else {
             throw S3Error(
                 .invalidRequest,
@@ -66,7 +81,7 @@ package final class KeyRingController: Sendable {
                     + "after its first, which merges that ring.")
         }
         try await follower.waitForGateways(toApply: try await system.propose(.putKeyRing(ring)))
-        log("encryption key adopted by an operator")
+        log("encryption key adopted by an operator", ring)
         let loaded = check.loaded.view
         guard loaded.ring == ring, let active = loaded.activated(random: .system) else { return }
         _ = try await propose(active)
@@ -77,11 +92,16 @@ package final class KeyRingController: Sendable {
     private func step() async throws -> Bool {
         try await check.sampleIfNeeded()
         // The leader must know this gateway's values before the ring has a slot for one.
-        guard let agreed = agreedGeneration.withLock({ $0 }), follower.isFresh else { return false }
+        guard let agreed = agreement.withLock({ $0 }), follower.isFresh else { return false }
+        if let ring = try await transit?.refresh() {
+            return try await propose(ring, "key ring wrapped with the transit key")
+        }
         let (view, revision) = check.loaded
         guard view.exists else {
-            return check.mayCreateRing
-                ? try await propose(view.created(random: .system), "key ring created") : false
+            guard check.mayCreateRing, let ring = view.created(random: .system) else {
+                return false
+            }
+            return try await propose(ring, "key ring created")
         }
         if let ring = view.extended(random: .system) {
             return try await propose(ring, "key ring updated")
@@ -90,10 +110,14 @@ package final class KeyRingController: Sendable {
             try await follower.waitForGateways(toApply: revision)
             return try await propose(ring)
         }
-        guard agreed == view.ring.generation, view.isDecrypted, !view.isRetired,
+        guard agreed.generation == view.ring.generation, agreed.value == view.firstID,
+            check.transitFailure == nil, view.isDecrypted, !view.isRetired,
             let ring = view.retired(at: follower.clocks.wall, random: .system)
         else { return false }
-        return try await propose(ring, "older ENCRYPTION_KEY values retired")
+        return try await propose(
+            ring,
+            view.ring.current.transitCiphertexts.isEmpty
+                ? "older ENCRYPTION_KEY values retired" : "older slots of the key ring retired")
     }
 
     /// - Returns: Whether this gateway has seen the ring change, by this or another proposal.
@@ -102,7 +126,7 @@ package final class KeyRingController: Sendable {
         var failure: (any Error)?
         do {
             try await system.propose(.putKeyRing(ring))
-            if let event { log(event) }
+            if let event { log(event, ring) }
         } catch {
             failure = error
         }
@@ -113,7 +137,8 @@ package final class KeyRingController: Sendable {
         return check.loaded.view.ring.generation >= ring.generation
     }
 
-    private func log(_ event: Logger.Message) {
-        logger.notice(event, metadata: ["key.id": "\(KeyID.name(check.valueIDs[0]))"])
+    private func log(_ event: Logger.Message, _ ring: ProtoKeyRing) {
+        let id = ring.current.valueIDs.last ?? 0
+        logger.notice(event, metadata: ["key.id": "\(KeyID.name(id))"])
     }
 }

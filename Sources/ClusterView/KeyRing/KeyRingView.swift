@@ -8,33 +8,41 @@ import Messages
 /// generates the next key. That key becomes active once every gateway has loaded it.
 package struct KeyRingView: Sendable {
     package let ring: ProtoKeyRing
-    private let values: [[UInt8]]
+    /// Of all of the gateway's values, in order.
+    package let valueIDs: [UInt64]
+    /// `nil` until Vault has provided it.
+    private let first: SlotValue?
+    /// The other values of `ENCRYPTION_KEY`.
+    private let older: [[UInt8]]
     private let current: UnwrappedKeyRing?
     /// For each of the ring's `others`.
     private let others: [UnwrappedKeyRing?]
 
-    /// - Parameter values: `ENCRYPTION_KEY`; at least one.
-    package init(_ ring: ProtoKeyRing, values: [[UInt8]]) {
+    /// - Parameter fromVault: Further values. They never encrypted a data key, and are not imported.
+    init(_ ring: ProtoKeyRing, first: SlotValue?, older: [[UInt8]], fromVault: [[UInt8]]) {
+        let values = (first.map { [$0.bytes] } ?? []) + fromVault + older
         self.ring = ring
-        self.values = values
+        self.first = first
+        self.older = older
+        valueIDs = values.map(KeyID.of)
         current = UnwrappedKeyRing(ring.current, values: values)
         others = ring.others.map { UnwrappedKeyRing($0, values: values) }
     }
 
+    package var firstID: UInt64? { first?.id }
     package var exists: Bool { ring.generation != 0 }
     package var isDecrypted: Bool { current != nil }
     /// Of all rings that the values decrypt.
     package var keys: [[UInt8]] { ([current] + others).compactMap { $0?.keys }.flatMap { $0 } }
     package var activeKey: UInt64? { current.flatMap { $0.activeKey == 0 ? nil : $0.activeKey } }
     /// Whether only the first value decrypts the ring.
-    package var isRetired: Bool { isDecrypted && ring.current.valueIDs == [KeyID.of(values[0])] }
+    package var isRetired: Bool { isDecrypted && ring.current.valueIDs == firstID.map { [$0] } }
 
     /// The values after the first that the gateway can do without.
     package var removableValues: [UInt64] {
-        let ids = values.map(KeyID.of)
-        guard isDecrypted, ring.current.valueIDs.contains(ids[0]) else { return [] }
+        guard isDecrypted, let firstID, ring.current.valueIDs.contains(firstID) else { return [] }
         let needed = ring.others.flatMap(\.valueIDs)
-        return ids.dropFirst().filter {
+        return older.map(KeyID.of).filter {
             !needed.contains($0) && (isFull || ring.current.keyIds.contains($0))
         }
     }
@@ -42,10 +50,14 @@ package struct KeyRingView: Sendable {
     package var isFull: Bool { ring.current.keyIds.count >= KeyRingLimits.keysMax }
 
     /// The cluster's first ring. Every value gets a slot, since other gateways may have only one.
-    package func created(random: Randomness) -> ProtoKeyRing {
+    ///
+    /// - Returns: `nil` without a first value.
+    package func created(random: Randomness) -> ProtoKeyRing? {
+        guard let first else { return nil }
         var new = UnwrappedKeyRing(random: random)
-        for value in values.reversed() { new.addSlot(for: value, random: random) }
-        new.add(Array(values.dropFirst()))
+        for value in older.reversed() { new.addSlot(for: SlotValue(bytes: value), random: random) }
+        new.addSlot(for: first, random: random)
+        new.add(older)
         new.addNextKey(random: random)
         return next(new, random: random)
     }
@@ -57,12 +69,12 @@ package struct KeyRingView: Sendable {
     /// and the others only with such a change: in `old,new`, the second is not an older one.
     package func extended(random: Randomness) -> ProtoKeyRing? {
         guard var new = current else { return superseded() }
-        let hasNewSlot = new.addSlot(for: values[0], random: random)
+        let hasNewSlot = first.map { new.addSlot(for: $0, random: random) } ?? false
         let unmerged = zip(ring.others, others).filter { _, other in
             other.map { !new.add($0.keys) } ?? true
         }.map(\.0)
         guard hasNewSlot || unmerged.count < others.count else { return nil }
-        new.add(Array(values.dropFirst()))
+        new.add(older)
         var changed = next(new, random: random)
         changed.others = unmerged
         return changed
@@ -78,11 +90,12 @@ package struct KeyRingView: Sendable {
     /// Leaves the first value as the only one that decrypts the ring, and generates the next key.
     /// A ring that the gateway cannot decrypt is kept among the others, in case its value is found.
     ///
-    /// - Returns: `nil` if no more such rings can be kept.
+    /// - Returns: `nil` without a first value, or if no more such rings can be kept.
     package func retired(at now: WallTime, random: Randomness) -> ProtoKeyRing? {
+        guard let first else { return nil }
         var new = current ?? UnwrappedKeyRing(random: random)
-        new.removeSlots(except: values[0], random: random)
-        new.add(Array(values.dropFirst()))
+        new.removeSlots(except: first, random: random)
+        new.add(older)
         new.addNextKey(random: random)
         var changed = next(new, random: random)
         changed.rotatedMs = now.milliseconds

@@ -2,8 +2,16 @@ import Core
 import Foundation
 import Messages
 
+/// What decrypts one slot: a value of `ENCRYPTION_KEY`, or a data key from Vault.
+struct SlotValue: Sendable {
+    let bytes: [UInt8]
+    var transit: TransitCiphertext?
+
+    var id: UInt64 { KeyID.of(bytes) }
+}
+
 /// A decrypted `WrappedKeyRing`. A random ring key encrypts the keys, and each slot holds the ring
-/// key for one value of `ENCRYPTION_KEY`.
+/// key for one ``SlotValue``.
 struct UnwrappedKeyRing: Sendable {
     private static let slotPurpose = "dstorage key ring 1 slot"
 
@@ -50,12 +58,17 @@ struct UnwrappedKeyRing: Sendable {
 
     /// - Returns: Whether the slot is new. A ring that has all the slots it may have gets no more.
     @discardableResult
-    mutating func addSlot(for value: [UInt8], random: Randomness) -> Bool {
-        let id = KeyID.of(value)
+    mutating func addSlot(for value: SlotValue, random: Randomness) -> Bool {
+        let id = value.id
         guard slots.count < KeyRingLimits.slotsMax, !slots.contains(where: { $0.valueID == id })
         else { return false }
-        let wrapped = Self.encrypt(ringKey, key: Self.slotKey(of: value), random: random)
-        slots.append(.with { ($0.valueID, $0.wrappedKey) = (id, wrapped) })
+        var slot = ProtoKeyRingSlot()
+        slot.valueID = id
+        slot.wrappedKey = Self.encrypt(ringKey, key: Self.slotKey(of: value.bytes), random: random)
+        if let transit = value.transit {
+            (slot.transitKey, slot.transitCiphertext) = (transit.key, transit.text)
+        }
+        slots.append(slot)
         return true
     }
 
@@ -78,7 +91,7 @@ struct UnwrappedKeyRing: Sendable {
     }
 
     /// Replaces the ring key, which the holders of the other values know.
-    mutating func removeSlots(except value: [UInt8], random: Randomness) {
+    mutating func removeSlots(except value: SlotValue, random: Randomness) {
         (ringKey, slots) = (random.bytes(BlockCipher.keyBytes), [])
         addSlot(for: value, random: random)
     }

@@ -17,7 +17,7 @@ enum GeneratedSecrets {
         if complete.clusterSecrets.isEmpty {
             complete.clusterSecrets = [try generate(.clusterSecret, in: layout, logger: logger)]
         }
-        if complete.encryptionKeys.isEmpty {
+        if !complete.canWrapKeyRing {
             complete.encryptionKeys = [try generate(.encryptionKey, in: layout, logger: logger)]
         }
         guard layout.stores(.clusterSecret) || layout.stores(.encryptionKey) else {
@@ -26,6 +26,12 @@ enum GeneratedSecrets {
         // Also if an earlier start wrote the files and was killed before it synced their names.
         try DurableFile.syncDirectory(layout.secretsPath)
         try DurableFile.syncDirectory(layout.path)
+        guard layout.stores(.encryptionKey) || complete.vault?.ringKey == nil else {
+            logger.notice(
+                "CLUSTER_SECRET is stored beside the data: keep a copy elsewhere for a restore",
+                metadata: ["path": "\(layout.secretsPath)"])
+            return complete
+        }
         logger.notice(
             """
             secrets are stored beside the data: a copy of this volume can be decrypted, and a \

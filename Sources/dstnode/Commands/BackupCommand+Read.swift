@@ -117,7 +117,7 @@ extension BackupCommand {
         static let configuration = CommandConfiguration(
             abstract: "Read a backup and check that it is intact.",
             discussion: """
-                Always compares sizes and checksums. With ENCRYPTION_KEY or ENCRYPTION_KEY_FILE, \
+                Always compares sizes and checksums. With ENCRYPTION_KEY or the Vault settings, \
                 it also authenticates the manifest and decrypts every block. Without the key, a \
                 gateway authenticates the manifest if one is configured and reachable.
                 """)
@@ -151,13 +151,12 @@ extension BackupCommand {
             let access = try access()
             let backup = try await StoredBackup.open(
                 location, id: try id.map { try BackupID(parsing: $0) }, s3: access.s3)
-            let keys = access.encryptionKeys.map(\.value)
-            if keys.isEmpty, keyOptions.keyRing != nil {
-                throw CommandFailure("--key-ring needs ENCRYPTION_KEY, which decrypts it")
+            var reader: BackupReader?
+            if let keys = try BackupKeySearch(values: access.encryptionKeys, vault: access.vault) {
+                reader = try await keyOptions.authenticate(backup, with: keys, fromGateway: keyRing)
+            } else if keyOptions.keyRing != nil {
+                throw CommandFailure("--key-ring needs ENCRYPTION_KEY or Vault, which decrypts it")
             }
-            let reader =
-                keys.isEmpty
-                ? nil : try await keyOptions.authenticate(backup, with: keys, fromGateway: keyRing)
             let isAuthenticated = reader == nil ? try await isAuthenticByGateway(backup) : true
             let (manifest, progress) = (backup.manifest, BackupProgress("verifying"))
             for file in manifest.files {
@@ -175,20 +174,26 @@ extension BackupCommand {
                 id: manifest.id, location: backup.location, bytes: manifest.bytes,
                 createdMilliseconds: manifest.createdMilliseconds,
                 isAuthenticated: isAuthenticated, isDecrypted: reader != nil)
-            if json { try Terminal.sayJSON(verified) } else { Terminal.say(Self.text(verified)) }
+            guard !json else { return try Terminal.sayJSON(verified) }
+            let ring = manifest.keyRing.flatMap(KeyRingFile.decode)?.current
+            let usesVault =
+                reader == nil
+                ? ring?.transitCiphertexts.isEmpty == false : access.vault?.ringKey != nil
+            Terminal.say(
+                Self.text(verified, key: usesVault ? "the KMS_VAULT_ settings" : "ENCRYPTION_KEY"))
         }
 
-        private static func text(_ verified: Verified) -> String {
+        private static func text(_ verified: Verified, key: String) -> String {
             let checked =
                 if verified.isDecrypted {
                     "Checked: sizes and checksums; the manifest and every block are authentic and "
-                        + "decrypt with ENCRYPTION_KEY."
+                        + "decrypt with \(key)."
                 } else if verified.isAuthenticated {
                     "Checked: sizes and checksums; the gateway authenticated the manifest. Not "
-                        + "decrypted: set ENCRYPTION_KEY to authenticate every block."
+                        + "decrypted: set \(key) to authenticate every block."
                 } else {
                     "Checked: sizes and checksums only. Not authenticated or decrypted: set "
-                        + "ENCRYPTION_KEY for that."
+                        + "\(key) for that."
                 }
             return "backup \(verified.id) is intact: \(ByteSize.format(verified.bytes)) in "
                 + "\(verified.location)\n\(checked)"

@@ -15,7 +15,7 @@ struct BackupCommand: AsyncParsableCommand {
         abstract: "Create, list, verify and delete backups of the catalogue.",
         discussion: """
             A backup holds the catalogue, which includes small objects. It does not hold the \
-            chunks on the storage nodes. It is encrypted under the gateways' ENCRYPTION_KEY.
+            chunks on the storage nodes. It is encrypted under the cluster's key ring.
 
             A location is a directory on this machine, or s3://BUCKET/PREFIX with \
             BACKUP_S3_ENDPOINT, BACKUP_S3_ACCESS_KEY, BACKUP_S3_SECRET_KEY (or \

@@ -5,37 +5,42 @@ import Core
 import Foundation
 import Messages
 
-/// Finds the key of a backup. `ENCRYPTION_KEY` decrypts the backup's own key ring, or after a
-/// rotation a later ring, which has all earlier keys.
+/// Finds the key of a backup. `ENCRYPTION_KEY` or Vault decrypts the backup's own key ring, or
+/// after a rotation a later ring, which has all earlier keys.
 struct BackupKeyOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "A later key ring, for a backup from before a rotation of ENCRYPTION_KEY: the file "
+            "A later key ring, for a backup from before a key rotation: the file "
                 + "key-ring of a storage node, or one from `dstnode encryption export`.",
             valueName: "file"))
     var keyRing: String?
 
-    /// - Parameters:
-    ///   - values: `ENCRYPTION_KEY`.
-    ///   - fromGateway: The last resort; `nil` if no gateway could be asked.
+    /// - Parameter fromGateway: The last resort; `nil` if no gateway could be asked.
     func authenticate(
-        _ backup: StoredBackup, with values: [[UInt8]],
+        _ backup: StoredBackup, with search: BackupKeySearch,
         fromGateway: () async -> ProtoKeyRing? = { nil }
     ) async throws -> BackupReader {
-        func key(in rings: [ProtoKeyRing?]) -> [UInt8]? {
-            let keys = rings.lazy.compactMap { $0 }.flatMap { KeyRingView($0, values: values).keys }
-            return (values + keys).first { BackupKey($0).id == backup.manifest.keyID }
+        var search = search
+        let (id, own) = (backup.manifest.keyID, Self.ring(of: backup.manifest))
+        var found = await search.key(id, in: [try readFile(), own])
+        if found == nil {
+            found = await search.key(id, in: try await backup.manifestsAtLocation().map(Self.ring))
         }
-        let own = Self.ring(of: backup.manifest)
-        var found = key(in: [try readFile(), own])
-        if found == nil { found = key(in: try await backup.manifestsAtLocation().map(Self.ring)) }
-        if found == nil { found = key(in: [await fromGateway()]) }
-        guard let found else {
-            let ids = own?.current.valueIDs ?? []
-            throw BackupError.wrongKey(
-                keyID: ids.isEmpty ? backup.manifest.keyID : KeyID.names(ids.reversed()))
+        if found == nil { found = await search.key(id, in: [await fromGateway()]) }
+        if let found { return try backup.authenticate(with: [found]) }
+        let advice = "After a rotation or a move, pass a later key ring as --key-ring"
+        if let failure = search.failure {
+            let concernsKey = [.refused, .missingKey, .denied].contains(failure.kind)
+            throw CommandFailure(
+                "cannot decrypt the key ring: \(failure)" + (concernsKey ? ". \(advice)" : ""))
         }
-        return try backup.authenticate(with: [found])
+        if let ring = own?.current, !ring.transitCiphertexts.isEmpty {
+            throw CommandFailure(
+                "wrong key: the backup needs \(ring.requirement.printable); give the KMS_VAULT_ "
+                    + "settings that its gateways had. \(advice)")
+        }
+        let ids = own?.current.valueIDs ?? []
+        throw BackupError.wrongKey(keyID: ids.isEmpty ? id : KeyID.names(ids.reversed()))
     }
 
     private static func ring(of manifest: BackupManifest) -> ProtoKeyRing? {

@@ -7,7 +7,8 @@ import Foundation
 struct EncryptionCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "encryption",
-        abstract: "Follow a rotation of ENCRYPTION_KEY, and export the key ring.",
+        abstract:
+            "Follow a rotation of ENCRYPTION_KEY or the transit key, and export the key ring.",
         subcommands: [Status.self, Export.self, Adopt.self])
 
     struct Status: AsyncParsableCommand {
@@ -93,11 +94,18 @@ struct EncryptionCommand: AsyncParsableCommand {
     }
 
     private static func lines(of status: EncryptionStatus) -> [String] {
-        let cluster = status.clusterKeys.joined(separator: ", ")
+        let cluster = status.clusterKeys.map { id in
+            let transit = status.transitKeys?.first { $0.id == id }
+            return id + (transit.map { " (transit key \($0.name), version \($0.version))" } ?? "")
+        }.joined(separator: ", ")
+        let own = status.gatewayKeys.joined(separator: ", ")
         var lines = [
             "cluster keys: \(cluster.isEmpty ? "none recorded yet" : cluster)",
-            "gateway keys: \(status.gatewayKeys.joined(separator: ", "))",
+            "gateway keys: \(own.isEmpty ? "none yet" : own)",
         ]
+        if let vault = status.vault {
+            lines.append("vault: " + (vault.problem ?? "\(vault.url) is usable"))
+        }
         if let problem = status.problem { return lines + ["problem: \(problem)"] }
         guard let ring = status.ring else {
             return lines + ["key ring: none until the upgrade is finalized; keep every value"]

@@ -94,7 +94,7 @@ struct OfflineRebuild {
         if !node.disks.paths.isEmpty { try DiskSurvey(node).checkCatalogueMount() }
         let layout = AllInOneLayout(path: node.dataPath)
         try AllInOneDirectory.checkContents(of: layout)
-        guard !node.clusterSecrets.isEmpty, !node.encryptionKeys.isEmpty else {
+        guard !node.clusterSecrets.isEmpty, node.canWrapKeyRing else {
             throw CommandFailure(
                 "`dstnode \(kind)` needs the cluster's original secrets: set CLUSTER_SECRET and "
                     + "ENCRYPTION_KEY, or put their files back into \(layout.secretsPath)")

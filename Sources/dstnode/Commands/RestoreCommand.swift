@@ -11,7 +11,8 @@ struct RestoreCommand: AsyncParsableCommand {
         abstract: "Fill an empty data directory from a backup, as the cluster's only voter.",
         discussion: """
             Run it on one coordinator, with the settings of `dstnode start` and the gateways' \
-            ENCRYPTION_KEY, while all coordinators are stopped. `dstnode backup --help` \
+            ENCRYPTION_KEY or Vault settings, while all coordinators are stopped. \
+            `dstnode backup --help` \
             describes locations. If a coordinator's data directory has survived, `dstnode \
             recover` loses less. Without --yes and without a terminal it changes nothing. It can \
             be run again after an interruption, until the node has been started.
@@ -40,11 +41,13 @@ struct RestoreCommand: AsyncParsableCommand {
                 throw RebuildError.otherCluster(found: manifest.cluster, directory: known)
             }
             try rebuild.checkCluster(manifest.cluster, name: manifest.clusterName)
-            let keys = rebuild.configuration.encryptionKeys.map(\.value)
-            guard !keys.isEmpty else {
+            let node = rebuild.configuration
+            guard let keys = try BackupKeySearch(values: node.encryptionKeys, vault: node.vault)
+            else {
                 throw CommandFailure(
                     "ENCRYPTION_KEY is not set, and the backup is encrypted with it: give the "
-                        + "gateways' key, for example with --encryption-key-file")
+                        + "gateways' key, for example with --encryption-key-file. With Vault, "
+                        + "give KMS_VAULT_URL, KMS_VAULT_RING_KEY and credentials instead")
             }
             let reader = try await keyOptions.authenticate(stored, with: keys)
             let time = Timestamp.iso8601(WallTime(milliseconds: manifest.createdMilliseconds))

@@ -27,6 +27,7 @@ struct DevCommand: AsyncParsableCommand {
         .logFormat, .auditLog, .auditReads, .metricsToken, .trustedProxies, .tlsCertFile,
         .tlsKeyFile, .tlsRequired, .tlsCAFile, .websiteDomain, .lifecycleDay, .lifecycleRate,
         .customerKeysOverHTTP, .console, .defaultBuckets, .erasureCoding,
+        .vaultURL, .vaultToken, .vaultMount, .vaultNamespace, .vaultCAFile,
     ]
 
     @Option(help: "Directory of the cluster's state.")

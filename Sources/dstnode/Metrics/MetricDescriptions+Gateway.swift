@@ -42,6 +42,15 @@ extension MetricDescriptions {
             .gauge(
                 "dst_http_connections",
                 help: "Open HTTP connections, idle ones and the scrape's included."),
+            .gauge(
+                "dst_vault_failing",
+                help: "1 while Vault, its token or the key ring's transit key cannot be used."),
+            .counter(
+                "dst_vault_requests_total", by: "result",
+                help: """
+                    Key operations in Vault: `ok`, `unavailable`, `busy`, `unauthenticated`, \
+                    `denied`, `missing_key` or `refused`.
+                    """),
             .gauge("dst_gateway_memory_used_bytes", help: "Memory that requests have reserved."),
             .gauge(
                 "dst_gateway_memory_limit_bytes",

@@ -1,5 +1,6 @@
 import AdminAPI
 import Gateway
+import Vault
 
 /// A gateway's own metrics, and the cluster's status, which only gateways may request.
 enum GatewayMetrics {
@@ -16,6 +17,7 @@ enum GatewayMetrics {
         base.metrics.add { [weak gateway] in
             samples(of: gateway?.conversionStatus ?? ConversionStatus())
         }
+        base.metrics.add { [weak gateway] in gateway.map(vaultSamples) ?? [] }
         async let _: Void = monitor.run()
         try await gateway.run()
     }
@@ -30,6 +32,16 @@ enum GatewayMetrics {
             Sample("gateway.memory.waiting.requests", [], memory.waitingRequests),
             Sample("gateway.memory.refusals", [], memory.refusals, isCounter: true),
         ] + (gateway.backupStatus.map(samples) ?? [])
+    }
+
+    private static func vaultSamples(of gateway: Gateway) -> [Sample] {
+        let results: [VaultError.Kind?] = [nil] + VaultError.Kind.allCases
+        return [Sample("vault.failing", [], gateway.vaultProblem == nil ? 0 : 1)]
+            + results.map {
+                Sample(
+                    "vault.requests", [("result", $0?.rawValue ?? "ok")],
+                    gateway.vault?.requestCount($0) ?? 0, isCounter: true)
+            }
     }
 
     private static func samples(of conversion: ConversionStatus) -> [Sample] {
