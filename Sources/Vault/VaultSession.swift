@@ -64,11 +64,7 @@ actor VaultSession {
         let reply = try await connection.send(path, token: used, body: body)
         guard reply.http.status == 403 else { return reply }
         // Vault gives the same status for an invalid token and for a policy that denies.
-        if path != Self.lookupPath,
-            try await connection.send(Self.lookupPath, token: used).http.status != 403
-        {
-            return reply
-        }
+        if path != Self.lookupPath, try await isValid(used) { return reply }
         let next = try await token(replacing: used)
         guard next != used else {
             throw reply.error(
@@ -140,16 +136,24 @@ actor VaultSession {
         var body = login.fields
         body[login.secretField] = secret
         let reply = try await connection.send(login.path, token: nil, body: body, secret: secret)
-        guard ![400, 401, 403].contains(reply.http.status) else {
-            let error = reply.error(
-                .unauthenticated,
+        let reason: String
+        if [400, 401, 403].contains(reply.http.status) {
+            reason =
                 "refuses the login at \(login.path) (\(reply.detail)): check the role and its "
-                    + "credentials")
-            refusal = (secret, now + VaultLimits.loginPause.wholeMilliseconds, error)
-            throw error
+                + "credentials"
+        } else {
+            let token = try reply.decode(Grant.self).auth.token
+            guard VaultSecret.isValid(token) else { throw reply.malformed }
+            // Otherwise every 403 would look like an expired token, and cause another login.
+            if try await isValid(token) { return token }
+            reason = "issues tokens that may not read \(Self.lookupPath): check the role's policy"
         }
-        let token = try reply.decode(Grant.self).auth.token
-        guard VaultSecret.isValid(token) else { throw reply.malformed }
-        return token
+        let error = reply.error(.unauthenticated, reason)
+        refusal = (secret, now + VaultLimits.loginPause.wholeMilliseconds, error)
+        throw error
+    }
+
+    private func isValid(_ token: String) async throws(VaultError) -> Bool {
+        try await connection.send(Self.lookupPath, token: token).http.status != 403
     }
 }
