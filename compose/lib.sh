@@ -10,7 +10,7 @@ IMAGE=${DSTORAGE_IMAGE:-dstorage}
 PROJECT=${COMPOSE_PROJECT_NAME:-dstorage}
 # Layouts exclude each other. Without one, a cluster has ten single-role nodes.
 LAYOUTS='one-node three-nodes single'
-OVERLAYS='single faults load-balancer https monitoring no-grafana'
+OVERLAYS='single faults load-balancer https vault monitoring no-grafana'
 ERASURE_PROFILES='2+1 2+2 3+1 3+2 4+2 4+4 6+2 6+3 8+3 8+4 10+4 12+4'
 # Written by compose/up for Prometheus: the nodes to scrape, and their METRICS_TOKEN.
 TARGETS=$SECRETS/targets-$PROJECT
@@ -64,7 +64,7 @@ add_overlays() {
         *:one-node | *:three-nodes) ;;
         compose:more) COMPOSE+=(--profile more) ;;
         *-node*:more | *-node*:faults) die "the overlay $name does not apply to $base" ;;
-        *-node*:https) COMPOSE+=(-f "$HERE/$base-https.yaml") ;;
+        *-node*:https | *-node*:vault) COMPOSE+=(-f "$HERE/$base-$name.yaml") ;;
         *)
             has_overlay "$name" "$OVERLAYS" ||
                 die "unknown overlay '$name': there are one-node three-nodes more $OVERLAYS"
@@ -79,6 +79,9 @@ add_overlays() {
     # Compose cannot nest defaults. An exported value would override the one in .env.
     if [ -n "${DSTORAGE_SECRETS-}" ] && ! grep -qs '^TLS_DIRECTORY=' "$HERE/.env"; then
         export TLS_DIRECTORY=${TLS_DIRECTORY:-$SECRETS/tls}
+    fi
+    if [ -n "${DSTORAGE_SECRETS-}" ] && ! grep -qs '^VAULT_DIRECTORY=' "$HERE/.env"; then
+        export VAULT_DIRECTORY=${VAULT_DIRECTORY:-$SECRETS/vault}
     fi
 }
 

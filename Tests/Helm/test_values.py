@@ -30,6 +30,9 @@ REFUSALS = {
     "provisioning.buckets[0].name=Not_Valid": "name",
     "settings.ENCRYPTION_KEY=0": "keys.existingSecret",
     "extraEnv[0].name=DATA_PATH": "the chart sets DATA_PATH",
+    "vault.ringKey=ring": "need vault.url",
+    "vault.url=https://vault,vault.roleId=a": "needs vault.existingSecret",
+    "settings.KMS_VAULT_RING_KEY=ring": "use the value 'vault'",
     "tls.required=true": "need tls.existingSecret",
     "ingress.enabled=true": "needs ingress.hosts",
     "metrics.prometheusRule.enabled=true,metrics.prometheusRule.disabledAlerts={Typo}": "no such alert: Typo",
@@ -83,6 +86,27 @@ class Values(ReleaseCase):
             self.assertEqual(variables(objects["Job", f"{NAME}-after-upgrade"]).get("CHART_PROFILE", ""), expected)
             pods.append(objects["StatefulSet", NAME]["spec"]["template"])
         self.assertEqual(pods, pods[:1] * 3)
+
+    def test_vault(self):
+        """each way to log in finds its files, and no encryption key is generated or required"""
+        vault = {"url": "https://vault:8200", "ringKey": "ring", "caSecret": "ca"}
+        for login, setting in (
+            ({"kubernetesRole": "s3"}, "JWT"),
+            ({"existingSecret": "login"}, "TOKEN"),
+            ({"existingSecret": "login", "roleId": "id"}, "SECRET_ID"),
+        ):
+            objects = self.render(vault=vault | login)
+            self.assertEqual(list(objects["Secret", f"{NAME}-keys"]["data"]), ["cluster-secret"])
+            pod, settings = pod_of(objects["StatefulSet", NAME]), variables(objects["StatefulSet", NAME])
+            volumes = {volume["name"]: volume for volume in pod["volumes"]}
+            self.assertNotIn("items", volumes["keys"]["secret"])
+            (mount,) = (m["mountPath"] for m in pod["containers"][0]["volumeMounts"] if m["name"] == "vault")
+            files = [
+                f"{mount}/{(source.get('serviceAccountToken') or source['secret']['items'][0])['path']}"
+                for source in volumes["vault"]["projected"]["sources"]
+            ]
+            self.assertEqual(files, [settings[f"KMS_VAULT_{name}_FILE"] for name in (setting, "CA")])
+            self.assertEqual(settings["KMS_VAULT_RING_KEY"], "ring")
 
     def test_everything(self):
         """every optional object is valid, numbers keep their digits, and alerts cover only this release"""

@@ -41,6 +41,22 @@ keys:
   # are generated once. With Argo CD or `helm template`, set this and auth.existingSecret.
   existingSecret: ""
 
+# Vault or OpenBao, for the key ring and SSE-KMS: docs/operate/vault.md.
+vault:
+  url: ""
+  # The transit key that wraps the key ring. With it, encryption-key is neither needed nor generated.
+  ringKey: ""
+  # The previous transit key, during a move away from it.
+  oldRingKey: ""
+  # Log in with the pods' service account, by a token for this audience.
+  kubernetesRole: ""
+  audience: vault
+  # Or a Secret with the entry token; with an AppRole's roleId, the entry secret-id.
+  existingSecret: ""
+  roleId: ""
+  # A Secret with ca.crt, for a private CA.
+  caSecret: ""
+
 # Buckets to create: "uploads,assets:public", or a list. Both this and `provisioning` have the format
 # of docs/deploy/provisioning.md.
 defaultBuckets: []

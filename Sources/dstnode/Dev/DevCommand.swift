@@ -27,7 +27,8 @@ struct DevCommand: AsyncParsableCommand {
         .logFormat, .auditLog, .auditReads, .metricsToken, .trustedProxies, .tlsCertFile,
         .tlsKeyFile, .tlsRequired, .tlsCAFile, .websiteDomain, .lifecycleDay, .lifecycleRate,
         .customerKeysOverHTTP, .console, .defaultBuckets, .erasureCoding,
-        .vaultURL, .vaultToken, .vaultMount, .vaultNamespace, .vaultCAFile,
+        .vaultURL, .vaultToken, .vaultMount, .vaultNamespace, .vaultCAFile, .kmsDefaultKey,
+        .kmsCacheTTL,
     ]
 
     @Option(help: "Directory of the cluster's state.")

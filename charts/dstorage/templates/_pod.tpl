@@ -108,6 +108,7 @@ env:
   {{- end }}
   - {name: CLUSTER_SECRET_FILE, value: /etc/dstorage/keys/cluster-secret}
   - {name: ENCRYPTION_KEY_FILE, value: /etc/dstorage/keys/encryption-key}
+  {{- with include "dstorage.vaultEnv" . }}{{ trim . | nindent 2 }}{{ end }}
   {{- with .Values.defaultBuckets }}
   - {name: DEFAULT_BUCKETS, value: {{ join "," . | quote }}}
   {{- end }}
@@ -163,9 +164,17 @@ tolerations: {{- toYaml . | nindent 2 }}
 - name: keys
   secret:
     secretName: {{ include "dstorage.keysSecret" $root | quote }}
+    {{- /* With a transit key, encryption-key is there only during a move. */}}
+    {{- if not $root.Values.vault.ringKey }}
     items:
       - {key: cluster-secret, path: cluster-secret}
       - {key: encryption-key, path: encryption-key}
+    {{- end }}
+{{- with include "dstorage.vaultFiles" $root }}
+- name: vault
+  projected:
+    sources: {{- trim . | nindent 6 }}
+{{- end }}
 {{- if or (eq (last .) "gateway") (not $root.Values.persistence.enabled) }}
 - {name: data, emptyDir: {}}
 {{- else if $root.Values.persistence.existingClaim }}
@@ -240,6 +249,9 @@ spec:
         {{- include "dstorage.sharedMounts" . | nindent 8 }}
         - {name: data, mountPath: /var/lib/dstorage}
         - {name: keys, mountPath: /etc/dstorage/keys, readOnly: true}
+        {{- if include "dstorage.vaultFiles" . }}
+        - {name: vault, mountPath: /etc/dstorage/vault, readOnly: true}
+        {{- end }}
         {{- if include "dstorage.provisioning" . }}
         - {name: provisioning, mountPath: /etc/dstorage/provisioning, readOnly: true}
         {{- end }}

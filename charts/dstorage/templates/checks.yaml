@@ -35,6 +35,15 @@
 {{- if and (or .tls.required .tls.caKey) (not .tls.existingSecret) }}
   {{- fail "tls.required and tls.caKey need tls.existingSecret" }}
 {{- end }}
+{{- with .vault }}
+  {{- if and (or .ringKey .oldRingKey .kubernetesRole .existingSecret .caSecret) (not .url) }}
+    {{- fail "the other values of vault need vault.url" }}
+  {{- else if and .kubernetesRole .existingSecret }}
+    {{- fail "set either vault.kubernetesRole or vault.existingSecret" }}
+  {{- else if and .roleId (not .existingSecret) }}
+    {{- fail "vault.roleId needs vault.existingSecret, with the entry secret-id" }}
+  {{- end }}
+{{- end }}
 {{- if and .ingress.enabled (not .ingress.hosts) }}
   {{- fail "ingress.enabled needs ingress.hosts" }}
 {{- end }}
@@ -46,6 +55,7 @@
   "NODE_TYPE|NODE_ID|(LISTEN|ADVERTISE)_ADDRESS|SEED_NODES|DISCOVERY_(METHOD|DNS_NAMES)|BOOTSTRAP_EXPECT" "mode"
   "REPLICATION_FACTOR" "replicationFactor" "DATA_PATHS?" "persistence" "ZONE" "zone" "TLS_.*" "tls"
   "ROOT_(ACCESS|SECRET)_KEY" "auth" "CLUSTER_SECRET|ENCRYPTION_KEY" "keys.existingSecret"
+  "KMS_VAULT_(URL|(OLD_)?RING_KEY|KUBERNETES_ROLE)" "vault"
   "METRICS_TOKEN" "metrics.existingSecret" "DEFAULT_BUCKETS" "defaultBuckets" "ERASURE_CODING" "erasureCoding" }}
 {{- if include "dstorage.provisioning" $ }}{{ $_ := set $owners "PROVISION_FILE" "provisioning" }}{{ end }}
 {{- $variables := keys .settings }}

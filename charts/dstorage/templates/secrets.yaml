@@ -20,7 +20,10 @@ data:
 {{- if or $claim (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) }}
 {{- fail (printf "%s already has a volume, but the Secret %s-keys is missing, and new keys cannot read its data. Set keys.existingSecret to the original keys, or uninstall and delete the claims to start empty" $name $name) }}
 {{- end }}
-{{- $keys = dict "cluster-secret" (randBytes 32 | sha256sum | b64enc) "encryption-key" (randBytes 32 | sha256sum | b64enc) }}
+{{- $keys = dict "cluster-secret" (randBytes 32 | sha256sum | b64enc) }}
+{{- if not .Values.vault.ringKey }}{{ $_ := set $keys "encryption-key" (randBytes 32 | sha256sum | b64enc) }}{{ end }}
+{{- else if not (or .Values.vault.ringKey (hasKey $keys "encryption-key")) }}
+{{- fail (printf "%s-keys has no encryption-key. Keep vault.ringKey, or move away from Vault with vault.oldRingKey and keys.existingSecret" $name) }}
 {{- end }}
 ---
 apiVersion: v1

@@ -204,3 +204,18 @@ tests:
             exp_annotations:
               summary: The audit buffer of g1 is 75% full.
               runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstorageauditbufferfilling
+
+  - name: Vault fails for one gateway
+    interval: 1m
+    input_series:
+      - {series: 'dst_vault_failing{cluster="a",node="g1"}', values: '0 1x5'}
+      - {series: 'dst_vault_failing{cluster="a",node="g2"}', values: '0x6'}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: DstorageVaultFailing, exp_alerts: []}
+      - eval_time: 3m
+        alertname: DstorageVaultFailing
+        exp_alerts:
+          - exp_labels: {cluster: a, severity: critical}
+            exp_annotations:
+              summary: A gateway cannot use Vault. Do not restart gateways.
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragevaultfailing

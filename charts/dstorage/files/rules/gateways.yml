@@ -76,6 +76,14 @@ groups:
           summary: "{{ $labels.node }} refused a new HTTPS certificate and keeps the old one."
           runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragetlsreloadfailed
 
+      - alert: DstorageVaultFailing
+        expr: max by (cluster) (dst_vault_failing) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: A gateway cannot use Vault. Do not restart gateways.
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragevaultfailing
+
       - alert: DstorageAuditRecordsDropped
         expr: increase(dst_audit_dropped_total[15m]) > 0
         labels: {severity: critical}
