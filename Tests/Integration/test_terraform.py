@@ -1,4 +1,4 @@
-"""Terraform's AWS provider manages a bucket. scripts/test installs both with micromamba.
+"""Terraform's AWS provider manages a bucket and IAM entities. scripts/test installs both with micromamba.
 
 The provider polls a new lifecycle configuration for 55 s, however soon it is visible.
 """
@@ -15,8 +15,12 @@ import unittest
 import urllib.parse
 from pathlib import Path
 
+from botocore.exceptions import ClientError
+
 from cluster import Cluster, wait_until
 from cluster_case import ClusterCase
+from iam_case import aws_client, key_of
+from token_issuer import TokenIssuer
 
 PREFIX = os.environ.get("TERRAFORM_PREFIX")
 
@@ -107,6 +111,42 @@ class Terraform(ClusterCase):
     def test_a_bucket_with_every_setting(self):
         self.manage()
         self.assertEqual(self.proxy.requests, [])
+
+    def apply_iam(self, stage):
+        self.environment["TF_VAR_stage"] = stage
+        self.terraform("apply", "-auto-approve")
+        self.terraform("plan", "-detailed-exitcode")
+        outputs = json.loads((self.directory / "terraform.tfstate").read_text())["outputs"]
+        s3, sts = (aws_client(service, self.cluster.endpoint, outputs["key"]["value"]) for service in ("s3", "sts"))
+        with self.assertRaisesRegex(ClientError, "AccessDenied"):
+            s3.create_bucket(Bucket=stage)
+        session = key_of(sts.assume_role(RoleArn=outputs["role"]["value"], RoleSessionName="test"))
+        writer = aws_client("s3", self.cluster.endpoint, session)
+        writer.create_bucket(Bucket=stage)
+        self.assertEqual([bucket["Name"] for bucket in s3.list_buckets()["Buckets"]], [stage])
+        writer.delete_bucket(Bucket=stage)
+
+    def manage_iam(self, *stages):
+        self.directory /= "iam"
+        issuer = TokenIssuer()
+        self.addCleanup(issuer.close)
+        # The provider accepts only https. No token is presented.
+        self.environment["TF_VAR_issuer"] = f"https://{issuer.name}"
+        for stage in stages:
+            self.apply_iam(stage)
+        iam = aws_client("iam", self.cluster.endpoint, (self.cluster.access_key, self.cluster.secret_key))
+        # The provider deletes this one with the user.
+        iam.create_access_key(UserName="ann")
+        self.terraform("destroy", "-auto-approve")
+        summary = iam.get_account_summary()["SummaryMap"]
+        self.assertEqual([summary[kind] for kind in ("Users", "Groups", "Roles", "Policies", "Providers")], [0] * 5)
+        self.assertEqual(self.proxy.requests, [])
+
+    def test_iam_entities(self):
+        self.manage_iam("test")
+
+    def test_iam_updates_in_place(self):
+        self.manage_iam("test", "production")
 
     def test_tags_fall_back_from_s3_control(self):
         self.manage("-var=asks_for_account=true", "-target=aws_s3_bucket.this")
