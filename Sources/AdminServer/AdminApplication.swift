@@ -26,7 +26,7 @@ package final class AdminApplication: Sendable {
     private let fingerprint: @Sendable () -> String?
     /// As this gateway knows it by the watch.
     private let cluster: @Sendable () -> ClusterState
-    private let directory: @Sendable () async throws -> IAMDirectory
+    private let access: AccessStore?
     private let routes: [any AdminRoute]
     private let clocks: any Clocks
     private let logger: Logger
@@ -37,11 +37,11 @@ package final class AdminApplication: Sendable {
         barrier: @escaping @Sendable (UInt64) async throws -> Void,
         report: @escaping @Sendable () async -> ClusterReport,
         fingerprint: @escaping @Sendable () -> String?,
-        directory: @escaping @Sendable () async throws -> IAMDirectory = { IAMDirectory() },
+        access: AccessStore? = nil,
         routes: [any AdminRoute] = []
     ) {
         self.routes = routes
-        self.directory = directory
+        self.access = access
         self.catalogue = catalogue
         self.keys = keys
         self.clocks = clocks
@@ -115,7 +115,7 @@ package final class AdminApplication: Sendable {
             let recorded = try await door.ask(.listAccessKeyUses(.init())).accessKeyUses.uses
             uses.merge(recorded.map { ($0.id, $0.timeMs) }, uniquingKeysWith: max)
         }
-        let directory = try await directory()
+        let directory = try await access?.directory() ?? IAMDirectory()
         let sorted = state.accessKeys.values.sorted {
             ($0.createdMs, $0.id) < ($1.createdMs, $1.id)
         }
@@ -171,9 +171,14 @@ package final class AdminApplication: Sendable {
             }
         }
         if let revision { try await barrier(revision) }
+        if let access {
+            let clientSecrets = try await keys.reencryptClientSecrets(in: access)
+            report.count += clientSecrets.count
+            report.unreadable += clientSecrets.unreadable
+        }
         logger.notice(
             "access keys re-encrypted",
-            metadata: ["count": "\(report.count)", "unreadable": "\(unreadable.count)"])
+            metadata: ["count": "\(report.count)", "unreadable": "\(report.unreadable.count)"])
         return report
     }
 

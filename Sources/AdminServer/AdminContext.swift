@@ -85,7 +85,7 @@ extension AdminApplication {
                 return report
             },
             fingerprint: { context.pool.authorityFingerprint },
-            directory: { try await context.access.directory() },
+            access: context.access,
             routes: [
                 AdminHold(context), AdminUpgrade(context),
                 AdminSalvage(context: context, salvage: jobs.salvage),

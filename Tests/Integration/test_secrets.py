@@ -10,6 +10,8 @@ from botocore.exceptions import ClientError
 
 from cluster import DSTNODE, Cluster, s3_client, wait_until
 from cluster_case import ClusterCase
+from iam_case import iam_call
+from token_issuer import TokenIssuer
 from iam_case import aws_client, create_role, key_of, trust
 
 
@@ -39,6 +41,14 @@ class Secrets(ClusterCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         return done.stdout
 
+    def store_client_secret(self):
+        issuer = TokenIssuer()
+        self.addCleanup(issuer.close)
+        root = (self.cluster.endpoint, (self.cluster.access_key, self.cluster.secret_key))
+        arn = iam_call(*root, "CreateOpenIDConnectProvider", Url=issuer.url).findtext(".//{*}OpenIDConnectProviderArn")
+        settings = json.dumps({"console": {"clientId": "console", "clientSecret": "secret"}})
+        iam_call(*root, "PutOpenIDConnectProviderSettings", OpenIDConnectProviderArn=arn, Settings=settings)
+
     def test_cluster_secret(self):
         """CLUSTER_SECRET is replaced node by node, and a key and its session outlive the old value"""
         made = json.loads(self.key("create", "--json"))
@@ -62,16 +72,19 @@ class Secrets(ClusterCase):
             except ClientError as error:
                 raise AssertionError(f"{error}") from None
 
+        self.store_client_secret()
         nodes = self.cluster.nodes
         old, new = nodes[0].environment["CLUSTER_SECRET"], secrets.token_hex(32)
         for value in (f"{old},{new}", f"{new},{old}"):
             for node in self.restarted(nodes, CLUSTER_SECRET=value):
                 wait_until(f"the key is taken, {node.name} being back", is_taken, 30)
-        self.assertEqual(self.key("reseal"), "1 re-encrypted\n")
+        self.assertEqual(self.key("reseal"), "2 re-encrypted\n")
         role_session = clients.pop()
         for node in self.restarted(nodes, CLUSTER_SECRET=new):
             wait_until(f"the key is taken, {node.name} being back", is_taken, 30)
         self.assertRaisesRegex(ClientError, "InvalidToken", role_session.list_buckets)
+        # It fails if the new value does not decrypt the client secret.
+        self.assertEqual(self.key("reseal"), "0 re-encrypted\n")
 
 
 if __name__ == "__main__":
