@@ -351,6 +351,7 @@ let package = Package(
                 "Provisioning", "Core", "Messages", "IAM", "NodeConfiguration", "AdminAPI", "S3",
                 "S3Lifecycle",
             ]),
+        tests("IAMAPI", ["IAMAPI", "IAM", "Core", "Messages", "S3"]),
         tests("Tidy", []),
         tests(
             "Node",

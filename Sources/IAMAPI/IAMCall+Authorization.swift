@@ -31,13 +31,15 @@ extension IAMCall {
             let decision = decide(tagging, on: resource, keys: keys)
             if !decision.isAllowed { (result.action, result.decision) = (tagging, decision) }
         }
-        if account.name != caller.account, !clusterRight.isAllowed {
+        if account.name != caller.account, !caller.clusterRight(for: action).isAllowed {
             let others = action.isRead ? " or \(AdminAction.listIdentities.name)" : ""
             result.refusal = S3Error(
                 .accessDenied, "Acting in another account needs a cluster administrator\(others).")
         } else if !result.decision.isAllowed {
             result.refusal = S3Error(.accessDenied, "\(result.action) is \(result.decision).")
-        } else if needsAdministrator(toChange: entity), !caller.authorizer.isAdministrator {
+        } else if caller.needsAdministrator(for: action, on: entity, in: account.name),
+            !caller.authorizer.isAdministrator
+        {
             result.refusal = S3Error(
                 .accessDenied,
                 "\(action.policyName) in the built-in account needs a cluster administrator, "
@@ -46,29 +48,9 @@ extension IAMCall {
         return result
     }
 
-    /// It stands in for an `Allow` in every account.
-    private var clusterRight: AccessDecision {
-        let authorizer = caller.authorizer
-        if action.isRead { return authorizer.decide(AdminAction.listIdentities) }
-        let missing = AdminAction.allCases.first { !authorizer.decide($0).isAllowed }
-        return authorizer.decide(missing ?? .administer)
-    }
-
     private func decide(_ name: String, on arn: String, keys: [String: [String]]) -> AccessDecision
     {
-        let (authorizer, right) = (caller.authorizer, clusterRight)
-        if right.isAllowed {
-            return authorizer.explicitDenial(serviceAction: name, on: arn, keys: keys) ?? right
-        }
-        guard account.name == caller.account else { return right }
-        return authorizer.decide(serviceAction: name, on: arn, keys: keys)
-    }
-
-    /// A user's new key has no more rights than its unrestricted one.
-    private func needsAdministrator(toChange entity: IAMEntity?) -> Bool {
-        guard account.name == UserName.builtIn, !action.isRead else { return false }
-        guard action.changesKey, caller.isUnrestrictedKey, let entity else { return true }
-        return entity.id != caller.user
+        caller.decide(name, for: action, on: arn, in: account.name, keys: keys)
     }
 
     /// Why there is none is reported only to a caller that is authorized.

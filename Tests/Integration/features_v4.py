@@ -6,6 +6,7 @@ import boto3
 from botocore.exceptions import ClientError
 
 from cluster import wait_until
+from iam_case import aws_client
 
 BUCKET = {"Bucket": "version-4"}
 SETTING = ("settings", "set", "DEFAULT_OBJECT_OWNERSHIP", "none")
@@ -25,6 +26,7 @@ def requests(cluster):
         "sts", endpoint_url=cluster.endpoints[-1], region_name="us-east-1",
         aws_access_key_id=cluster.access_key, aws_secret_access_key=cluster.secret_key,
     )
+    iam = aws_client("iam", cluster.endpoints[-1], (cluster.access_key, cluster.secret_key))
     plain = {**BUCKET, "Key": "plain"}
     summed = {**BUCKET, "Key": "summed", "ChecksumAlgorithm": "SHA512"}
     s3.create_bucket(**BUCKET)
@@ -32,6 +34,9 @@ def requests(cluster):
     upload = s3.create_multipart_upload(**plain)["UploadId"]
     rules = {"Rules": [{"Status": "Enabled", "Expiration": {"Days": 3650}}]}
     return [
+        (iam.list_users, {}),
+        (iam.create_user, {"UserName": "from-the-api"}),
+        (iam.create_access_key, {"UserName": "from-the-api"}),
         (s3.put_object, summed),
         (s3.copy_object, {**summed, "CopySource": plain}),
         (s3.create_multipart_upload, summed),

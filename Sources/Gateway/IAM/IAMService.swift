@@ -116,7 +116,13 @@ struct IAMService: Sendable {
 
     /// Waits for this gateway to see the change. If it does not, the barrier reports that.
     private func propose(_ command: ProtoSystemCommand.OneOf_Kind) async throws -> UInt64 {
-        let revision = try await context.system.propose(command)
+        let result = try await context.system.result(of: command)
+        if result.failure == .tooMany {
+            throw S3Error(
+                .limitExceeded, "The cluster has too many access keys. Delete unused ones.")
+        }
+        try AdminCatalogue.check(result.failure, result.detail)
+        let revision = result.revision
         _ = await context.follower.wait(atMost: ClusterClientLimits.adminWait) {
             $0.revision >= revision
         }
