@@ -35,10 +35,12 @@ extension IAMEntity {
 
     var attachmentFields: [IAMField] { [IAMField("PolicyName", name), IAMField("PolicyArn", arn)] }
 
-    /// AWS returns the URL without `https://`.
+    /// AWS returns the URL without `https://`. One with a port keeps it, or Terraform would fail to
+    /// parse it and replace the provider in every plan.
     var providerFields: [IAMField] {
-        [
-            IAMField("Url", provider.url.hasPrefix("https://") ? name : provider.url),
+        let omitsScheme = provider.url.hasPrefix("https://") && !name.contains(":")
+        return [
+            IAMField("Url", omitsScheme ? name : provider.url),
             IAMField("ClientIDList", texts: provider.clientIds),
             IAMField("ThumbprintList", texts: provider.thumbprints),
             IAMField("CreateDate", milliseconds: createdMs),

@@ -55,6 +55,14 @@ struct IAMActionTests {
         }
     }
 
+    @Test func `a URL is returned as Terraform compares it`() throws {
+        model.manage(UserName.builtIn)
+        try model.run("CreateOpenIDConnectProvider&Url=https://idp.example:8443")
+        let get = "GetOpenIDConnectProvider&\(ownProvider)"
+        #expect(try model.run(get).texts("Url") == ["idp.example"])
+        #expect(try model.run("\(get):8443").texts("Url") == ["https://idp.example:8443"])
+    }
+
     @Test func `what is in use is not deleted`() throws {
         let (user, group, policy) = (
             "User&UserName=ann", "Group&GroupName=g", "Policy&\(ownPolicy)"
