@@ -193,6 +193,7 @@ package final class RequestAudit {
         guard isRecorded else { return }
         updateRecord()
         explain()
+        if let limit = exchange.exceededLimit { record.reason = "limited: \(limit)" }
         record.status = reply.status
         if let text = reply.fields[.versionID] { record.request.version = VersionID(text: text) }
         record.isDeleteMarker = reply.fields[.deleteMarker] != nil

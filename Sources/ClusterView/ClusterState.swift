@@ -130,6 +130,13 @@ package struct ClusterState: PartitionMap, Sendable {
         nodes.values.filter { $0.role == role }.sorted { $0.id < $1.id }
     }
 
+    /// Members that are neither down nor stopped.
+    package var liveGateways: [Node] {
+        nodes(of: .gateway).filter {
+            $0.isMember && ![.down, .stopped].contains(liveness[$0.id]?.state)
+        }
+    }
+
     /// Partitions of which the node holds a copy, or will. Goes through all of them.
     package func partitionCount(of node: NodeID) -> Int {
         allPlaces.count {

@@ -124,6 +124,7 @@ package final class Gateway: Service {
     private let keyRing: KeyRingController
     private let providers: IdentityProviders
     private let keyUses: AccessKeyUseReporter
+    private let limiter: AccountLimiter
     private let provisioner: Provisioner
     private let kms: KMSService?
 
@@ -161,6 +162,7 @@ package final class Gateway: Service {
             cluster: cluster, catalogue: catalogue, chunks: chunks,
             keys: ring, clocks: base.clocks, memoryBytesMax: configuration.memoryBytesMax)
         self.objects = objects
+        limiter = AccountLimiter(configuration, base, follower: follower, objects: objects)
         status = GatewayStatus(
             follower: follower, heartbeats: heartbeats, keyCheck: keyCheck, provisioning: startup)
         let context = AdminContext(
@@ -180,7 +182,8 @@ package final class Gateway: Service {
             context, keys: keys, jobs: jobs, traffic: traffic,
             keyRing: keyRing, provisioner: provisioner)
         let application = S3Application(
-            configuration: Self.settings(configuration, traffic, refusals, kms), objects: objects,
+            configuration: Self.settings(configuration, traffic, refusals, kms, limiter),
+            objects: objects,
             authenticator: Authenticator(
                 keys: keys, region: configuration.region, clocks: base.clocks),
             access: access, identityProviders: providers, admin: admin,
@@ -209,7 +212,7 @@ package final class Gateway: Service {
 
     private static func settings(
         _ configuration: Configuration, _ traffic: TrafficCounters, _ refusals: RefusalReporter,
-        _ kms: KMSService?
+        _ kms: KMSService?, _ limiter: AccountLimiter
     ) -> S3Application.Configuration {
         S3Application.Configuration(
             region: configuration.region, domain: configuration.domain,
@@ -217,7 +220,8 @@ package final class Gateway: Service {
             allowsCustomerKeysOverHTTP: configuration.allowsCustomerKeysOverHTTP, kms: kms,
             requestsInFlightMax: configuration.requestsInFlightMax,
             accessLogLevel: configuration.accessLogLevel, audit: configuration.audit,
-            servesConsole: configuration.servesConsole, traffic: traffic, refusals: refusals)
+            servesConsole: configuration.servesConsole, traffic: traffic, refusals: refusals,
+            limiter: limiter)
     }
 
     private static func heartbeats(
@@ -245,10 +249,12 @@ package final class Gateway: Service {
     /// For the port's listener.
     package var http: PortListener.Initializer { service.initializer }
 
-    /// Responds to the other gateways' requests for this one's traffic.
+    /// Responds to the other gateways' requests for this one's traffic, and to their reports.
     package func servePeers(on server: WireServer) {
         follower.observe { server.setExpelled($0.expelled) }
-        server.setRoutes(AdminTraffic.routes(reporting: traffic))
+        var routes = AdminTraffic.routes(reporting: traffic)
+        limiter.addRoute(to: &routes)
+        server.setRoutes(routes)
     }
 
     package func isReady() -> Bool { status.readiness == .fine }
@@ -320,6 +326,7 @@ package final class Gateway: Service {
             }
             group.addTask { try await self.keyRing.run() }
             group.addTask { try await self.providers.run() }
+            group.addTask { try await self.limiter.reporter.run() }
             group.addTask { try await self.keyUses.run() }
             group.addTask { try await self.kms?.run() }
             group.addTask {

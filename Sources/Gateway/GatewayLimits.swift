@@ -31,6 +31,7 @@ package enum GatewayLimits {
     /// Relations between limits. Run once at start-up and once in a test.
     package static func check() {
         S3Limits.check()
+        ThrottleLimits.check()
         precondition(
             HTTPLimits.decoderHeaderBytesMax >= S3Limits.headerBytesMax + S3Limits.targetBytesMax,
             "S3's error is sent, not the decoder's")

@@ -41,6 +41,10 @@ package final class Exchange: @unchecked Sendable {
     package var reservation: MemoryBudget.Reservation?
     /// Set once the authorization of an S3 request begins.
     package var grant: AccessGrant?
+    /// `nil` unless the request counts for an account with a rate or bandwidth limit.
+    package var throttle: (any RequestThrottle)?
+    /// Which limit of which account has refused the request.
+    package var exceededLimit: String?
     /// The `Access-Control-…` headers of the response, whatever its status.
     package var corsHeaders: S3Headers?
     /// The bucket has CORS rules, so a cache must not give this response to another origin.
@@ -102,6 +106,10 @@ package final class Exchange: @unchecked Sendable {
             return nil
         }
         receivedBytes += piece.readableBytes
+        if let throttle, throttle.isPaced {
+            stopWaiting()
+            try await throttle.pace(piece.readableBytes)
+        }
         return piece
     }
 
@@ -173,7 +181,7 @@ package final class Exchange: @unchecked Sendable {
         case .object(let body):
             // It holds the memory that its bytes were given.
             defer { withExtendedLifetime(body) {} }
-            if let whole = body.whole {
+            if let whole = body.whole, throttle?.isPaced != true {
                 try await send(head, whole, by: writer)
             } else {
                 let target = try await writer.writeHead(head)
@@ -229,9 +237,21 @@ package final class Exchange: @unchecked Sendable {
         _ body: ObjectBody, to target: consuming some ResponseBodyWriter
     ) async throws {
         var iterator = body.makeAsyncIterator()
+        var rest = ByteBuffer()
         while true {
             stopWaiting()
-            guard let piece = try await iterator.next() else { break }
+            if rest.readableBytes == 0 {
+                guard let next = try await iterator.next() else { break }
+                rest = next
+            }
+            var piece = ByteBuffer()
+            if let throttle, throttle.isPaced {
+                let length = min(rest.readableBytes, HTTPLimits.pacedPieceBytes)
+                try await throttle.pace(length)
+                piece = rest.readSlice(length: length) ?? piece
+            } else {
+                swap(&piece, &rest)
+            }
             try await grant?.check()
             startWaiting()
             sentBytes += piece.readableBytes

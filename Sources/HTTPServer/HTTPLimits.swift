@@ -8,7 +8,14 @@ package enum HTTPLimits {
     /// How often it looks whether its clients have all that they asked for.
     static let stopCheck = Duration.milliseconds(20)
     /// A connection on which nothing happens for so long is closed.
-    static let idleTimeout = TimeAmount.seconds(75)
+    package static let idleTimeout = TimeAmount.seconds(75)
+    /// A paced response is sent in pieces of this size.
+    package static let pacedPieceBytes = 64 << 10
+    /// No transfer is paced below this rate. A connection reads again only when the body that it
+    /// has buffered is used up, and counts as idle until then.
+    package static let pacedBytesPerSecondMin = 16 << 10
+    /// What NIO buffers of a body: 10 pieces, and 4 more from the last read, of 64 KiB each.
+    package static let bufferedBodyBytesMax = 14 * (64 << 10)
     /// What is read and dropped behind bytes that are not HTTP, so that the client reads the answer
     /// before the connection ends.
     static let drainedBytesMax = 1 << 20

@@ -16,11 +16,14 @@ package final class RequestMetrics: Sendable {
         case client, server, throttled
 
         /// `nil` for a success.
-        package init?(status: Int, code: String) {
+        ///
+        /// - Parameter isOverLimit: An account has exceeded a limit, which is no overload.
+        package init?(status: Int, code: String, isOverLimit: Bool = false) {
             switch status {
             case ..<400: return nil
             // 501 is a request for a feature that does not exist: nothing for an operator to fix.
             case 400..<500, 501: self = .client
+            case _ where isOverLimit: self = .client
             default: self = code == "SlowDown" ? .throttled : .server
             }
         }
@@ -55,7 +58,8 @@ package final class RequestMetrics: Sendable {
 
     /// Operations and codes are few and fixed, so the tables stay small.
     package func record(
-        operation: String, status: Int, code: String, nanoseconds: Int64, received: Int, sent: Int
+        operation: String, status: Int, code: String, nanoseconds: Int64, received: Int, sent: Int,
+        isOverLimit: Bool = false
     ) {
         let key = Key(operation: operation, status: status, code: code)
         let (counter, timer) = state.withLock { state -> (Counter, Timer) in
@@ -71,7 +75,9 @@ package final class RequestMetrics: Sendable {
             return (counter, timer)
         }
         counter.increment()
-        if let kind = ErrorKind(status: status, code: code) { errors[kind]?.increment() }
+        if let kind = ErrorKind(status: status, code: code, isOverLimit: isOverLimit) {
+            errors[kind]?.increment()
+        }
         timer.recordNanoseconds(nanoseconds)
         if received > 0 { self.received.increment(by: received) }
         if sent > 0 { self.sent.increment(by: sent) }

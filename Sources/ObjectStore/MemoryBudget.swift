@@ -90,6 +90,8 @@ package final class MemoryBudget: Sendable {
 
     var usedBytes: Int { state.withLock { $0.usedBytes } }
 
+    var largeBytesMax: Int { state.withLock { $0.largeBytesMax } }
+
     var waiterCount: Int { state.withLock { $0.smallLine.count + $0.largeLine.count } }
 
     var usage: MemoryUsage {
@@ -116,15 +118,33 @@ package final class MemoryBudget: Sendable {
         _ bytes: Int, isBrief: Bool = false
     ) async throws(ObjectStoreError) -> Reservation {
         let isLarge = !isBrief && bytes > ObjectStoreLimits.smallStreamBytesMax
-        if state.withLock({ $0.takeInTurn(bytes, isLarge: isLarge) }) {
-            return Reservation(budget: self, bytes: bytes, isLarge: isLarge)
+        var share: Reservation?
+        if let paced = PacedTransfer.current {
+            // Scarce memory counts twice, which leaves some for more accounts.
+            share = try await paced.share.reserve(
+                isScarce ? 2 * bytes : bytes, isLarge: isLarge, streamsMax: paced.streamsMax)
         }
+        if let reservation = reserveNow(bytes, isLarge: isLarge, share: share) {
+            return reservation
+        }
+        return try await reserveInTurn(bytes, isLarge: isLarge, share: share)
+    }
+
+    /// - Parameter share: Of a ``MemoryShare``; it is held as long as the result.
+    func reserveNow(_ bytes: Int, isLarge: Bool, share: Reservation? = nil) -> Reservation? {
+        guard state.withLock({ $0.takeInTurn(bytes, isLarge: isLarge) }) else { return nil }
+        return Reservation(budget: self, bytes: bytes, isLarge: isLarge, share: share)
+    }
+
+    func reserveInTurn(
+        _ bytes: Int, isLarge: Bool, share: Reservation? = nil
+    ) async throws(ObjectStoreError) -> Reservation {
         guard await waitForRoom(bytes, isLarge: isLarge) else {
             if Mutation.isOn(.refusedKeepsMemory) { state.withLock { $0.usedBytes += bytes } }
             if !Task.isCancelled { state.withLock { $0.refusals += 1 } }
             throw .slowDown(ObjectStoreError.memoryInUse)
         }
-        return Reservation(budget: self, bytes: bytes, isLarge: isLarge)
+        return Reservation(budget: self, bytes: bytes, isLarge: isLarge, share: share)
     }
 
     private func waitForRoom(_ bytes: Int, isLarge: Bool) async -> Bool {
@@ -176,11 +196,13 @@ package final class MemoryBudget: Sendable {
     package final class Reservation: Sendable {
         private let budget: MemoryBudget
         private let isLarge: Bool
+        private let share: Reservation?
         private let held: Atomic<Int>
         package var bytes: Int { held.load(ordering: .relaxed) }
 
-        fileprivate init(budget: MemoryBudget, bytes: Int, isLarge: Bool) {
+        fileprivate init(budget: MemoryBudget, bytes: Int, isLarge: Bool, share: Reservation?) {
             self.budget = budget
+            self.share = share
             self.isLarge = isLarge
             held = Atomic(bytes)
         }

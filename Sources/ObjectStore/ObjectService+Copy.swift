@@ -16,7 +16,9 @@ struct BodySource: ByteSource {
 
     mutating func next() async throws -> ByteBuffer? {
         try await checkAccess()
-        return try await iterator.next()
+        guard let piece = try await iterator.next() else { return nil }
+        try await PacedTransfer.current?.pace(piece.readableBytes)
+        return piece
     }
 }
 

@@ -164,7 +164,7 @@ extension ObjectService {
         isCopied: Bool = false, key: ObjectKey
     ) async throws(ObjectStoreError) -> ObjectBody {
         guard !range.isEmpty else { return ObjectBody(length: 0, first: nil, rest: nil) }
-        let isScarce = budget.isScarce
+        let isScarce = budget.isScarce || PacedTransfer.current != nil
         let widest = found.info.size < ErasureProfile.codedBytesMin ? nil : widestProfile
         // A step costs K requests there.
         let scale = widest != nil && budget.isPlentiful ? 2 : 1

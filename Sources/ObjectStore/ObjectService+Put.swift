@@ -95,7 +95,7 @@ extension ObjectService {
         conditions: WriteConditions = WriteConditions()
     ) async throws(ObjectStoreError) -> ProtoRangeResult {
         do {
-            return try await commit(kind, bucket: bucket.id, conditions: conditions)
+            return try await commitWithinQuota(kind, in: bucket, conditions: conditions)
         } catch .uncertain(let why) {
             // The object may be there, or come yet: its chunks must stay. If it never comes, they
             // are swept as chunks that no catalogue names.

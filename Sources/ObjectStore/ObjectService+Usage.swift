@@ -4,26 +4,55 @@ import Messages
 
 // Usage and quotas, since feature version 3. The bucket's range keeps both.
 extension ObjectService {
-    /// - Parameter buckets: At most 1,000.
     /// - Returns: In the order of `buckets`.
     package func usage(
         of buckets: [BucketInfo]
     ) async throws(ObjectStoreError) -> [ProtoBucketUsage] {
-        let starts = load?.rangeStarts.map(\.rawValue).sorted() ?? []
-        let byRange = Dictionary(grouping: buckets.map(\.id.rawValue)) { id in
-            starts.last { $0 <= id } ?? id
-        }
+        try await usage(ofBuckets: buckets.map(\.id))
+    }
+
+    func usage(ofBuckets ids: [BucketID]) async throws(ObjectStoreError) -> [ProtoBucketUsage] {
+        let pages = usagePages(of: ids.map(\.rawValue))
         var found: [UInt64: ProtoBucketUsage] = [:]
-        for (start, ids) in byRange {
-            let answer = try await ask(
-                .getBucketUsage(.with { $0.buckets = ids }), bucket: BucketID(rawValue: start))
-            for usage in answer.bucketUsage.buckets { found[usage.bucket] = usage }
+        for start in stride(from: 0, to: pages.count, by: ObjectStoreLimits.usageQueriesMax) {
+            let results = await withTaskGroup(of: UsageResult.self) { group in
+                for page in pages[start...].prefix(ObjectStoreLimits.usageQueriesMax) {
+                    group.addTask { await self.usage(ofPage: page) }
+                }
+                return await group.reduce(into: [UsageResult]()) { $0.append($1) }
+            }
+            for result in results {
+                for usage in try result.get() { found[usage.bucket] = usage }
+            }
         }
-        let usage = buckets.compactMap { found[$0.id.rawValue] }
-        guard usage.count == buckets.count else {
+        let usage = ids.compactMap { found[$0.rawValue] }
+        guard usage.count == ids.count else {
             throw .damaged("a range did not report the usage of one of its buckets")
         }
         return usage
+    }
+
+    private typealias UsageResult = Result<[ProtoBucketUsage], ObjectStoreError>
+
+    /// Each page is one query to one range.
+    private func usagePages(of ids: [UInt64]) -> [[UInt64]] {
+        let starts = load?.rangeStarts.map(\.rawValue).sorted() ?? []
+        let size = ObjectStoreLimits.pageEntriesMax
+        return Dictionary(grouping: ids) { id in starts.last { $0 <= id } ?? id }
+            .sorted { $0.key < $1.key }
+            .flatMap { _, ids in
+                stride(from: 0, to: ids.count, by: size).map { Array(ids[$0...].prefix(size)) }
+            }
+    }
+
+    private func usage(ofPage ids: [UInt64]) async -> UsageResult {
+        do {
+            let answer = try await ask(
+                .getBucketUsage(.with { $0.buckets = ids }), bucket: BucketID(rawValue: ids[0]))
+            return .success(answer.bucketUsage.buckets)
+        } catch {
+            return .failure(error)
+        }
     }
 
     /// Replaces both limits. What the bucket already holds stays, also if that is more.
@@ -52,6 +81,12 @@ extension ObjectService {
             query.upload = part.upload.data
             query.part = UInt32(part.number)
         }
-        _ = try await ask(.checkQuota(query), bucket: bucket.id)
+        let growth = try await ask(.checkQuota(query), bucket: bucket.id).growthBytes
+        try await checkAccountQuota(growth: Int(growth), in: bucket)
     }
+}
+
+extension ProtoBucketUsage {
+    /// What quotas limit.
+    package var storedBytes: Int { Int(clamping: objectBytes + noncurrentBytes + uploadBytes) }
 }

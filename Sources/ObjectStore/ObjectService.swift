@@ -14,6 +14,7 @@ package final class ObjectService: Sendable {
     let writer: BodyWriter
     let avoided: AvoidedNodes
     let budget: MemoryBudget
+    package let accountQuotas: AccountQuotas
     private let chunks: any ChunkDoor
     let keys: KeyRing
     private let watch: WriteWatch
@@ -37,6 +38,7 @@ package final class ObjectService: Sendable {
         self.random = random
         avoided = AvoidedNodes()
         watch = WriteWatch()
+        accountQuotas = AccountQuotas(clocks: clocks)
         budget = MemoryBudget(bytesMax: memoryBytesMax, clocks: clocks)
         writer = BodyWriter(
             writing: ChunkWriting(

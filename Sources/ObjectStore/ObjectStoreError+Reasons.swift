@@ -1,6 +1,9 @@
 /// Texts of ``ObjectStoreError/slowDown(_:)`` by which the gateway tells the causes apart.
 extension ObjectStoreError {
     package static let memoryInUse = "all memory for requests is in use: see GATEWAY_MEMORY"
+    package static let shareInUse = "the account's share of the memory for requests is in use"
+    /// The start of ``ObjectStoreError/quotaExceeded(_:)`` for an account.
+    package static let accountQuota = "The bucket owner's account quota"
     package static let clockAhead = "this gateway's clock is ahead of the range leader's"
     /// Details follow it.
     package static let chunkTooOld =

@@ -39,6 +39,12 @@ package enum ObjectStoreLimits {
     /// From this size on, the quota and object lock are also checked before a body is read: one
     /// more catalogue read is then small beside the transfer.
     static let earlyQuotaBytesMin = Limits.partBytesMin
+    /// Measurements of an account's usage for one write, while other writes compete for the rest
+    /// of its quota, and the pause between them.
+    static let quotaAttemptsMax = 200
+    static let quotaPause: UInt64 = 25
+    /// Queries of one measurement that are in flight at once.
+    static let usageQueriesMax = 16
     /// The targets of one delete command. With the rest of it, they fit a log entry of 1 MiB.
     static let deleteTargetsBytesMax = (1 << 20) - (4 << 10)
     /// Conditional deletes of one request that are in flight at once, before feature version 3.
@@ -95,6 +101,9 @@ package enum ObjectStoreLimits {
     /// sent some 100 KiB already. More are refused by SlowDown at once, and these after so long.
     package static var memoryWaitersMax: Int { ProcessDoors.limit(128, tight: 1) }
     package static let memoryWait: UInt64 = 5_000
+    /// The wait for an account's ``MemoryShare``. With ``memoryWait`` it stays below the minute
+    /// after which many clients give up.
+    package static let shareWait: UInt64 = 30_000
     /// What one stream is counted as: see the module's page.
     package static let putStreamBytes = 3 << 20
     /// More for an erasure-coded stream: it keeps more, and each fragment has its own send queue.

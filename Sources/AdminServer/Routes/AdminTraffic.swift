@@ -21,11 +21,7 @@ package struct AdminTraffic: AdminRoute {
             return nil
         }
         let (state, own) = (context.follower.state, counters.current)
-        let others = state.nodes(of: .gateway).filter { node in
-            let liveness = state.liveness[node.id]?.state
-            return node.isMember && "\(node.id)" != own.id && liveness != .down
-                && liveness != .stopped
-        }
+        let others = state.liveGateways.filter { "\($0.id)" != own.id }
         var report = TrafficReport(gateways: [own], missing: [])
         await withTaskGroup(of: (String, TrafficReport.Gateway?).self) { group in
             for node in others { group.addTask { (node.label, await ask(node)) } }

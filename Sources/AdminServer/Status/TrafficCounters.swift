@@ -21,10 +21,13 @@ package final class TrafficCounters: Sendable {
                 startedMilliseconds: clocks.wall.milliseconds))
     }
 
-    package func record(status: Int, code: String, nanoseconds: Int64, received: Int, sent: Int) {
+    package func record(
+        status: Int, code: String, nanoseconds: Int64, received: Int, sent: Int,
+        isOverLimit: Bool = false
+    ) {
         let bounds = Self.boundsNanoseconds
         let bucket = bounds.firstIndex { nanoseconds <= $0 } ?? bounds.count
-        let error = RequestMetrics.ErrorKind(status: status, code: code)
+        let error = RequestMetrics.ErrorKind(status: status, code: code, isOverLimit: isOverLimit)
         totals.withLock { totals in
             totals.requests += 1
             totals.receivedBytes += received

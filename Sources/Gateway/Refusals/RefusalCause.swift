@@ -4,6 +4,7 @@ import ObjectStore
 enum RefusalCause: Hashable, Sendable {
     case memory, requestLimit, clockAhead, chunkTooOld, bucketLimit
     case quota(bucket: String)
+    case accountLimit(String)
     /// Storage nodes or coordinators did not serve this gateway.
     case peers
     /// An identity provider serves its keys, but fails to complete sign-ins.
@@ -33,9 +34,17 @@ enum RefusalCause: Hashable, Sendable {
     /// How long refusals must go on to be a problem. `nil` for limits that work as intended.
     var toleratedMilliseconds: UInt64? {
         switch self {
-        case .quota, .bucketLimit: nil
+        case .quota, .bucketLimit, .accountLimit: nil
         case .clockAhead: 0
         case .memory, .requestLimit, .chunkTooOld, .peers, .signIn: 10_000
+        }
+    }
+
+    /// Whether there is one such cause for each bucket or account.
+    var isOfTenant: Bool {
+        switch self {
+        case .quota, .accountLimit: true
+        default: false
         }
     }
 
@@ -49,6 +58,7 @@ enum RefusalCause: Hashable, Sendable {
         case .chunkTooOld: "Check NTP on this gateway, upload in smaller parts, or raise SWEEP_AGE"
         case .signIn: "Check the log of the provider, and the network from this gateway to it"
         case .bucketLimit: "Delete unused buckets"
+        case .accountLimit: "See or raise it with `dstnode user limit`"
         case .quota:
             "Raise it with `dstnode bucket quota`, or delete objects, versions and uploads"
         case .peers:

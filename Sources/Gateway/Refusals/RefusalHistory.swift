@@ -24,7 +24,7 @@ struct RefusalHistory {
         if now - entry.last > Self.pauseMilliseconds { entry.seriesBegan = now }
         (entry.count, entry.reason, entry.last) = (entry.count + 1, reason, now)
         guard entries.updateValue(entry, forKey: cause) == nil else { return }
-        let quotas = entries.filter { if case .quota = $0.key { true } else { false } }
+        let quotas = entries.filter { $0.key.isOfTenant }
         if quotas.count > Self.quotasMax,
             let oldest = quotas.min(by: { $0.value.last < $1.value.last })
         {

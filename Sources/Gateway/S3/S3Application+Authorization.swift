@@ -35,6 +35,9 @@ extension S3Application {
         if operation == .postObject || call.isWebsite {
             call.audit?.names(bucket: call.target.bucket, key: call.target.key)
         }
+        if let account = call.identity?.user {
+            try admit(call.exchange, for: account, isTransfer: operation.isTransfer)
+        }
         var request = try await resolve(operation, call, isCurrent: false)
         do {
             return try await run(operation, &request, call, body)
@@ -81,8 +84,14 @@ extension S3Application {
         try await authorize(operation, &request, isWebsite: call.isWebsite)
         try HeaderRules.check(call.head.headers, of: operation, method: call.head.method)
         request.encryption = try await encryption(of: request, operation)
+        if request.user == nil { try admitAnonymous(&request, isTransfer: operation.isTransfer) }
         try await call.audit?.admit()
-        let value = try await body(request)
+        let value: Value
+        if let ticket = call.exchange.ticket {
+            value = try await throttled(call.exchange, ticket) { try await body(request) }
+        } else {
+            value = try await body(request)
+        }
         guard request.grant.hasCheckedObject || !request.readsObject else {
             logger.error(
                 "an operation used an object without its access check",

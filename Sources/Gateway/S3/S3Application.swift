@@ -37,6 +37,7 @@ final class S3Application: HTTPApplication {
         var servesConsole = true
         var traffic: TrafficCounters?
         var refusals: RefusalReporter?
+        var limiter: AccountLimiter?
     }
 
     private static let statusRequestsReserved = 4
@@ -108,17 +109,20 @@ final class S3Application: HTTPApplication {
         } catch {
             failure = error
         }
+        exchange.returnTicket()
+        let isOverLimit = exchange.exceededLimit != nil
         let elapsed = (ContinuousClock.now - start).components
         let nanoseconds = elapsed.seconds * 1_000_000_000 + elapsed.attoseconds / 1_000_000_000
         let isBroken = failure != nil && !(failure is AnswerBegunInVain)
         let code = isBroken ? "ConnectionBroken" : reply.code
         metrics.record(
             operation: operation, status: reply.status, code: code, nanoseconds: nanoseconds,
-            received: exchange.receivedBytes, sent: exchange.sentBytes)
+            received: exchange.receivedBytes, sent: exchange.sentBytes, isOverLimit: isOverLimit)
         if !isReserved {
             configuration.traffic?.record(
                 status: reply.status, code: code, nanoseconds: nanoseconds,
-                received: exchange.receivedBytes, sent: exchange.sentBytes)
+                received: exchange.receivedBytes, sent: exchange.sentBytes, isOverLimit: isOverLimit
+            )
         }
         audit?.finish(reply, failure: failure, nanoseconds: nanoseconds)
         log(exchange, operation, reply, code, nanoseconds, failure)
@@ -268,7 +272,7 @@ final class S3Application: HTTPApplication {
                     "S3 operation failed",
                     metadata: ["request.id": "\(exchange.id)", "reason": "\(complaint.text)"])
             }
-            recordRefusal(error, of: exchange.head)
+            recordRefusal(error, of: exchange)
             var reply = refusal(S3Error(answering: error), exchange)
             if case .notModified(let info) = error {
                 // The query was parsed before the operation ran.
@@ -289,10 +293,14 @@ final class S3Application: HTTPApplication {
         }
     }
 
-    private func recordRefusal(_ error: ObjectStoreError, of head: S3RequestHead) {
+    private func recordRefusal(_ error: ObjectStoreError, of exchange: Exchange) {
+        let head = exchange.head
         func bucket() -> String? {
             try? S3Target(path: head.path, host: head.headers["host"], domain: configuration.domain)
                 .bucket
+        }
+        if case .quotaExceeded(let text) = error, text.hasPrefix(ObjectStoreError.accountQuota) {
+            return recordExceeded(.storage, of: "the owner of bucket \(bucket() ?? "")", exchange)
         }
         guard let (cause, reason) = RefusalCause.of(error, bucket: bucket()) else { return }
         configuration.refusals?.record(cause, reason: reason)
@@ -319,7 +327,8 @@ final class S3Application: HTTPApplication {
         _ exchange: Exchange, _ operation: String, _ reply: Reply, _ code: String,
         _ nanoseconds: Int64, _ failure: (any Error)?
     ) {
-        let level: Logger.Level = reply.status >= 500 ? .warning : configuration.accessLogLevel
+        let isFailure = reply.status >= 500 && exchange.exceededLimit == nil
+        let level: Logger.Level = isFailure ? .warning : configuration.accessLogLevel
         guard logger.logLevel <= level else { return }
         var metadata: Logger.Metadata = [
             "request.id": "\(exchange.id)", "operation": "\(operation)",

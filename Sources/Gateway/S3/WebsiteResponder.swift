@@ -54,7 +54,10 @@ struct WebsiteResponder {
         let website = try settings.requiredWebsite()
         let request = try WebsiteRequest(
             exchange.head, isSecure: exchange.location.hasPrefix("https:"))
-        if let redirect = website.redirect(for: request) { return Reply(redirect) }
+        if let redirect = website.redirect(for: request) {
+            try application.admit(exchange, for: settings.owner)
+            return Reply(redirect)
+        }
         let key = website.key(for: request)
         do {
             return try await page(key)

@@ -1,0 +1,28 @@
+import HTTPServer
+import NIOCore
+
+/// The bounds of account throttling.
+enum ThrottleLimits {
+    /// An idle account saves up its allowance for so long.
+    static let burstMilliseconds = 1_000.0
+    /// Consumption beyond the rate is paid back for at most so long.
+    static let debtMillisecondsMax = 60_000.0
+    /// New transfers are refused while bytes would have to wait longer.
+    static let backlogMillisecondsMax = 10_000.0
+    /// Between a gateway's reports to the others, while it has something to report.
+    static let reportMilliseconds = 100
+    static let reportTimeout = TimeAmount.seconds(1)
+    static let accountsPerReportMax = 500
+    /// An account has one in so many of a gateway's request slots, and of its memory. Its
+    /// transfers have half of those slots.
+    static let gatewayShare = 4
+    /// Bandwidth for each large transfer that an account may run on a gateway.
+    static let streamBytesPerSecond = 64 << 10
+
+    static func check() {
+        let pause = HTTPLimits.bufferedBodyBytesMax / HTTPLimits.pacedBytesPerSecondMin
+        precondition(.seconds(Int64(pause)) < HTTPLimits.idleTimeout, "a paced upload is not idle")
+        precondition(HTTPLimits.pacedBytesPerSecondMin < streamBytesPerSecond)
+        precondition(backlogMillisecondsMax < debtMillisecondsMax)
+    }
+}

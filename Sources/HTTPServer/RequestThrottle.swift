@@ -1,0 +1,9 @@
+/// The limits of the account that a request counts for.
+package protocol RequestThrottle: AnyObject, Sendable {
+    /// Whether the request moves object data under a bandwidth limit.
+    var isPaced: Bool { get }
+
+    /// Waits until so many bytes may move: no longer than they take at
+    /// ``HTTPLimits/pacedBytesPerSecondMin``.
+    func pace(_ bytes: Int) async throws
+}
