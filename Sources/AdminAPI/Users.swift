@@ -37,6 +37,10 @@ package struct UserReport: Codable, Sendable, Equatable {
     /// Without the root key.
     package var keyCount = 0
     package var bucketCount = 0
+    /// `nil` from release 0.2.0.
+    package var limits: AccountLimits?
+    /// What ``AccountLimits/bytes`` limits; `nil` unless it was asked for and could be read.
+    package var storedBytes: UInt64?
 
     package init(name: String, email: String?, isEnabled: Bool, createdMilliseconds: Int64?) {
         self.name = name

@@ -43,6 +43,8 @@ package final class Exchange: @unchecked Sendable {
     package var grant: AccessGrant?
     /// `nil` unless the request counts for an account with a rate or bandwidth limit.
     package var throttle: (any RequestThrottle)?
+    /// Of ``receivedBytes``.
+    private var pacedBytes = 0
     /// Which limit of which account has refused the request.
     package var exceededLimit: String?
     /// The `Access-Control-…` headers of the response, whatever its status.
@@ -98,6 +100,11 @@ package final class Exchange: @unchecked Sendable {
             expectsContinue = false
             try await writer?.writeInformationalHead(HTTPResponse(status: .continue))
         }
+        if let throttle, throttle.isPaced {
+            // This includes what a form has sent before its account was known.
+            try await throttle.pace(receivedBytes - pacedBytes)
+            pacedBytes = receivedBytes
+        }
         startWaiting()
         defer { stopWaiting() }
         guard let piece = try await body.next() else {
@@ -106,10 +113,6 @@ package final class Exchange: @unchecked Sendable {
             return nil
         }
         receivedBytes += piece.readableBytes
-        if let throttle, throttle.isPaced {
-            stopWaiting()
-            try await throttle.pace(piece.readableBytes)
-        }
         return piece
     }
 

@@ -131,7 +131,8 @@ extension Setting {
                 + "Default: none."
         case .gatewayMemory:
             "A gateway's memory budget for requests: at least 96MiB, and at most half of the "
-                + "node's memory. A large upload or download takes 3 MiB. Requests over the "
+                + "node's memory. A large upload or download takes 3 MiB; with erasure coding "
+                + "3+2, an upload takes 5.5 MiB and a download up to 10 MiB. Requests over the "
                 + "budget wait briefly, then get SlowDown."
         case .metadataRanges:
             "Number of ranges that a new cluster splits its object index into, 1 to 64."

@@ -122,7 +122,8 @@ package final class MemoryBudget: Sendable {
         if let paced = PacedTransfer.current {
             // Scarce memory counts twice, which leaves some for more accounts.
             share = try await paced.share.reserve(
-                isScarce ? 2 * bytes : bytes, isLarge: isLarge, streamsMax: paced.streamsMax)
+                isScarce ? 2 * bytes : bytes, isLarge: isLarge, streamsMax: paced.streamsMax,
+                timeout: paced.timeout)
         }
         if let reservation = reserveNow(bytes, isLarge: isLarge, share: share) {
             return reservation

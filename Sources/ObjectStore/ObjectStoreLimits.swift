@@ -101,9 +101,6 @@ package enum ObjectStoreLimits {
     /// sent some 100 KiB already. More are refused by SlowDown at once, and these after so long.
     package static var memoryWaitersMax: Int { ProcessDoors.limit(128, tight: 1) }
     package static let memoryWait: UInt64 = 5_000
-    /// The wait for an account's ``MemoryShare``. With ``memoryWait`` it stays below the minute
-    /// after which many clients give up.
-    package static let shareWait: UInt64 = 30_000
     /// What one stream is counted as: see the module's page.
     package static let putStreamBytes = 3 << 20
     /// More for an erasure-coded stream: it keeps more, and each fragment has its own send queue.

@@ -1,3 +1,4 @@
+import AdminAPI
 import Core
 import IAM
 import Messages
@@ -36,7 +37,8 @@ package struct ProvisionPlan {
         if !spec.users.isEmpty || !spec.keys.isEmpty {
             requireVersion4("provisioning users and keys")
         }
-        for user in spec.users { plan(user) }
+        for user in spec.users where user.name != UserName.builtIn { plan(user) }
+        for user in spec.users { planLimits(of: user) }
         if !spec.entities.isEmpty { planEntities() }
         for bucket in spec.buckets { plan(bucket) }
         for key in spec.keys { plan(key) }
@@ -101,6 +103,14 @@ package struct ProvisionPlan {
                 conflicts.append("IAM of the account \(account): \(error.message)")
             }
         }
+    }
+
+    private mutating func planLimits(of user: ProvisionSpec.User) {
+        let stored = state.accountLimits[user.name] ?? AccountLimits()
+        guard let limits = user.limits?.applied(to: stored), limits != stored,
+            !state.deletedUsers.contains(user.name)
+        else { return }
+        steps.append(.setLimits(account: user.name, limits))
     }
 
     private mutating func plan(_ key: ProvisionSpec.Key) {

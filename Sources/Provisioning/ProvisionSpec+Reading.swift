@@ -130,13 +130,16 @@ extension ProvisionSpec {
         if let groups = entry["groups"] {
             throw groups.problem("is not a field of an account", "list IAM users under iam.users")
         }
-        try entry.expect(["name", "email", "grants"])
+        try entry.expect(["name", "email", "grants", "limits"])
         let name = try entry.required("name")
         var user = User(name: try name.text())
         guard UserName.isValid(user.name) else {
             throw name.invalid("a valid user name", "use \(UserName.rule)")
         }
-        guard !UserName.isReserved(user.name) else {
+        user.limits = try entry["limits"]?.accountLimits()
+        if user.name == UserName.builtIn, user.limits != nil {
+            try entry.expect(["name", "limits"])
+        } else if UserName.isReserved(user.name) {
             throw name.problem("the name \(user.name) is reserved", "use another")
         }
         let lowercased = user.name.lowercased()

@@ -1,3 +1,4 @@
+import AdminAPI
 import Core
 import S3
 
@@ -31,6 +32,7 @@ package struct ProvisionSpec: Sendable, Equatable {
     package struct User: Sendable, Equatable {
         package let name: String
         package var email: String?
+        var limits: AccountLimitsChange?
     }
 
     package struct Key: Sendable, Equatable {

@@ -47,6 +47,7 @@ package struct ProvisionState: Sendable {
     /// Those that the declaration names.
     package var buckets: [String: Bucket] = [:]
     package var users: [String: User] = [:]
+    package var accountLimits: [String: AccountLimits] = [:]
     /// All keys; of one that is not declared, only the user.
     package var keys: [String: Key] = [:]
     package var deletedUsers: Set<String> = []

@@ -5,6 +5,7 @@ import S3
 package enum ProvisionStep: Sendable {
     case createUser(ProvisionSpec.User)
     case entities(account: String, [EntityStep])
+    case setLimits(account: String, AccountLimits)
     case bucket(BucketStep)
     case createKey(ProvisionSpec.Key)
     case replaceSecret(ProvisionSpec.Key)
@@ -13,6 +14,7 @@ package enum ProvisionStep: Sendable {
         switch self {
         case .createUser(let user): [.init(.create, .user, user.name)]
         case .entities(_, let steps): steps.map(\.change)
+        case .setLimits(let account, _): [.init(.update, .user, account, settings: ["limits"])]
         case .bucket(let step):
             [.init(step.isNew ? .create : .update, .bucket, step.name, settings: step.settings)]
         case .createKey(let key): [.init(.create, .key, key.id)]

@@ -238,6 +238,22 @@ final class UserAndDocumentTests {
         #expect(try list("").count == 6)
     }
 
+    @Test func `account limits need version 4, an account and valid values`() throws {
+        func set(_ account: String, rate: UInt64 = 1) throws -> ProtoCatalogueFailure {
+            try run {
+                $0.setAccountLimits.account = account
+                $0.setAccountLimits.limits.requestsPerSecond = rate
+            }.failure
+        }
+        try upgrade()
+        try createUser("alice")
+        #expect(try set("alice") == .invalidCommand)
+        try run { $0.raiseRules.version = UInt32(FeatureVersion.interoperability) }
+        #expect(try [set("alice"), set(UserName.builtIn)] == [.none, .none])
+        #expect(try set("bob") == .noSuchUser)
+        #expect(try set("alice", rate: 0) == .invalidCommand)
+    }
+
     @Test func `the default ownership needs version 4 and a known value`() throws {
         func set(_ name: String) throws -> ProtoCatalogueFailure {
             try run { $0.setDefaultOwnership.ownership = name }.failure

@@ -30,6 +30,7 @@ import Testing
             switch step {
             case .createUser(let user):
                 state.users[user.name] = .init(email: user.email ?? "", isEnabled: true)
+            case .setLimits(let account, let limits): state.accountLimits[account] = limits
             case .createKey(let key), .replaceSecret(let key):
                 state.keys[key.id] = .init(user: key.user)
                 state.keys[key.id]?.iamUserID = key.iamUserID
@@ -51,6 +52,23 @@ import Testing
                 if step.removesPolicy { bucket.documents[.policy] = nil }
                 state.buckets[step.name] = bucket
             }
+        }
+    }
+
+    @Test mutating func `limits change only where the file names them`() throws {
+        state.accountLimits["dstorage"] = AccountLimits(bytes: 5, requestsPerSecond: 7)
+        let file = """
+            users:
+              - {name: app, limits: {size: 1KiB, requests: 9, bandwidth: 1MiB}}
+              - {name: dstorage, limits: {size: none}}
+            """
+        commit(try plan(file).steps)
+        let limits = AccountLimits(bytes: 1024, requestsPerSecond: 9, bytesPerSecond: 1 << 20)
+        #expect(state.accountLimits == ["app": limits, "dstorage": .init(requestsPerSecond: 7)])
+        #expect(Array(state.users.keys) == ["app"])
+        #expect(try plan(file).steps.isEmpty)
+        for entry in ["app, limits: {requests: 0}", "dstorage, limits: {}, email: a@b.c"] {
+            #expect(throws: (any Error).self) { [self] in try plan("users: [{name: \(entry)}]") }
         }
     }
 

@@ -31,6 +31,7 @@ struct ProvisionSnapshot: Sendable {
         state.kmsRules = provisioner.kmsRules
         state.blocksPublicAccess = cluster.blocksPublicAccess
         state.users = cluster.users.mapValues { .init(email: $0.email, isEnabled: $0.isEnabled) }
+        state.accountLimits = cluster.accountLimits.mapValues { AccountLimits($0) }
         state.keys = accessKeys.mapValues { .init(user: UserName.user(ofOwner: $0.user)) }
         for declared in spec.keys {
             guard let stored = accessKeys[declared.id], var key = state.keys[declared.id] else {

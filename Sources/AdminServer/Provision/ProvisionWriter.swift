@@ -29,6 +29,11 @@ struct ProvisionWriter {
             }
             return try await propose(.createUser(command), race: .preconditionFailed)
         case .entities(let account, let steps): return try await commit(steps, of: account)
+        case .setLimits(let account, let limits):
+            let command = ProtoSetAccountLimits.with {
+                ($0.account, $0.limits) = (account, limits.stored)
+            }
+            return try await propose(.setAccountLimits(command), race: .noSuchUser)
         case .bucket(let step):
             guard let bucket = try await commitDocuments(step) else { return false }
             try await commitSettings(step, of: bucket)

@@ -8,6 +8,7 @@ import Foundation
 import IAM
 import Logging
 import Messages
+import Provisioning
 import S3
 
 /// Users, the creation of their keys, and the policies of keys.
@@ -19,7 +20,12 @@ struct AdminUsers: AdminRoute {
         let (method, path) = (exchange.head.method, exchange.head.path)
         if path == AdminPaths.users {
             switch method {
-            case "GET": return try AdminApplication.json(list())
+            case "GET":
+                var list = list()
+                if try S3Query(exchange.head.query)["usage"] == "true" {
+                    list.users = await addingUsage(to: list.users)
+                }
+                return try AdminApplication.json(list)
             case "POST": return try AdminApplication.json(try await create(body))
             default: return nil
             }
@@ -32,6 +38,10 @@ struct AdminUsers: AdminRoute {
         guard let (name, action) = Self.item(of: AdminPaths.users, in: path) else { return nil }
         switch (method, action) {
         case ("POST", "keys"): return try AdminApplication.json(try await createKey(name, body))
+        case ("GET", "limits"): return try await replyWithLimits(of: name)
+        case ("PUT", "limits"):
+            try await setLimits(of: name, body)
+            return try await replyWithLimits(of: name)
         case ("POST", "enable"), ("POST", "disable"):
             let isEnabled = action == "enable"
             try await change(
@@ -54,7 +64,7 @@ struct AdminUsers: AdminRoute {
         return (String(decoding: name, as: UTF8.self), parts.dropFirst().joined(separator: "/"))
     }
 
-    private func list() -> UserList {
+    func list() -> UserList {
         let state = context.follower.state
         var users = state.users.mapValues(Self.report)
         users[UserName.builtIn] = UserReport(
@@ -65,6 +75,9 @@ struct AdminUsers: AdminRoute {
         }
         for bucket in state.bucketsByName.values {
             users[UserName.user(ofOwner: bucket.owner)]?.bucketCount += 1
+        }
+        for name in Array(users.keys) {
+            users[name]?.limits = AccountLimits(state.accountLimits[name] ?? .init())
         }
         return UserList(users: users.values.sorted { $0.name < $1.name })
     }
@@ -131,7 +144,7 @@ struct AdminUsers: AdminRoute {
         return isTaken ? .emailInUse : .nameOfDeletedUser
     }
 
-    private static func check(_ name: String) throws(S3Error) {
+    static func check(_ name: String) throws(S3Error) {
         guard UserName.isValid(name) else {
             throw S3Error(.invalidRequest, "The name of a user has \(UserName.rule).")
         }

@@ -88,7 +88,7 @@ extension S3Application {
         try await call.audit?.admit()
         let value: Value
         if let ticket = call.exchange.ticket {
-            value = try await throttled(call.exchange, ticket) { try await body(request) }
+            value = try await throttled(request, ticket, body)
         } else {
             value = try await body(request)
         }

@@ -21,11 +21,12 @@ final class AccountTicket: RequestThrottle {
 
     var isPaced: Bool { bytesPerSecond != nil }
 
-    var transfer: PacedTransfer? {
+    func transfer(isCopy: Bool) -> PacedTransfer? {
         bytesPerSecond.map { rate in
             PacedTransfer(
                 share: throttle.memory,
                 streamsMax: max(1, rate / ThrottleLimits.streamBytesPerSecond),
+                timeout: isCopy ? ThrottleLimits.copyQueueTimeout : ThrottleLimits.queueTimeout,
                 pace: { [self] in try await pace($0) })
         }
     }

@@ -32,10 +32,13 @@ extension S3Application {
 
     /// Runs the operation of a request that has a ticket.
     func throttled<Value>(
-        _ exchange: Exchange, _ ticket: AccountTicket, _ body: () async throws -> Value
+        _ request: S3Request, _ ticket: AccountTicket, _ body: (S3Request) async throws -> Value
     ) async throws -> Value {
+        let (exchange, transfer) = (
+            request.exchange, ticket.transfer(isCopy: request.source != nil)
+        )
         do {
-            return try await PacedTransfer.$current.withValue(ticket.transfer) { try await body() }
+            return try await PacedTransfer.$current.withValue(transfer) { try await body(request) }
         } catch ObjectStoreError.slowDown(ObjectStoreError.shareInUse) where !Task.isCancelled {
             throw refuse(exchange, ticket, by: .bandwidth)
         } catch {

@@ -18,8 +18,13 @@ enum ThrottleLimits {
     static let gatewayShare = 4
     /// Bandwidth for each large transfer that an account may run on a gateway.
     static let streamBytesPerSecond = 64 << 10
+    /// How long a transfer waits for its turn: many clients give up after a minute.
+    static let queueTimeout = Duration.seconds(30)
+    static let copyQueueTimeout = Duration.seconds(12)
 
     static func check() {
+        precondition(
+            copyQueueTimeout < GatewayLimits.silenceMax, "a copy is refused before its 200 begins")
         let pause = HTTPLimits.bufferedBodyBytesMax / HTTPLimits.pacedBytesPerSecondMin
         precondition(.seconds(Int64(pause)) < HTTPLimits.idleTimeout, "a paced upload is not idle")
         precondition(HTTPLimits.pacedBytesPerSecondMin < streamBytesPerSecond)

@@ -9,15 +9,19 @@ package struct PacedTransfer: Sendable {
     let share: MemoryShare
     /// The account's large transfers that may run at once.
     let streamsMax: Int
+    /// How long it waits for its turn.
+    let timeout: Duration
     /// Waits until a copy may move so many bytes.
     let pace: @Sendable (Int) async throws -> Void
 
     package init(
-        share: MemoryShare, streamsMax: Int, pace: @escaping @Sendable (Int) async throws -> Void
+        share: MemoryShare, streamsMax: Int, timeout: Duration,
+        pace: @escaping @Sendable (Int) async throws -> Void
     ) {
         precondition(streamsMax > 0)
         self.share = share
         self.streamsMax = streamsMax
+        self.timeout = timeout
         self.pace = pace
     }
 }
@@ -34,7 +38,7 @@ package struct MemoryShare: Sendable {
 
     /// One large transfer always fits, and no more than `streamsMax` do.
     func reserve(
-        _ bytes: Int, isLarge: Bool, streamsMax: Int
+        _ bytes: Int, isLarge: Bool, streamsMax: Int, timeout: Duration
     ) async throws(ObjectStoreError) -> MemoryBudget.Reservation {
         let largeMax = budget.largeBytesMax
         let counted = isLarge ? min(largeMax, max(bytes, largeMax / streamsMax)) : bytes
@@ -43,7 +47,7 @@ package struct MemoryShare: Sendable {
         let reservation = await withTaskGroup(of: MemoryBudget.Reservation?.self) { group in
             group.addTask { try? await budget.reserveInTurn(counted, isLarge: isLarge) }
             group.addTask {
-                try? await clocks.sleep(for: .milliseconds(ObjectStoreLimits.shareWait))
+                try? await clocks.sleep(for: timeout)
                 return nil
             }
             defer { group.cancelAll() }

@@ -86,7 +86,7 @@ struct SalvageCopy: Sendable {
             do {
                 let reservation = try await objects.reserveMemory(objects.memoryForCopy)
                 defer { withExtendedLifetime(reservation) {} }
-                return try await body()
+                return try await AccountQuotas.$isExempt.withValue(true) { try await body() }
             } catch {
                 guard case .slowDown? = error as? ObjectStoreError,
                     attempt < SalvageLimits.attemptsMax

@@ -79,7 +79,7 @@ struct BucketCommand: AsyncParsableCommand {
             return quota
         }
 
-        private static func limit(_ text: String, _ value: Int?, _ rule: String) throws -> UInt64? {
+        static func limit(_ text: String, _ value: Int?, _ rule: String) throws -> UInt64? {
             if text == "none" { return nil }
             guard let limit = value.flatMap({ UInt64(exactly: $0) }) else {
                 throw ValidationError("\(rule), or none; '\(text.printable)' is not")
@@ -128,5 +128,5 @@ enum BucketText {
         return limits.joined(separator: ", ") + (isExceeded ? " (exceeded)" : "")
     }
 
-    private static func size(_ bytes: UInt64) -> String { ByteSize.format(Int(clamping: bytes)) }
+    static func size(_ bytes: UInt64) -> String { ByteSize.format(Int(clamping: bytes)) }
 }

@@ -5,12 +5,12 @@ import Core
 /// `dstnode user`: users, through the admin API of a gateway.
 struct UserCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "user", abstract: "Create, list, disable, enable and delete users.",
+        commandName: "user", abstract: "Create, list, limit, disable, enable and delete users.",
         discussion: """
             A user is an account: it owns the buckets that it creates, and has no access to others \
             unless it is granted. Give it a key with `dstnode key create --user NAME`.
             """,
-        subcommands: [Create.self, List.self, Disable.self, Enable.self, Delete.self])
+        subcommands: [Create.self, List.self, Limit.self, Disable.self, Enable.self, Delete.self])
 
     struct Create: AsyncParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Create a user.")
@@ -43,16 +43,18 @@ struct UserCommand: AsyncParsableCommand {
 
         func run() async throws {
             let list = try await options.client().jsonOfNewRoute(
-                "GET", AdminPaths.users, as: UserList.self)
+                "GET", AdminPaths.usersWithUsage, as: UserList.self)
             if json { return try Terminal.sayJSON(list) }
-            var table = TextTable(["USER", "STATE", "CREATED", "KEYS", "BUCKETS", "EMAIL", "ID"])
+            var table = TextTable([
+                "USER", "STATE", "CREATED", "KEYS", "BUCKETS", "EMAIL", "ID", "STORED", "LIMITS",
+            ])
             for user in list.users {
                 table.append([
                     user.name, user.isEnabled ? "enabled" : "disabled",
                     user.createdMilliseconds.map { Timestamp.iso8601(WallTime(milliseconds: $0)) }
                         ?? "-",
                     "\(user.keyCount)", "\(user.bucketCount)", user.email ?? "-",
-                    user.accountId ?? "-",
+                    user.accountId ?? "-", user.storedText, user.limitsText,
                 ])
             }
             Terminal.say(table.text)

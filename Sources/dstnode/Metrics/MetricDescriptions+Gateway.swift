@@ -16,9 +16,18 @@ extension MetricDescriptions {
             .counter(
                 "dst_s3_errors_total", by: "kind",
                 help: """
-                    Error responses: `client` for 4xx and 501, `throttled` for SlowDown, and \
-                    `server` for any other 5xx.
+                    Error responses: `client` for 4xx, 501 and account limits, `throttled` for any \
+                    other SlowDown, and `server` for any other 5xx.
                     """),
+            .counter(
+                "dst_account_limit_refusals_total", by: "limit",
+                help: """
+                    Requests refused by a limit of their account: `storage`, `requests`, \
+                    `bandwidth` or `concurrency`.
+                    """),
+            .counter(
+                "dst_account_limit_report_failures_total",
+                help: "Reports of the accounts' consumption that did not reach another gateway."),
             .histogram(
                 "dst_s3_request_duration_seconds", by: "operation",
                 help: "Time from the request's headers to the end of the response."),
