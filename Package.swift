@@ -295,8 +295,8 @@ let package = Package(
                 "Catalogue", "ChunkStore", "Wire", "ClusterView", "Cloud", "Discovery", "Gateway",
                 "Coordinator", "StorageNode", "Simulation", "S3", "S3Base", "S3Client", "IAM",
                 "NodeConfiguration", "AdminAPI", "Backup", "HTTPServer", "Audit", "Jobs",
-                "AdminServer", "Vault", argumentParser, asyncHTTPClient, histogram, lifecycle,
-                unixSignals,
+                "AdminServer", "Vault", "Provisioning", argumentParser, asyncHTTPClient, histogram,
+                lifecycle, unixSignals,
                 logging, metrics, coreMetrics, nioCore, nioPosix, nioHTTP1, nioSSL,
             ] + pinnedOnly,
             swiftSettings: settings

@@ -11,6 +11,7 @@ from iam_case import aws_client
 BUCKET = {"Bucket": "version-4"}
 SETTING = ("settings", "set", "DEFAULT_OBJECT_OWNERSHIP", "none")
 FACTOR = ("settings", "set", "REPLICATION_FACTOR", "8")
+LIMIT = ("user", "limit", "dstorage", "--size", "1TiB")
 ERASURE = (("erasure", "set", "off"), ("erasure", "rate", "64MiB"), ("erasure", "resume"))
 
 
@@ -79,7 +80,7 @@ def assert_refused(case, cluster):
             call(**arguments)
     case.assertIn("feature version 4", cluster.dstnode(*SETTING, gateway=-1).stderr)
     case.assertIn("feature version 4", cluster.dstnode(*FACTOR, gateway=-1).stderr)
-    for command in ERASURE:
+    for command in (*ERASURE, LIMIT):
         case.assertIn("feature version 4", cluster.dstnode(*command, gateway=-1).stderr)
     assert_kms_needs(case, cluster, "feature version 4")
     case.assertIn("cluster: off", cluster.dstnode("erasure", gateway=-1).stdout)
@@ -91,6 +92,7 @@ def assert_accepted(case, cluster):
     for call, arguments in requests(cluster):
         call(**arguments)
     case.assertRaisesRegex(ClientError, "InvalidIdentityToken", exchange_token, cluster)
+    case.assertIn("1 TiB", cluster.dstnode(*LIMIT, gateway=-1).stdout)
     case.assertEqual(provision_user(cluster).returncode, 0)
     for command in ERASURE:
         case.assertIn("conversion: complete", cluster.dstnode(*command, gateway=-1).stdout)

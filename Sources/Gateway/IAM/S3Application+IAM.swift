@@ -53,7 +53,9 @@ extension S3Application {
         audit?.names(operation: request.action.name, bucket: nil, key: nil)
         if request.action.isRead { audit?.onlyReads() } else { audit?.issuesCredentials() }
         let result = try await service.perform(request, from: identity.user, audit: audit) {
-            try await caller(identity, exchange)
+            let current = try await caller(identity, exchange)
+            try admit(exchange, for: identity.user)
+            return current
         }
         return request.action.response(result, requestID: exchange.id)
     }

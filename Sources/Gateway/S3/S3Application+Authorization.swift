@@ -35,9 +35,6 @@ extension S3Application {
         if operation == .postObject || call.isWebsite {
             call.audit?.names(bucket: call.target.bucket, key: call.target.key)
         }
-        if let account = call.identity?.user {
-            try admit(call.exchange, for: account, isTransfer: operation.isTransfer)
-        }
         var request = try await resolve(operation, call, isCurrent: false)
         do {
             return try await run(operation, &request, call, body)
@@ -113,6 +110,9 @@ extension S3Application {
             try await authorizer(of: call.identity, call.exchange, call: call),
             identity: call.identity, gate: gate)
         call.exchange.grant = grant
+        if let account = call.identity?.user {
+            try admit(call.exchange, for: account, isTransfer: operation.isTransfer)
+        }
         var request = S3Request(
             call,
             proof: try call.identity?.proof ?? SigV4Proof(anonymous: call.head, query: call.query),

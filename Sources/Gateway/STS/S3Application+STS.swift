@@ -51,6 +51,7 @@ extension S3Application {
         audit?.names(operation: request.action.rawValue, bucket: nil, key: nil)
         try await access.require(request.action.rawValue)
         let authorizer = try await authorizer(of: identity, exchange)
+        try admit(exchange, for: identity.user)
         switch request.action {
         case .getCallerIdentity:
             try await audit?.admit()

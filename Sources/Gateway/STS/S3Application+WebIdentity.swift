@@ -41,6 +41,7 @@ extension S3Application {
             guard
                 let granted = try await complete(session, for: identity, of: provider, in: account)
             else { throw Self.unmapped(provider) }
+            try admit(exchange, for: name)
             return request.response(
                 issuing: try await issue(granted, audit), arn: granted.principal.arn,
                 userID: granted.principal.userID,
