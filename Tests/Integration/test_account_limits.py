@@ -34,6 +34,11 @@ class AccountLimits(IAMCase):
         settings = {"REPLICATION_FACTOR": 1, "WEBSITE_DOMAIN": "web.test"}
         return Cluster("account-limits", coordinators=1, storage=1, gateways=2, **settings)
 
+    @classmethod
+    def client(cls, key, gateway=0, **options):
+        """Without retries, which would hide SlowDown."""
+        return super().client(key, gateway, retries={"total_max_attempts": 1}, **options)
+
     def setUp(self):
         self.account = unique("tenant")
         self.admin("POST", "/users", {"name": self.account})
@@ -135,7 +140,7 @@ class AccountLimits(IAMCase):
         """the root key is limited in S3, and never in the admin API"""
         self.limit("--requests", "1", account="dstorage")
         self.addCleanup(self.limit, "--requests", "none", account="dstorage")
-        self.wait_for_slow_down(self.root.list_buckets)
+        self.wait_for_slow_down(self.client(self.root_key).list_buckets)
         for _ in range(10):
             self.assertEqual(self.admin("GET", "/users/dstorage/limits")["limits"], {"requestsPerSecond": 1})
 
