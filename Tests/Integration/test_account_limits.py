@@ -37,7 +37,7 @@ class AccountLimits(IAMCase):
     @classmethod
     def client(cls, key, gateway=0, **options):
         """Without retries, which would hide SlowDown."""
-        return super().client(key, gateway, retries={"total_max_attempts": 1}, **options)
+        return super().client(key, gateway, attempts=1, **options)
 
     def setUp(self):
         self.account = unique("tenant")
