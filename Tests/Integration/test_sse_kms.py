@@ -20,6 +20,7 @@ from cluster import Cluster, s3_client, wait_until
 from content import MIB, content
 from erasure_case import BUCKET, CHUNK, ErasureCase
 from form_upload import post
+from fragments import WAIT_SECONDS
 from iam_case import aws_client, create_user, unique
 from rollback import copy_coordinators, put_coordinators_back
 from s3_case import S3Case
@@ -260,6 +261,7 @@ class KMS(S3Case):
                 "Effect": "Deny", "Action": "kms:Decrypt", "Resource": "*",
                 "Condition": {"StringEquals": {"kms:EncryptionContext:team": "b"}},
             },
+            {"Effect": "Deny", "Action": "kms:*", "NotResource": "arn:aws:kms:*:*:key/key-*"},
             attach=["readwrite"],
         )
         self.s3 = self.cluster.s3(2)
@@ -274,6 +276,7 @@ class KMS(S3Case):
             ("GenerateDataKey", lambda: self.put("k")),
             ("GenerateDataKey", lambda: self.put("k", **kms(f"alias/{self.key}"))),
             ("GenerateDataKey", lambda: self.s3.upload_part(**upload, PartNumber=1)),
+            ("GenerateDataKey", lambda: self.put("k", **kms("other"))),
             ("Decrypt", lambda: self.read("b")),
             ("Decrypt", lambda: self.s3.copy_object(**self.where, CopySource=f"{self.name}/b", **kms("key-default"))),
         ):
@@ -341,7 +344,7 @@ class KMS(S3Case):
 
 @needs_vault
 class WithoutVault(ErasureCase):
-    """Background work while Vault denies the key."""
+    """While Vault denies the key, or does not respond."""
 
     def begin(self):
         self.vault = VaultServer()
@@ -367,17 +370,27 @@ class WithoutVault(ErasureCase):
         self.wait_collected()
         self.cluster.node("s1").kill()
         wait_until("s1 is removed", lambda: self.command("node", "remove", "s1", "--force"))
-        self.wait_healthy()
+        wait_until("its fragments are rebuilt", lambda: self.command("fsck"), WAIT_SECONDS, 2)
         self.assertGreater(self.report("fsck", "--deep")["customerKeyBytes"], 14 * MIB)
         self.command("backup", "create", "--to", self.cluster.directory / "backups")
         self.vault.allow("records")
         self.read_all()
 
+    def test_a_vault_that_hangs_is_an_error(self):
+        self.begin()
+        self.vault.pause()
+        with self.assertRaisesRegex(ClientError, "ServiceUnavailable.*Vault did not respond"):
+            self.reader.put_object(Bucket=BUCKET, Key="kms")
+        self.reader.put_object(Bucket=BUCKET, Key="plain", ServerSideEncryption="AES256")
+        self.assertEqual([entry["Key"] for entry in self.s3.list_objects_v2(Bucket=BUCKET)["Contents"]], ["plain"])
+
     def test_salvage(self):
         self.begin()
         copy_coordinators(self.cluster)
         self.write_and_revoke()
-        put_coordinators_back(self.cluster)
+        put_coordinators_back(self.cluster, detected=False)
+        self.wait_healthy()
+        self.command("hold", "set")
         copies = {entry["key"]: entry["salvagedKey"] for entry in self.report("salvage")["objects"]}
         with self.assertRaisesRegex(ClientError, "Vault denies"):
             self.s3.get_object(Bucket="lost-found", Key=copies["single"])
