@@ -37,6 +37,21 @@ struct VaultSettingTests {
         #expect(loaded.configuration.vault == nil)
     }
 
+    @Test func `a key of SSE-KMS is cached for a minute by default`() throws {
+        #expect(try load(vault).configuration.vault?.cacheLifetime == .seconds(60))
+    }
+
+    @Test(arguments: [
+        ("DEFAULT_KEY", "ring", "of the key ring"), ("DEFAULT_KEY", "../k", "not the name"),
+        ("CACHE_TTL", "2h", "out of range"),
+    ])
+    func `bad SSE-KMS settings are refused`(name: String, value: String, message: String) throws {
+        let error = try #require(throws: ConfigurationProblems.self) {
+            try load(vault, ["SSE_KMS_" + name: value])
+        }
+        #expect("\(error)".contains(message))
+    }
+
     @Test(arguments: [
         ("URL", "", "but a transit key is"), ("URL", "https://a:hush@127.0.0.1", "not the URL"),
         ("TOKEN", "", "but KMS_VAULT_URL is"), ("TOKEN", "hush hush", "not a valid credential"),
