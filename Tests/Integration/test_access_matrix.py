@@ -201,7 +201,7 @@ ADMIN_OPERATIONS = """
     GET /encryption, GET /encryption/ring, POST /encryption/adopt
 """
 ADMIN_ROUTES = re.findall(r"([A-Z]+) (/[^\s,]+)", ADMIN_OPERATIONS)
-ANY_KEY_ROUTES = [("POST", "/permissions")]
+ANY_KEY_ROUTES = [("POST", "/permissions"), ("GET", "/permissions")]
 
 
 def read(pattern):

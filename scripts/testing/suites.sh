@@ -31,14 +31,18 @@ install_chromium() {
     if grep -qsx ID=debian /etc/os-release; then install_packages chromium fonts-dejavu-core; fi
 }
 
+install_vault() {
+    local vault=$ROOT/.build/vault
+    if install_conda_packages "$vault" vault=1.21.4; then export VAULT_SERVER=$vault/bin/vault; fi
+}
+
 # prepare DIRECTORY CODE: makes what several test processes would otherwise each try to make.
 prepare() { as_root env "PATH=$PATH" "PYTHONPATH=Tests/Integration:Tests/ComposeTests:Tests/$1" "$PYTHON" -c "$2"; }
 
 integration_setup() {
     install_packages gcc libc6-dev prometheus
     install_chromium
-    local vault=$ROOT/.build/vault
-    if install_conda_packages "$vault" vault=1.21.4; then export VAULT_SERVER=$vault/bin/vault; fi
+    install_vault
 }
 integration_suite() { suite integration Integration "$JOBS" "$@"; }
 
@@ -68,6 +72,7 @@ CONSOLE_TOOLS=$ROOT/.build/console-tests
 console_setup() {
     local requirements=Tests/Console/requirements.txt
     install_chromium
+    install_vault
     if ! command -v chromium >/dev/null; then
         [ "${CI:-}" != true ] || die "the console tests need chromium"
     elif ! cmp -s "$requirements" "$CONSOLE_TOOLS/requirements.txt"; then
