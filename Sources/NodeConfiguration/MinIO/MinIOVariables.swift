@@ -6,12 +6,13 @@ enum MinIOVariables {
         "objects are always encrypted with ENCRYPTION_KEY, so set that to keep the key off the "
         + "data volume; SSE-KMS needs KMS_VAULT_URL"
     private static let redundancy = "one node keeps one copy, and docs/operate/grow.md adds more"
+    private static let signIn = "register an OIDC provider with `dstnode iam provider create`"
     private static let access = "use `dstnode user` and policies"
 
     /// By the start of the name after the prefix: what is asked for, and the alternative.
     private static let protections: [(names: [String], feature: String, advice: String)] = [
         (["KMS_", "SSE_"], "encryption by MinIO's key management", encryption),
-        (["IDENTITY_", "IAM_JWKS_"], "an external identity provider", access),
+        (["IDENTITY_", "IAM_JWKS_"], "an identity provider in the environment", signIn),
         (["POLICY_PLUGIN_", "POLICY_OPA_", "IAM_OPA_"], "external authorization", access),
         (["AUDIT_"], "MinIO's audit log", "set AUDIT_LOG"),
         (["WORM"], "write-once storage", "create buckets with Object Lock"),
