@@ -367,7 +367,7 @@ let package = Package(
 // other, as a source belongs to one target.
 let fuzzed: [Target.Dependency] = [
     "Core", "Messages", "Raft", "S3", "S3Lifecycle", "Wire", "Cloud", "Discovery", "RaftLog",
-    "ChunkStore", "Catalogue", "Coordinator", "ObjectStore", "NodeConfiguration", nioCore,
+    "ChunkStore", "Catalogue", "Coordinator", "ObjectStore", "NodeConfiguration", "OIDC", nioCore,
     nioEmbedded, nioTLS, protobuf, logging,
 ]
 

@@ -130,7 +130,9 @@ class Sessions(WebIdentityCase):
         ):
             session = self.exchange(issuer.token(**claims), arn)
             self.assertEqual(self.rights(session), expected)
-        self.assertRegex(self.aws("sts", session).get_caller_identity()["Arn"], ":federated-user/alice$")
+        caller = self.aws("sts", session).get_caller_identity()
+        self.assertEqual(caller["Arn"], f"arn:aws:sts::{caller['Account']}:federated-user/alice")
+        self.assertRegex(caller["UserId"], r"^\w+:alice$")
         with self.fails("AccessDenied", "map to no policy"):
             self.exchange(issuer.token(groups=["Dev"], policy="unknown"), arn)
         token = issuer.token(policy="readwrite")
@@ -198,7 +200,8 @@ class Sessions(WebIdentityCase):
         session = sso(self.cluster, "finish", flow=mine["flow"], **response)
         self.assertEqual((session["name"], self.rights(session_key(session))), ("Alice", "r"))
         self.assertEqual([entry["account"] for entry in session["others"]], ["alice"])
-        self.assertEqual(self.audited(session["accessKey"])["operation"], "SignIn")
+        for entry in session, *session["others"]:
+            self.assertEqual(self.audited(entry["accessKey"])["operation"], "SignIn")
         for returned, code in (
             (response, "IDPRejectedClaim"),
             (issuer.authorize(other["url"]), "InvalidArgument"),

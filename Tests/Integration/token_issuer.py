@@ -1,6 +1,7 @@
 """A small OIDC issuer on loopback that signs any claims, with the openssl command."""
 
 import base64
+import contextlib
 import hashlib
 import json
 import secrets
@@ -117,10 +118,12 @@ class Handler(BaseHTTPRequestHandler):
         self.send_header("Content-Type", "application/json")
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
-        if mode == "stall":
-            self.rfile.read(1)
-        else:
-            self.wfile.write(body)
+        # A gateway hangs up on a response that is too slow or too large.
+        with contextlib.suppress(ConnectionError):
+            if mode == "stall":
+                self.rfile.read(1)
+            else:
+                self.wfile.write(body)
 
     def log_message(self, *_: Any) -> None:
         pass

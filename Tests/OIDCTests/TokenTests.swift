@@ -8,10 +8,16 @@ import Testing
 
     @Test(arguments: [false, true]) func verifiesBesideUnusableKeys(isEdwards: Bool) async throws {
         let key = SigningKey("a", isEdwards: isEdwards)
-        let client = FakeProvider(#"{"kty": "oct"}"#, #"{"kty": "RSA", "kid": "a", "n": "", "e": ""}"#, key.jwk()).client()
-        #expect(await client.outcome(try key.token(header: #""alg": "RS256""#)) != "alice")
+        let client = FakeProvider(
+            #"{"kty": "oct"}"#, #"{"kty": "RSA", "kid": "a", "n": "", "e": ""}"#, key.jwk()
+        ).client()
+        for other in ["RS256", "PS512", "ES256", "ES384", "ES512", "EdDSA"]
+        where other != key.algorithm {
+            #expect(await client.outcome(try key.token(header: #""alg": "\#(other)""#)) != "alice")
+        }
         #expect(await client.outcome(try key.token() + "\n") == "alice")
-        #expect(await client.outcome(try key.token(header: #""alg": "\#(key.algorithm)""#)) == "alice")
+        #expect(
+            await client.outcome(try key.token(header: #""alg": "\#(key.algorithm)""#)) == "alice")
     }
 
     @Test(arguments: [#", "use": "enc""#, #", "alg": "ES384""#])
@@ -54,8 +60,12 @@ import Testing
     }
 
     @Test func flattensClaims() {
-        let json = #"{"a": {"b": 1, "c": ["x", {}, null, true]}, "a.b": "own", "n": null, "f": 1.5}"#
-        #expect(Claims.decoded(json: Array(json.utf8))?.values == ["a.b": ["own"], "a.c": ["x", "true"], "f": ["1.5"]])
+        let json =
+            #"{"a": {"b": 1, "c": ["x", {}, null, true]}, "a.b": "own", "n": null, "f": 1.5}"#
+        #expect(
+            Claims.decoded(json: Array(json.utf8))?.values == [
+                "a.b": ["own"], "a.c": ["x", "true"], "f": ["1.5"],
+            ])
     }
 
     @Test func keepsOnlyAcceptedAudiences() throws {

@@ -79,6 +79,11 @@ extension S3Application {
         let sessions = try await sessions(for: identity, of: registration, audit)
         guard var first = sessions.first else { throw Self.unmapped(registration) }
         first.others = Array(sessions.dropFirst())
+        if !first.others.isEmpty {
+            let keys = first.others.map(\.accessKey).joined(separator: " ")
+            audit?.names(entity: registration.arn, related: keys)
+            try await audit?.admit()
+        }
         return first
     }
 

@@ -70,7 +70,7 @@ extension S3Application {
         }
     }
 
-    /// - Returns: The token's content, and the account with its provider as they are after the wait.
+    /// - Returns: The token's content, and the provider and account as they are after the wait.
     private func verify(
         _ text: String, for account: String, _ exchange: Exchange, _ audit: RequestAudit?
     ) async throws -> (WebIdentity, provider: IAMEntity, IAMAccount) {

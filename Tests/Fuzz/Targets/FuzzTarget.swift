@@ -15,7 +15,7 @@ struct FuzzTarget: Sendable {
         + lifecycleTargets
         + configurationTargets + cloudTargets + formTargets + browserTargets + policyTargets
         + encryptionTargets
-        + lockAndTagTargets
+        + lockAndTagTargets + identityTokenTargets
 }
 
 /// What an input says to do: its bytes, taken from the front. Zeros follow the last.
