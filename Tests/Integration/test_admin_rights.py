@@ -39,7 +39,7 @@ class RightsCase(IAMCase):
         output = result.stdout + result.stderr
         self.assertEqual(result.returncode, code, output)
         self.assertNotIn(SECRET, output)
-        return output
+        return output if code else result.stdout
 
     def show(self, line, key=()):
         return json.loads(self.cli(line + " --json", key))
