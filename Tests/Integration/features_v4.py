@@ -10,6 +10,7 @@ from iam_case import aws_client
 
 BUCKET = {"Bucket": "version-4"}
 SETTING = ("settings", "set", "DEFAULT_OBJECT_OWNERSHIP", "none")
+BUILT_IN_ID = "625843471264"
 FACTOR = ("settings", "set", "REPLICATION_FACTOR", "8")
 LIMIT = ("user", "limit", "dstorage", "--size", "1TiB")
 ERASURE = (("erasure", "set", "off"), ("erasure", "rate", "64MiB"), ("erasure", "resume"))
@@ -42,6 +43,7 @@ def requests(cluster):
         (s3.copy_object, {**summed, "CopySource": plain}),
         (s3.create_multipart_upload, summed),
         (s3.upload_part, {**summed, **plain, "UploadId": upload, "PartNumber": 1}),
+        (s3.put_bucket_policy, {**BUCKET, "Policy": policy(Principal={"AWS": BUILT_IN_ID}, Action="s3:PutObjectAcl")}),
         (s3.put_bucket_policy, {**BUCKET, "Policy": policy(Principal="*")}),
         (s3.put_bucket_lifecycle_configuration, {**BUCKET, "LifecycleConfiguration": rules}),
         (s3.put_bucket_accelerate_configuration, {**BUCKET, "AccelerateConfiguration": {"Status": "Suspended"}}),

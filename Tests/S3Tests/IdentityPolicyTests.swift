@@ -41,6 +41,22 @@ struct IdentityPolicyTests: IdentityFixture {
         #expect(decide(dev, .putObject) == .notAllowed(by: .sessionPolicy))
     }
 
+    @Test func `a Deny applies to each of its resources, whatever they begin with`() throws {
+        let pairs = [
+            ("pail/a", "a"), ("pail/ab*", "abc"), ("p?il/é", "é"), ("*z", "z"),
+            ("pail/${aws:username}", "dev"),
+            ("pail/0123456789abc", "0123456789abc"),
+        ]
+        for (first, key) in pairs {
+            for (second, other) in pairs {
+                let list = "'Resource': ['arn:aws:s3:::\(first)', 'arn:aws:s3:::\(second)']"
+                let dev = try caller(principal(of: "alice"), allow(), deny(on: nil, list))
+                #expect(try !reads(dev, key: key) && !reads(dev, key: other))
+                #expect(try reads(dev, key: "0123456789abd"))
+            }
+        }
+    }
+
     @Test func `a condition on tags waits for the object`() throws {
         let dev = try caller(
             principal(of: "alice"), allow(),

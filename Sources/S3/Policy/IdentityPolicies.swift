@@ -16,11 +16,12 @@ package final class IdentityPolicies: Sendable {
     func decide(_ action: PolicyAction, on resource: PolicyResource, in context: PolicyContext)
         -> AccessDecision?
     {
-        decide { index, isAllowed, budget in
-            guard
-                entries[index].policy.deniedActions.contains(action)
-                    || !isAllowed && entries[index].policy.allowedActions.contains(action)
-            else { return .noMatch }
+        let head = StatementFilter.head(of: resource.path)
+        return decide { index, isAllowed, budget in
+            let matters = entries[index].policy.filters.contains {
+                ($0.isDeny || !isAllowed) && $0.mayApply(action, head: head)
+            }
+            guard matters else { return .noMatch }
             return entries[index].policy.evaluate(
                 action, on: resource, in: context, budget: &budget)
         }

@@ -48,9 +48,8 @@ package struct Policy: Sendable {
     private let deniedCallers: [(caller: DeniedCaller, place: PolicyPlace)]
     /// Account ids, which feature version 3 takes for names.
     private let accountIDs: Set<String>
-    /// The S3 actions that any `Allow`, or any `Deny`, names.
-    private(set) var allowedActions = PolicyActionSet()
-    private(set) var deniedActions = PolicyActionSet()
+    /// One for each statement.
+    let filters: [StatementFilter]
     /// The first element that a gateway of feature version 3 cannot parse, for messages.
     package let firstVersion4Element: String?
     /// Some `Allow` statement is for everyone, and no condition limits it to named users or a
@@ -80,14 +79,10 @@ package struct Policy: Sendable {
         firstVersion4Element = parser.firstVersion4Element
         isPublic = kind.hasPrincipals && statements.contains(where: \.isPublic)
         conditionKeys = Set(statements.flatMap { $0.conditions.map(\.key) })
-        memoryBytes = 256 + 2 * document.count + 128 * parser.valueCount + 512 * deniedCallers.count
-        for statement in statements {
-            if statement.isDeny {
-                deniedActions.formUnion(statement.actions)
-            } else {
-                allowedActions.formUnion(statement.actions)
-            }
-        }
+        memoryBytes =
+            256 + 2 * document.count + 128 * parser.valueCount + 512 * deniedCallers.count + 128
+            * statements.count
+        filters = statements.map(StatementFilter.init)
     }
 
     /// ``firstVersion4Element``, or an element that feature version 3 would decide differently.
@@ -144,8 +139,9 @@ package struct Policy: Sendable {
         _ action: PolicyAction, on resource: PolicyResource, in context: PolicyContext,
         naming: PrincipalPattern.Match = .account, budget: inout MatchBudget
     ) -> PolicyVerdict {
-        verdict(budget: &budget) { index, budget in
-            statements[index].actions.contains(action)
+        let head = StatementFilter.head(of: resource.path)
+        return verdict(budget: &budget) { index, budget in
+            filters[index].mayApply(action, head: head)
                 && statements[index].mismatch(
                     action, on: resource, in: context, naming: naming, budget: &budget) == nil
         }
@@ -166,7 +162,7 @@ package struct Policy: Sendable {
     {
         var allowing: Int?
         for index in statements.indices {
-            let isDeny = statements[index].isDeny
+            let isDeny = filters[index].isDeny
             guard isDeny || allowing == nil else { continue }
             let applies = test(index, &budget)
             if budget.isExhausted || applies && isDeny { return .deny(statements[index].label) }

@@ -78,8 +78,6 @@ struct PolicyActionSet: Sendable {
 
     mutating func insert(_ action: PolicyAction) { bits |= 1 << UInt128(action.rawValue) }
 
-    mutating func formUnion(_ other: Self) { bits |= other.bits }
-
     mutating func invert() { bits = ~bits }
 
     func contains(_ action: PolicyAction) -> Bool { bits & (1 << UInt128(action.rawValue)) != 0 }

@@ -91,10 +91,7 @@ package struct PolicyContext: Sendable {
     ) -> String? {
         if !overrides.isEmpty, let value = overrides[key] { return value }
         switch key {
-        case .foreign:
-            // For a variable. An empty value would make `${jwt:team}*` match everything.
-            let values = values(named: tag ?? "", hidesForeign: inResourcePolicy)
-            return values.count == 1 && !values[0].isEmpty ? values[0] : nil
+        case .foreign: return variable(named: tag ?? "", hidesForeign: inResourcePolicy)
         case .requestedRegion: return region
         case .currentTime: return ISODate.format(requestTime)
         case .epochTime: return String(requestTime.milliseconds / 1000)
@@ -102,9 +99,7 @@ package struct PolicyContext: Sendable {
         case .userName: return userName(inResourcePolicy: inResourcePolicy)
         case .userID: return principal.iamPrincipal?.userID ?? principal.account ?? "anonymous"
         case .principalAccount: return principal.account ?? "anonymous"
-        case .principalARN:
-            return principal.iamPrincipal.map { $0.entityARN(in: AccountID.of($0.account)) }
-                ?? principal.account.map { "arn:aws:iam::\($0):root" }
+        case .principalARN: return principalARN
         case .principalType: return principal.typeName
         case .principalIsAWSService, .viaAWSService: return principal == .anonymous ? nil : "false"
         case .resourceAccount, .s3ResourceAccount: return resourceOwner
@@ -157,6 +152,17 @@ package struct PolicyContext: Sendable {
             // An empty header asks for nothing, so it does not count as present.
             return headers[Self.headerName(key)].flatMap { $0.isEmpty ? nil : $0 }
         }
+    }
+
+    /// An empty value would make `${jwt:team}*` match everything.
+    private func variable(named name: String, hidesForeign: Bool) -> String? {
+        let values = values(named: name, hidesForeign: hidesForeign)
+        return values.count == 1 && !values[0].isEmpty ? values[0] : nil
+    }
+
+    private var principalARN: String? {
+        principal.iamPrincipal.map { $0.entityARN(in: AccountID.of($0.account)) }
+            ?? principal.account.map { "arn:aws:iam::\($0):root" }
     }
 
     /// The `aws:` keys see the tags of a bucket, and the `s3:` keys those of an object.

@@ -87,6 +87,9 @@ struct Wildcard: Sendable {
         return matches(Array(name.lowercased().utf8), budget: &budget)
     }
 
+    /// Up to the first wildcard.
+    var literalStart: [UInt8] { tokens.prefix { $0 < Self.anyText }.map { UInt8($0) } }
+
     var matchesEverything: Bool { tokens == [Self.anyText] }
 
     /// Whether it begins with the text, before any wildcard.
