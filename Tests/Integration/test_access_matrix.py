@@ -183,7 +183,7 @@ ADMIN_OPERATIONS = """
     GET /keys, POST /keys, DELETE /keys/{id}, POST /keys/{id}/disable, POST /keys/{id}/enable
     PUT /keys/{id}/expiry, DELETE /keys/{id}/expiry, POST /keys/reseal, GET /keys/{id}/policy
     GET /users, POST /users, DELETE /users/{id}, POST /users/{id}/enable, POST /users/{id}/disable
-    POST /users/{id}/keys
+    POST /users/{id}/keys, GET /users/{id}/limits, PUT /users/{id}/limits
     GET /buckets, GET /buckets/{id}, PUT /buckets/{id}/quota
     POST /policy/explain, POST /provision, POST /provision/plan
     GET /tokens, POST /tokens, DELETE /tokens/{id}
@@ -211,7 +211,7 @@ def read(pattern):
 def admin_paths():
     """The constants of `AdminPaths`, by name."""
     blocks = re.findall(r"(?s)(?:enum|extension) AdminPaths \{.*?\n\}", read("Sources/**/*.swift"))
-    pending = re.findall(r'static let (\w+) =\s+(\w+) \+ "([^"]+)"', "\n".join(blocks))
+    pending = re.findall(r'static let (\w+) =\s+(\w+) \+ "([^"?]*)', "\n".join(blocks))
     paths = {"root": ""}
     for _ in pending:
         paths.update({name: paths[base] + rest for name, base, rest in pending if base in paths})
