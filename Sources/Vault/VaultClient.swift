@@ -21,7 +21,7 @@ package final class VaultClient: Sendable {
         var counts: [VaultError.Kind?: Int] = [:]
     }
 
-    /// Keys with `derived=true` need one, and other keys ignore it. Stored ciphertexts depend on it.
+    /// Keys with `derived=true` need one, and others ignore it. Stored ciphertexts depend on it.
     private static let context = Data("dstorage".utf8).base64EncodedString()
 
     package let settings: VaultSettings

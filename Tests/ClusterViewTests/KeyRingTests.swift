@@ -83,7 +83,7 @@ struct KeyRingTests {
 
     @Test func `a full ring can still be rotated`() throws {
         var full = UnwrappedKeyRing(random: .system)
-        full.addSlot(for: a, random: .system)
+        full.addSlot(for: SlotValue(bytes: a), random: .system)
         full.add((0..<KeyRingLimits.keysMax).map { Self.value(100 + $0) })
         full.activeKey = KeyID.of(full.keys[0])
         let ring = ProtoKeyRing.with {

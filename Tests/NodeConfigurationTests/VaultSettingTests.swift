@@ -33,7 +33,8 @@ struct VaultSettingTests {
     }
 
     @Test func `other roles need no credentials`() throws {
-        let loaded = try load(vault, ["NODE_TYPE": "coordinator", "KMS_VAULT_TOKEN": ""])
+        let loaded = try load(
+            vault, ["NODE_TYPE": "storage", "CAPACITY_GB": "1", "KMS_VAULT_TOKEN": ""])
         #expect(loaded.configuration.vault == nil)
     }
 

@@ -110,7 +110,7 @@ actor TransitSlots {
         return view.exists ? view.extended(random: .system) : view.created(random: .system)
     }
 
-    /// Uses the value as Vault decrypts it: a slot that cannot be decrypted would lock gateways out.
+    /// Uses the value as Vault decrypts it: an undecryptable slot would lock gateways out.
     private func verified(
         _ fresh: VaultDataKey, under key: String
     ) async throws(VaultError) -> TransitCiphertext {

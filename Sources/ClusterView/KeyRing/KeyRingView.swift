@@ -18,7 +18,7 @@ package struct KeyRingView: Sendable {
     /// For each of the ring's `others`.
     private let others: [UnwrappedKeyRing?]
 
-    /// - Parameter fromVault: Further values. They never encrypted a data key, and are not imported.
+    /// - Parameter fromVault: Further values. They encrypt no data key, so are not imported.
     init(_ ring: ProtoKeyRing, first: SlotValue?, older: [[UInt8]], fromVault: [[UInt8]]) {
         let values = (first.map { [$0.bytes] } ?? []) + fromVault + older
         self.ring = ring
