@@ -126,13 +126,13 @@ class Terraform(ClusterCase):
         self.assertEqual([bucket["Name"] for bucket in s3.list_buckets()["Buckets"]], [stage])
         writer.delete_bucket(Bucket=stage)
 
-    def manage_iam(self, *stages):
+    def test_iam_entities(self):
         self.directory /= "iam"
         issuer = TokenIssuer()
         self.addCleanup(issuer.close)
         # The provider accepts only https. No token is presented.
         self.environment["TF_VAR_issuer"] = f"https://{issuer.name}"
-        for stage in stages:
+        for stage in ("test", "production"):
             self.apply_iam(stage)
         iam = aws_client("iam", self.cluster.endpoint, (self.cluster.access_key, self.cluster.secret_key))
         # The provider deletes this one with the user.
@@ -141,12 +141,6 @@ class Terraform(ClusterCase):
         summary = iam.get_account_summary()["SummaryMap"]
         self.assertEqual([summary[kind] for kind in ("Users", "Groups", "Roles", "Policies", "Providers")], [0] * 5)
         self.assertEqual(self.proxy.requests, [])
-
-    def test_iam_entities(self):
-        self.manage_iam("test")
-
-    def test_iam_updates_in_place(self):
-        self.manage_iam("test", "production")
 
     def test_tags_fall_back_from_s3_control(self):
         self.manage("-var=asks_for_account=true", "-target=aws_s3_bucket.this")

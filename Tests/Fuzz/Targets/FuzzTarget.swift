@@ -14,6 +14,7 @@ struct FuzzTarget: Sendable {
         wireTargets + raftTargets + chunkTargets + catalogueTargets + s3Targets + aclTargets
         + lifecycleTargets
         + configurationTargets + cloudTargets + formTargets + browserTargets + policyTargets
+        + iamTargets
         + encryptionTargets
         + lockAndTagTargets + identityTokenTargets
 }
