@@ -32,7 +32,7 @@ package enum IAMLimits {
     package static let sessionSeconds: ClosedRange<UInt32> = 3_600...43_200
 
     package static let keysPerUserMax = 2
-    /// Beyond these only an administrator creates keys, so that tenants cannot use up the cluster's.
+    /// Beyond these only an administrator creates keys, so tenants cannot use up the cluster's.
     package static let keysPerAccountMax = 1_000
     package static let selfServiceKeysMax = 9_000
 
