@@ -2,6 +2,7 @@
 
 import json
 import os
+import threading
 from concurrent.futures import FIRST_COMPLETED, ThreadPoolExecutor, wait
 from http.client import HTTPConnection
 
@@ -31,7 +32,7 @@ def outcome(call, **arguments):
 class AccountLimits(IAMCase):
     @classmethod
     def make_cluster(cls):
-        settings = {"REPLICATION_FACTOR": 1, "WEBSITE_DOMAIN": "web.test"}
+        settings = {"REPLICATION_FACTOR": 1, "WEBSITE_DOMAIN": "web.test", "AUDIT_READS": "true"}
         return Cluster("account-limits", coordinators=1, storage=1, gateways=2, **settings)
 
     @classmethod
@@ -169,13 +170,24 @@ class AccountLimits(IAMCase):
         self.put("a", PIECE // 2)
         self.put("empty", 0)
         self.limit("--bandwidth", "64KiB")
-        with ThreadPoolExecutor(40) as pool:
-            futures = [pool.submit(transfer) for _ in range(60)]
-            self.wait_for_slow_down(self.clients[1].get_object, Bucket=self.name, Key="empty")
-            self.clients[1].delete_object(Bucket=self.name, Key="empty")
-            self.limit("--bandwidth", "none")
+        done = threading.Event()
+
+        def repeat():
+            outcomes = set()
+            while not done.wait(0.2):
+                outcomes.add(transfer())
+            return outcomes
+
+        with ThreadPoolExecutor(32) as pool:
+            futures = [pool.submit(repeat) for _ in range(32)]
+            try:
+                self.wait_for_slow_down(self.clients[1].get_object, Bucket=self.name, Key="empty")
+                self.clients[1].delete_object(Bucket=self.name, Key="empty")
+            finally:
+                done.set()
+        self.limit("--bandwidth", "none")
         self.assert_reported("bandwidth", f"account {self.account}", gateway=1)
-        return {future.result() for future in futures} - {"SlowDown"}
+        return set().union(*(future.result() for future in futures)) - {"SlowDown"}
 
     def test_downloads(self):
         """gateways share the bandwidth"""
@@ -198,6 +210,17 @@ class AccountLimits(IAMCase):
         self.s3.put_object(Bucket=self.name, Key="a", Body=content)
         self.s3.copy_object(Bucket=self.name, Key="b", CopySource=f"{self.name}/a")
         self.assertEqual(self.clients[1].get_object(Bucket=self.name, Key="b")["Body"].read(), content)
+
+    def test_slow_transfers(self):
+        """transfers that pacing stretches beyond the idle timeout complete"""
+        content = os.urandom(3 * MIB)
+        self.s3.put_object(Bucket=self.name, Key="a", Body=content)
+        self.limit("--bandwidth", "64KiB")
+        patient = self.client(self.key, 1, read_timeout=300)
+        with ThreadPoolExecutor(1) as pool:
+            upload = pool.submit(outcome, patient.put_object, Bucket=self.name, Key="b", Body=content)
+            self.assertEqual(self.s3.get_object(Bucket=self.name, Key="a")["Body"].read(), content)
+        self.assertEqual(upload.result(), "ok")
 
     def test_waiting_transfers(self):
         """queued transfers hold no memory, and get SlowDown when their turn does not come"""

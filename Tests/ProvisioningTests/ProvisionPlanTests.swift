@@ -68,7 +68,7 @@ import Testing
         #expect(Array(state.users.keys) == ["app"])
         #expect(try plan(file).steps.isEmpty)
         for entry in ["app, limits: {requests: 0}", "dstorage, limits: {}, email: a@b.c"] {
-            #expect(throws: (any Error).self) { [self] in try plan("users: [{name: \(entry)}]") }
+            #expect(throws: (any Error).self) { try readFile("users: [{name: \(entry)}]") }
         }
     }
 

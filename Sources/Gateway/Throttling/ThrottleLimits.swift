@@ -11,7 +11,7 @@ enum ThrottleLimits {
     static let backlogMillisecondsMax = 10_000.0
     /// Between a gateway's reports to the others, while it has something to report.
     static let reportMilliseconds = 100
-    static let reportTimeout = TimeAmount.seconds(1)
+    static let reportTimeout = TimeAmount.seconds(5)
     static let accountsPerReportMax = 500
     /// An account has one in so many of a gateway's request slots, and of its memory. Its
     /// transfers have half of those slots.
