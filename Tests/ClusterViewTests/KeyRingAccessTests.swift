@@ -5,9 +5,9 @@ import Testing
 @testable import ClusterView
 
 struct KeyRingAccessTests {
-    private let (own, first, second) = (
-        Digest.of([0], .sha256), Digest.of([1], .sha256), Digest.of([2], .sha256)
-    )
+    private let own = Digest.of([0], .sha256)
+    private let first = Digest.of([1], .sha256)
+    private let second = Digest.of([2], .sha256)
     private let version1 = TransitCiphertext(key: "ring", text: "vault:v1:a")
     private let version2 = TransitCiphertext(key: "ring", text: "vault:v2:b")
     private let now = WallTime(milliseconds: 1)
