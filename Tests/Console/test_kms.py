@@ -42,7 +42,7 @@ class DefaultEncryption(FormCase):
 
         self.open(f"#/buckets/{bucket}/objects?key=a")
         expect(self.page.locator("dt:text-is('KMS key') + dd")).to_contain_text("reports")
-        self.change("Edit metadata", {"Content-Type": "text/csv"})
+        self.change("Edit metadata", {"Content type": "text/csv"})
         head = self.s3.head_object(Bucket=bucket, Key="a")
         self.assertEqual((head["ContentType"], head["ServerSideEncryption"]), ("text/csv", "aws:kms"))
         self.assertTrue(head["SSEKMSKeyId"].endswith("reports"))
