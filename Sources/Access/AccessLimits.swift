@@ -19,7 +19,7 @@ enum AccessLimits {
     static let roleTokenBytesMax = 8 << 10
     /// Pages of IAM changes in one fetch: three times the largest directory.
     static let iamPagesMax = 256
-    /// Compiled identity policies; the principals that refer to them, and what each reference takes.
+    /// Compiled identity policies; the principals that refer to them, and one such reference.
     static let identityPolicyCacheBytes = 32 << 20
     static let rightsCacheBytes = 16 << 20
     static let policyReferenceBytes = 256

@@ -35,8 +35,8 @@ package struct Authenticator: Sendable {
         }
 
         package let proof: SigV4Proof
-        /// The long-term key: the one that signed, or the parent of temporary credentials. Empty for
-        /// a web identity.
+        /// The long-term key: the one that signed, or the parent of temporary credentials. Empty
+        /// for a web identity.
         package let keyID: String
         /// The account.
         package let user: String

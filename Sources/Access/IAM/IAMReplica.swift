@@ -38,7 +38,7 @@ final class IAMReplica: Sendable {
     /// As of the watch or later.
     func directory() async throws(S3Error) -> IAMDirectory {
         var (directory, wanted) = state.withLock { ($0.directory, $0.watched) }
-        // A fetch in flight may have been answered before that revision. The second begins after it.
+        // A fetch in flight may have been answered before that revision. The second cannot be.
         for _ in 0..<2 where directory.version < wanted {
             if let error = await state.withLock({ fetch(&$0) }).value { throw error }
             directory = state.withLock { $0.directory }
