@@ -404,6 +404,7 @@ if isTested {
         "Access", "AdminServer", "Audit", "ClusterClient", "HTTPServer", "Jobs", "AdminAPI",
         "Backup", "Cloud", "Discovery", "Gateway", "NodeConfiguration", "ObjectStoreModel",
         "Provisioning", "S3", "S3Base", "S3Client", "S3Lifecycle", "Vault", "dstnode",
+        "IAM", "IAMAPI", "OIDC",
     ]
     for target in package.targets where unoptimized.contains(target.name) {
         target.swiftSettings?.append(.unsafeFlags(["-Onone"]))
