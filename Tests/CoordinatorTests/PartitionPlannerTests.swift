@@ -96,6 +96,22 @@ import Testing
         return applied(change.command, to: state)
     }
 
+    @Test func `a removed node holds no copy, however recent its last heartbeat`() {
+        let nodes = [node(1), node(2), node(3)]
+        var cluster = applied(
+            .with { $0.assign = [.with { $0.nodes = nodes.map(\.data) }] },
+            to: state(storage: [1, 2, 3]))
+        #expect(PartitionPlanner(state: cluster, up: Set(nodes)).underReplicatedCount == 0)
+        var removal = ProtoChanges()
+        removal.revision = cluster.revision + 1
+        removal.nodes = [
+            .with { ($0.id, $0.role, $0.membership) = (node(1).data, .storage, .left) }
+        ]
+        let isTaken = cluster.apply(removal)
+        #expect(isTaken)
+        #expect(PartitionPlanner(state: cluster, up: Set(nodes)).underReplicatedCount == 1)
+    }
+
     @Test func `nothing is assigned before enough nodes are there, and have settled`() {
         let few = PartitionPlanner(state: state(storage: [1, 2]), up: [node(1), node(2)])
         #expect(few.change(isSettled: true) == nil)

@@ -225,8 +225,10 @@ package struct PartitionPlanner: Sendable {
 
     /// Partitions with fewer copies on nodes that answer than the cluster promises.
     package var underReplicatedCount: Int {
-        places.count { place in
-            let live = place.redundancy(counting: up.contains)
+        // A node that was just removed stays up until its last heartbeat is too old.
+        let serving = up.filter { state.nodes[$0]?.membership != .left }
+        return places.count { place in
+            let live = place.redundancy(counting: serving.contains)
             return !place.nodes.isEmpty && live.isShort(of: state.requiredCopies(on: place.nodes))
         }
     }
