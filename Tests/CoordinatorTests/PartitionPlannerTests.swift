@@ -102,13 +102,7 @@ import Testing
             .with { $0.assign = [.with { $0.nodes = nodes.map(\.data) }] },
             to: state(storage: [1, 2, 3]))
         #expect(PartitionPlanner(state: cluster, up: Set(nodes)).underReplicatedCount == 0)
-        var removal = ProtoChanges()
-        removal.revision = cluster.revision + 1
-        removal.nodes = [
-            .with { ($0.id, $0.role, $0.membership) = (node(1).data, .storage, .left) }
-        ]
-        let isTaken = cluster.apply(removal)
-        #expect(isTaken)
+        cluster = heard(of: 1, as: .left, in: cluster)
         #expect(PartitionPlanner(state: cluster, up: Set(nodes)).underReplicatedCount == 1)
     }
 

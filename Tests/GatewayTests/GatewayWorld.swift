@@ -72,7 +72,7 @@ final class GatewayWorld: Sendable {
             authenticator: Authenticator(
                 keys: keys, region: configuration.region, clocks: clocks),
             access: access, identityProviders: .init(clocks: clocks, logger: logger) { [] },
- admin: admin, metrics: RequestMetrics(), logger: logger, clocks: clocks,
+            admin: admin, metrics: RequestMetrics(), logger: logger, clocks: clocks,
             isFresh: { fresh.value.load(ordering: .relaxed) })
         self.fresh = fresh
         let service = HTTPService(
