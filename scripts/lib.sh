@@ -99,7 +99,7 @@ install_conda_packages() {
 install_glewlwyd() {
     local prefix=$ROOT/.build/glewlwyd libraries unpacked
     install_packages glewlwyd-common openssl
-    mapfile -t libraries < <(apt-cache depends glewlwyd | sed -n 's/^ *Depends: \(lib.*\)/\1/p')
+    read -ra libraries < <(apt-cache depends glewlwyd | sed -n 's/^ *Depends: \(lib.*\)/\1/p' | xargs)
     install_packages "${libraries[@]}"
     [ ! -d "$prefix" ] || return 0
     mkdir -p "$ROOT/.build"
