@@ -89,7 +89,8 @@ import Testing
         #expect(record.key.description == "key")
         #expect(record.bucketName.isEmpty && record.contentType.isEmpty)
         #expect(throws: ObjectStoreError.damaged("an owner record is malformed")) { try open(2) }
-        #expect(throws: ObjectStoreError.damaged("an owner record of version 4")) { try open(4) }
+        #expect(throws: ObjectStoreError.damaged("an owner record is malformed")) { try open(4) }
+        #expect(throws: ObjectStoreError.damaged("an owner record of version 5")) { try open(5) }
     }
 
     @Test(arguments: [255, 256, 8_000])
