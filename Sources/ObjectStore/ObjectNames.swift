@@ -59,6 +59,7 @@ package struct BucketInfo: Hashable, Sendable {
     package let owner: String
     /// Of the last change to its policy or other documents, or of its creation.
     package let documentsRevision: UInt64
+    package var migration = ProtoBucketMigration.none
     package init(
         id: BucketID, name: String, created: WallTime, owner: String, documentsRevision: UInt64 = 0
     ) {
@@ -74,6 +75,7 @@ package struct BucketInfo: Hashable, Sendable {
             id: BucketID(rawValue: proto.id), name: proto.name,
             created: WallTime(milliseconds: proto.createdMs), owner: proto.owner,
             documentsRevision: proto.documentsRevision)
+        migration = proto.migration
     }
 
     /// The user who owns it.

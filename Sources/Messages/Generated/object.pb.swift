@@ -599,6 +599,29 @@ package nonisolated struct ProtoKMSParameters: Sendable {
   package init() {}
 }
 
+/// Marks a version or delete marker that a migration has copied. Since feature version 4.
+package nonisolated struct ProtoOrigin: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// 1..<2^62: orders the imported versions of a key; higher is newer
+  package var sequence: UInt64 = 0
+
+  /// of the metadata in the source's listing; 0: it lists none
+  package var fingerprint: UInt64 = 0
+
+  /// not 0, and new with each ImportVersion. Set by apply.
+  package var revision: UInt64 = 0
+
+  /// a client has changed its metadata during the migration. Set by apply.
+  package var isEdited: Bool = false
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
 package nonisolated struct ProtoObjectHead: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -710,6 +733,15 @@ package nonisolated struct ProtoObjectHead: @unchecked Sendable {
   /// Clears the value of `kms`. Subsequent reads from it will return its default value.
   package mutating func clearKms() {_uniqueStorage()._kms = nil}
 
+  package var origin: ProtoOrigin {
+    get {_storage._origin ?? ProtoOrigin()}
+    set {_uniqueStorage()._origin = newValue}
+  }
+  /// Returns true if `origin` has been explicitly set.
+  package var hasOrigin: Bool {_storage._origin != nil}
+  /// Clears the value of `origin`. Subsequent reads from it will return its default value.
+  package mutating func clearOrigin() {_uniqueStorage()._origin = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -740,11 +772,21 @@ package nonisolated struct ProtoHeadState: Sendable {
 
   package var nullSequence: UInt64 = 0
 
+  package var origin: ProtoOrigin {
+    get {_origin ?? ProtoOrigin()}
+    set {_origin = newValue}
+  }
+  /// Returns true if `origin` has been explicitly set.
+  package var hasOrigin: Bool {self._origin != nil}
+  /// Clears the value of `origin`. Subsequent reads from it will return its default value.
+  package mutating func clearOrigin() {self._origin = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
   fileprivate var _retention: ProtoRetention? = nil
+  fileprivate var _origin: ProtoOrigin? = nil
 }
 
 /// What a listing decodes of an ObjectHead.
@@ -764,6 +806,15 @@ package nonisolated struct ProtoHeadOwner: Sendable {
 
   package var version: Data = Data()
 
+  package var origin: ProtoOrigin {
+    get {_origin ?? ProtoOrigin()}
+    set {_origin = newValue}
+  }
+  /// Returns true if `origin` has been explicitly set.
+  package var hasOrigin: Bool {self._origin != nil}
+  /// Clears the value of `origin`. Subsequent reads from it will return its default value.
+  package mutating func clearOrigin() {self._origin = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated struct Access: Sendable {
@@ -781,6 +832,7 @@ package nonisolated struct ProtoHeadOwner: Sendable {
   package init() {}
 
   fileprivate var _access: ProtoHeadOwner.Access? = nil
+  fileprivate var _origin: ProtoOrigin? = nil
 }
 
 package nonisolated struct ProtoPart: @unchecked Sendable {
@@ -888,6 +940,9 @@ package nonisolated struct ProtoUpload: Sendable {
   package var hasTags: Bool {self._tags != nil}
   /// Clears the value of `tags`. Subsequent reads from it will return its default value.
   package mutating func clearTags() {self._tags = nil}
+
+  /// It holds the parts of an ImportVersion, and clients do not see it. Since feature version 4.
+  package var isImport: Bool = false
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1571,9 +1626,54 @@ nonisolated extension ProtoKMSParameters: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
+nonisolated extension ProtoOrigin: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".Origin"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}sequence\0\u{1}fingerprint\0\u{1}revision\0\u{3}is_edited\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.sequence) }()
+      case 2: try { try decoder.decodeSingularFixed64Field(value: &self.fingerprint) }()
+      case 3: try { try decoder.decodeSingularFixed64Field(value: &self.revision) }()
+      case 4: try { try decoder.decodeSingularBoolField(value: &self.isEdited) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.sequence != 0 {
+      try visitor.visitSingularUInt64Field(value: self.sequence, fieldNumber: 1)
+    }
+    if self.fingerprint != 0 {
+      try visitor.visitSingularFixed64Field(value: self.fingerprint, fieldNumber: 2)
+    }
+    if self.revision != 0 {
+      try visitor.visitSingularFixed64Field(value: self.revision, fieldNumber: 3)
+    }
+    if self.isEdited != false {
+      try visitor.visitSingularBoolField(value: self.isEdited, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoOrigin, rhs: ProtoOrigin) -> Bool {
+    if lhs.sequence != rhs.sequence {return false}
+    if lhs.fingerprint != rhs.fingerprint {return false}
+    if lhs.revision != rhs.revision {return false}
+    if lhs.isEdited != rhs.isEdited {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
 nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ObjectHead"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}size\0\u{1}etag\0\u{3}modified_ms\0\u{1}headers\0\u{3}user_metadata\0\u{1}checksum\0\u{3}part_count\0\u{1}access\0\u{1}version\0\u{3}tag_count\0\u{1}retention\0\u{3}legal_hold\0\u{3}customer_key\0\u{3}null_sequence\0\u{1}kms\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}size\0\u{1}etag\0\u{3}modified_ms\0\u{1}headers\0\u{3}user_metadata\0\u{1}checksum\0\u{3}part_count\0\u{1}access\0\u{1}version\0\u{3}tag_count\0\u{1}retention\0\u{3}legal_hold\0\u{3}customer_key\0\u{3}null_sequence\0\u{1}kms\0\u{1}origin\0")
 
   fileprivate class _StorageClass {
     var _size: UInt64 = 0
@@ -1591,6 +1691,7 @@ nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._Mes
     var _customerKey: ProtoCustomerKeyCheck? = nil
     var _nullSequence: UInt64 = 0
     var _kms: ProtoKMSParameters? = nil
+    var _origin: ProtoOrigin? = nil
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -1616,6 +1717,7 @@ nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._Mes
       _customerKey = source._customerKey
       _nullSequence = source._nullSequence
       _kms = source._kms
+      _origin = source._origin
     }
   }
 
@@ -1649,6 +1751,7 @@ nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._Mes
         case 13: try { try decoder.decodeSingularMessageField(value: &_storage._customerKey) }()
         case 14: try { try decoder.decodeSingularUInt64Field(value: &_storage._nullSequence) }()
         case 15: try { try decoder.decodeSingularMessageField(value: &_storage._kms) }()
+        case 16: try { try decoder.decodeSingularMessageField(value: &_storage._origin) }()
         default: break
         }
       }
@@ -1706,6 +1809,9 @@ nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._Mes
       try { if let v = _storage._kms {
         try visitor.visitSingularMessageField(value: v, fieldNumber: 15)
       } }()
+      try { if let v = _storage._origin {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 16)
+      } }()
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1730,6 +1836,7 @@ nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._Mes
         if _storage._customerKey != rhs_storage._customerKey {return false}
         if _storage._nullSequence != rhs_storage._nullSequence {return false}
         if _storage._kms != rhs_storage._kms {return false}
+        if _storage._origin != rhs_storage._origin {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -1741,7 +1848,7 @@ nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoHeadState: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".HeadState"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\u{9}version\0\u{3}tag_count\0\u{1}retention\0\u{3}legal_hold\0\u{4}\u{2}null_sequence\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\u{9}version\0\u{3}tag_count\0\u{1}retention\0\u{3}legal_hold\0\u{4}\u{2}null_sequence\0\u{2}\u{2}origin\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1754,6 +1861,7 @@ nonisolated extension ProtoHeadState: SwiftProtobuf.Message, SwiftProtobuf._Mess
       case 11: try { try decoder.decodeSingularMessageField(value: &self._retention) }()
       case 12: try { try decoder.decodeSingularEnumField(value: &self.legalHold) }()
       case 14: try { try decoder.decodeSingularUInt64Field(value: &self.nullSequence) }()
+      case 16: try { try decoder.decodeSingularMessageField(value: &self._origin) }()
       default: break
       }
     }
@@ -1779,6 +1887,9 @@ nonisolated extension ProtoHeadState: SwiftProtobuf.Message, SwiftProtobuf._Mess
     if self.nullSequence != 0 {
       try visitor.visitSingularUInt64Field(value: self.nullSequence, fieldNumber: 14)
     }
+    try { if let v = self._origin {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 16)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1788,6 +1899,7 @@ nonisolated extension ProtoHeadState: SwiftProtobuf.Message, SwiftProtobuf._Mess
     if lhs._retention != rhs._retention {return false}
     if lhs.legalHold != rhs.legalHold {return false}
     if lhs.nullSequence != rhs.nullSequence {return false}
+    if lhs._origin != rhs._origin {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1795,7 +1907,7 @@ nonisolated extension ProtoHeadState: SwiftProtobuf.Message, SwiftProtobuf._Mess
 
 nonisolated extension ProtoHeadOwner: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".HeadOwner"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\u{8}access\0\u{1}version\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\u{8}access\0\u{1}version\0\u{2}\u{7}origin\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1805,6 +1917,7 @@ nonisolated extension ProtoHeadOwner: SwiftProtobuf.Message, SwiftProtobuf._Mess
       switch fieldNumber {
       case 8: try { try decoder.decodeSingularMessageField(value: &self._access) }()
       case 9: try { try decoder.decodeSingularBytesField(value: &self.version) }()
+      case 16: try { try decoder.decodeSingularMessageField(value: &self._origin) }()
       default: break
       }
     }
@@ -1821,12 +1934,16 @@ nonisolated extension ProtoHeadOwner: SwiftProtobuf.Message, SwiftProtobuf._Mess
     if !self.version.isEmpty {
       try visitor.visitSingularBytesField(value: self.version, fieldNumber: 9)
     }
+    try { if let v = self._origin {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 16)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoHeadOwner, rhs: ProtoHeadOwner) -> Bool {
     if lhs._access != rhs._access {return false}
     if lhs.version != rhs.version {return false}
+    if lhs._origin != rhs._origin {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1983,7 +2100,7 @@ nonisolated extension ProtoPart: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
 
 nonisolated extension ProtoUpload: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Upload"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}key\0\u{3}initiated_ms\0\u{1}head\0\u{1}owner\0\u{1}initiator\0\u{3}policy_headers\0\u{1}tags\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}key\0\u{3}initiated_ms\0\u{1}head\0\u{1}owner\0\u{1}initiator\0\u{3}policy_headers\0\u{1}tags\0\u{3}is_import\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1999,6 +2116,7 @@ nonisolated extension ProtoUpload: SwiftProtobuf.Message, SwiftProtobuf._Message
       case 6: try { try decoder.decodeSingularStringField(value: &self.initiator) }()
       case 7: try { try decoder.decodeRepeatedMessageField(value: &self.policyHeaders) }()
       case 8: try { try decoder.decodeSingularMessageField(value: &self._tags) }()
+      case 9: try { try decoder.decodeSingularBoolField(value: &self.isImport) }()
       default: break
       }
     }
@@ -2033,6 +2151,9 @@ nonisolated extension ProtoUpload: SwiftProtobuf.Message, SwiftProtobuf._Message
     try { if let v = self._tags {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
     } }()
+    if self.isImport != false {
+      try visitor.visitSingularBoolField(value: self.isImport, fieldNumber: 9)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -2045,6 +2166,7 @@ nonisolated extension ProtoUpload: SwiftProtobuf.Message, SwiftProtobuf._Message
     if lhs.initiator != rhs.initiator {return false}
     if lhs.policyHeaders != rhs.policyHeaders {return false}
     if lhs._tags != rhs._tags {return false}
+    if lhs.isImport != rhs.isImport {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -74,6 +74,9 @@ package nonisolated enum ProtoCatalogueFailure: SwiftProtobuf.Enum, Swift.CaseIt
 
   /// the proposer's is far ahead of the leader's
   case clockAhead // = 28
+
+  /// see ImportVersion
+  case overridden // = 29
   case UNRECOGNIZED(Int)
 
   package init() {
@@ -111,6 +114,7 @@ package nonisolated enum ProtoCatalogueFailure: SwiftProtobuf.Enum, Swift.CaseIt
     case 26: self = .versionChanged
     case 27: self = .needsNewVersion
     case 28: self = .clockAhead
+    case 29: self = .overridden
     default: self = .UNRECOGNIZED(rawValue)
     }
   }
@@ -146,6 +150,7 @@ package nonisolated enum ProtoCatalogueFailure: SwiftProtobuf.Enum, Swift.CaseIt
     case .versionChanged: return 26
     case .needsNewVersion: return 27
     case .clockAhead: return 28
+    case .overridden: return 29
     case .UNRECOGNIZED(let i): return i
     }
   }
@@ -181,6 +186,7 @@ package nonisolated enum ProtoCatalogueFailure: SwiftProtobuf.Enum, Swift.CaseIt
     .versionChanged,
     .needsNewVersion,
     .clockAhead,
+    .overridden,
   ]
 
 }
@@ -452,6 +458,148 @@ package nonisolated struct ProtoCompleteUpload: @unchecked Sendable {
   package mutating func clearTags() {_uniqueStorage()._tags = nil}
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+
+  fileprivate var _storage = _StorageClass.defaultInstance
+}
+
+/// Adds, replaces, updates or removes one imported version, at any place in its key's history.
+/// Since feature version 4.
+///
+/// INVALID_BUCKET_STATE: this migration does not have the bucket, or the version needs versioning.
+/// OVERRIDDEN: see FindOverrides. VERSION_CHANGED: `if_revision` differs, or another version of the
+/// key has the sequence. OBJECT_LOCKED: it would end a compliance retention early.
+package nonisolated struct ProtoImportVersion: @unchecked Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var bucket: UInt64 {
+    get {_storage._bucket}
+    set {_uniqueStorage()._bucket = newValue}
+  }
+
+  package var migration: UInt64 {
+    get {_storage._migration}
+    set {_uniqueStorage()._migration = newValue}
+  }
+
+  package var key: Data {
+    get {_storage._key}
+    set {_uniqueStorage()._key = newValue}
+  }
+
+  package var action: ProtoImportVersion.Action {
+    get {_storage._action}
+    set {_uniqueStorage()._action = newValue}
+  }
+
+  /// head.version names the version
+  package var head: ProtoObjectHead {
+    get {_storage._head ?? ProtoObjectHead()}
+    set {_uniqueStorage()._head = newValue}
+  }
+  /// Returns true if `head` has been explicitly set.
+  package var hasHead: Bool {_storage._head != nil}
+  /// Clears the value of `head`. Subsequent reads from it will return its default value.
+  package mutating func clearHead() {_uniqueStorage()._head = nil}
+
+  /// of the stored version's origin; 0: none is stored
+  package var ifRevision: UInt64 {
+    get {_storage._ifRevision}
+    set {_uniqueStorage()._ifRevision = newValue}
+  }
+
+  package var tags: ProtoTagSet {
+    get {_storage._tags ?? ProtoTagSet()}
+    set {_uniqueStorage()._tags = newValue}
+  }
+  /// Returns true if `tags` has been explicitly set.
+  package var hasTags: Bool {_storage._tags != nil}
+  /// Clears the value of `tags`. Subsequent reads from it will return its default value.
+  package mutating func clearTags() {_uniqueStorage()._tags = nil}
+
+  /// A multipart body completes that open upload with `parts`. They may be smaller than S3 allows,
+  /// but only the last may be empty. head.part_count may be 0, to hide them from clients.
+  package var body: ProtoBody {
+    get {_storage._body ?? ProtoBody()}
+    set {_uniqueStorage()._body = newValue}
+  }
+  /// Returns true if `body` has been explicitly set.
+  package var hasBody: Bool {_storage._body != nil}
+  /// Clears the value of `body`. Subsequent reads from it will return its default value.
+  package mutating func clearBody() {_uniqueStorage()._body = nil}
+
+  package var parts: [ProtoCompletedPart] {
+    get {_storage._parts}
+    set {_uniqueStorage()._parts = newValue}
+  }
+
+  package var missing: [ProtoMissingCopy] {
+    get {_storage._missing}
+    set {_uniqueStorage()._missing = newValue}
+  }
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package nonisolated enum Action: SwiftProtobuf.Enum, Swift.CaseIterable {
+    package typealias RawValue = Int
+    case unknown // = 0
+
+    /// stores `head` as it is, without the bucket's default retention
+    case put // = 1
+
+    /// uses version, modified_ms and origin of `head`
+    case marker // = 2
+
+    /// sets origin, headers, user_metadata, retention, legal_hold and tags
+    case update // = 3
+
+    /// sets origin.sequence
+    case move // = 4
+    case remove // = 5
+    case UNRECOGNIZED(Int)
+
+    package init() {
+      self = .unknown
+    }
+
+    package init?(rawValue: Int) {
+      switch rawValue {
+      case 0: self = .unknown
+      case 1: self = .put
+      case 2: self = .marker
+      case 3: self = .update
+      case 4: self = .move
+      case 5: self = .remove
+      default: self = .UNRECOGNIZED(rawValue)
+      }
+    }
+
+    package var rawValue: Int {
+      switch self {
+      case .unknown: return 0
+      case .put: return 1
+      case .marker: return 2
+      case .update: return 3
+      case .move: return 4
+      case .remove: return 5
+      case .UNRECOGNIZED(let i): return i
+      }
+    }
+
+    // The compiler won't synthesize support with the UNRECOGNIZED case.
+    package static let allCases: [ProtoImportVersion.Action] = [
+      .unknown,
+      .put,
+      .marker,
+      .update,
+      .move,
+      .remove,
+    ]
+
+  }
 
   package init() {}
 
@@ -1094,6 +1242,30 @@ package nonisolated struct ProtoRangeCommand: @unchecked Sendable {
     set {_uniqueStorage()._kind = .advanceConversion(newValue)}
   }
 
+  package var beginImport: ProtoBeginImport {
+    get {
+      if case .beginImport(let v)? = _storage._kind {return v}
+      return ProtoBeginImport()
+    }
+    set {_uniqueStorage()._kind = .beginImport(newValue)}
+  }
+
+  package var endImport: ProtoEndImport {
+    get {
+      if case .endImport(let v)? = _storage._kind {return v}
+      return ProtoEndImport()
+    }
+    set {_uniqueStorage()._kind = .endImport(newValue)}
+  }
+
+  package var importVersion: ProtoImportVersion {
+    get {
+      if case .importVersion(let v)? = _storage._kind {return v}
+      return ProtoImportVersion()
+    }
+    set {_uniqueStorage()._kind = .importVersion(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Kind: Equatable, Sendable {
@@ -1127,6 +1299,9 @@ package nonisolated struct ProtoRangeCommand: @unchecked Sendable {
     case setConversionPolicy(ProtoConversionPolicy)
     case swapChunk(ProtoSwapChunk)
     case advanceConversion(ProtoAdvanceConversion)
+    case beginImport(ProtoBeginImport)
+    case endImport(ProtoEndImport)
+    case importVersion(ProtoImportVersion)
 
   }
 
@@ -1517,6 +1692,9 @@ package nonisolated struct ProtoListUploads: Sendable {
 
   package var limit: UInt32 = 0
 
+  /// only the uploads with is_import, which are otherwise left out
+  package var listsImports: Bool = false
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -1811,57 +1989,83 @@ package nonisolated struct ProtoGetBucketUsage: Sendable {
   package init() {}
 }
 
-package nonisolated struct ProtoBucketUsage: Sendable {
+package nonisolated struct ProtoBucketUsage: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var bucket: UInt64 = 0
+  package var bucket: UInt64 {
+    get {_storage._bucket}
+    set {_uniqueStorage()._bucket = newValue}
+  }
 
-  package var objectCount: UInt64 = 0
+  package var objectCount: UInt64 {
+    get {_storage._objectCount}
+    set {_uniqueStorage()._objectCount = newValue}
+  }
 
-  package var objectBytes: UInt64 = 0
+  package var objectBytes: UInt64 {
+    get {_storage._objectBytes}
+    set {_uniqueStorage()._objectBytes = newValue}
+  }
 
-  package var uploadCount: UInt64 = 0
+  package var uploadCount: UInt64 {
+    get {_storage._uploadCount}
+    set {_uniqueStorage()._uploadCount = newValue}
+  }
 
   /// of the parts of open uploads
-  package var uploadBytes: UInt64 = 0
+  package var uploadBytes: UInt64 {
+    get {_storage._uploadBytes}
+    set {_uniqueStorage()._uploadBytes = newValue}
+  }
 
   package var quota: ProtoQuota {
-    get {_quota ?? ProtoQuota()}
-    set {_quota = newValue}
+    get {_storage._quota ?? ProtoQuota()}
+    set {_uniqueStorage()._quota = newValue}
   }
   /// Returns true if `quota` has been explicitly set.
-  package var hasQuota: Bool {self._quota != nil}
+  package var hasQuota: Bool {_storage._quota != nil}
   /// Clears the value of `quota`. Subsequent reads from it will return its default value.
-  package mutating func clearQuota() {self._quota = nil}
+  package mutating func clearQuota() {_uniqueStorage()._quota = nil}
 
   /// the numbers are lower bounds
-  package var isCounting: Bool = false
+  package var isCounting: Bool {
+    get {_storage._isCounting}
+    set {_uniqueStorage()._isCounting = newValue}
+  }
 
   /// not part of object_count
-  package var noncurrentCount: UInt64 = 0
+  package var noncurrentCount: UInt64 {
+    get {_storage._noncurrentCount}
+    set {_uniqueStorage()._noncurrentCount = newValue}
+  }
 
   /// not part of object_bytes
-  package var noncurrentBytes: UInt64 = 0
+  package var noncurrentBytes: UInt64 {
+    get {_storage._noncurrentBytes}
+    set {_uniqueStorage()._noncurrentBytes = newValue}
+  }
 
-  package var markerCount: UInt64 = 0
+  package var markerCount: UInt64 {
+    get {_storage._markerCount}
+    set {_uniqueStorage()._markerCount = newValue}
+  }
 
   package var settings: ProtoBucketSettings {
-    get {_settings ?? ProtoBucketSettings()}
-    set {_settings = newValue}
+    get {_storage._settings ?? ProtoBucketSettings()}
+    set {_uniqueStorage()._settings = newValue}
   }
   /// Returns true if `settings` has been explicitly set.
-  package var hasSettings: Bool {self._settings != nil}
+  package var hasSettings: Bool {_storage._settings != nil}
   /// Clears the value of `settings`. Subsequent reads from it will return its default value.
-  package mutating func clearSettings() {self._settings = nil}
+  package mutating func clearSettings() {_uniqueStorage()._settings = nil}
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _quota: ProtoQuota? = nil
-  fileprivate var _settings: ProtoBucketSettings? = nil
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 package nonisolated struct ProtoBucketUsageList: Sendable {
@@ -2125,6 +2329,22 @@ package nonisolated struct ProtoRangeQuery: Sendable {
     set {kind = .walkConversion(newValue)}
   }
 
+  package var findOverrides: ProtoFindOverrides {
+    get {
+      if case .findOverrides(let v)? = kind {return v}
+      return ProtoFindOverrides()
+    }
+    set {kind = .findOverrides(newValue)}
+  }
+
+  package var listChangedKeys: ProtoListChangedKeys {
+    get {
+      if case .listChangedKeys(let v)? = kind {return v}
+      return ProtoListChangedKeys()
+    }
+    set {kind = .listChangedKeys(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Kind: Equatable, Sendable {
@@ -2151,6 +2371,8 @@ package nonisolated struct ProtoRangeQuery: Sendable {
     case listVersions(ProtoListVersions)
     case getConversionQueue(ProtoGetConversionQueue)
     case walkConversion(ProtoConversionTask)
+    case findOverrides(ProtoFindOverrides)
+    case listChangedKeys(ProtoListChangedKeys)
 
   }
 
@@ -2354,7 +2576,23 @@ package nonisolated struct ProtoRangeAnswer: @unchecked Sendable {
     set {_uniqueStorage()._kind = .conversionPage(newValue)}
   }
 
-  /// With every answer to GetObject.
+  package var overrides: ProtoOverrides {
+    get {
+      if case .overrides(let v)? = _storage._kind {return v}
+      return ProtoOverrides()
+    }
+    set {_uniqueStorage()._kind = .overrides(newValue)}
+  }
+
+  package var changedKeys: ProtoChangedKeyList {
+    get {
+      if case .changedKeys(let v)? = _storage._kind {return v}
+      return ProtoChangedKeyList()
+    }
+    set {_uniqueStorage()._kind = .changedKeys(newValue)}
+  }
+
+  /// With every answer to GetObject, FindOverrides and ListChangedKeys.
   package var versioning: ProtoVersioning {
     get {_storage._versioning}
     set {_uniqueStorage()._versioning = newValue}
@@ -2363,6 +2601,12 @@ package nonisolated struct ProtoRangeAnswer: @unchecked Sendable {
   package var isLockEnabled: Bool {
     get {_storage._isLockEnabled}
     set {_uniqueStorage()._isLockEnabled = newValue}
+  }
+
+  /// as in BucketSettings
+  package var migration: UInt64 {
+    get {_storage._migration}
+    set {_uniqueStorage()._migration = newValue}
   }
 
   /// the cause of NO_SUCH_KEY or IS_DELETE_MARKER
@@ -2401,6 +2645,8 @@ package nonisolated struct ProtoRangeAnswer: @unchecked Sendable {
     case growthBytes(Int64)
     case conversionQueue(ProtoConversionQueue)
     case conversionPage(ProtoConversionPage)
+    case overrides(ProtoOverrides)
+    case changedKeys(ProtoChangedKeyList)
 
   }
 
@@ -2414,7 +2660,7 @@ package nonisolated struct ProtoRangeAnswer: @unchecked Sendable {
 fileprivate nonisolated let _protobuf_package = "dst.v1"
 
 nonisolated extension ProtoCatalogueFailure: SwiftProtobuf._ProtoNameProviding {
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0CATALOGUE_FAILURE_NONE\0\u{1}CATALOGUE_FAILURE_NO_SUCH_BUCKET\0\u{1}CATALOGUE_FAILURE_NO_SUCH_KEY\0\u{1}CATALOGUE_FAILURE_NO_SUCH_UPLOAD\0\u{1}CATALOGUE_FAILURE_PRECONDITION_FAILED\0\u{1}CATALOGUE_FAILURE_INVALID_PART\0\u{1}CATALOGUE_FAILURE_INVALID_PART_ORDER\0\u{1}CATALOGUE_FAILURE_ENTITY_TOO_SMALL\0\u{1}CATALOGUE_FAILURE_BUCKET_NOT_EMPTY\0\u{1}CATALOGUE_FAILURE_BUCKET_ALREADY_EXISTS\0\u{1}CATALOGUE_FAILURE_NO_SUCH_ACCESS_KEY\0\u{1}CATALOGUE_FAILURE_STALE_EPOCH\0\u{1}CATALOGUE_FAILURE_INVALID_COMMAND\0\u{1}CATALOGUE_FAILURE_NO_SUCH_NODE\0\u{1}CATALOGUE_FAILURE_DUPLICATE_NODE_LABEL\0\u{1}CATALOGUE_FAILURE_TOO_MANY\0\u{1}CATALOGUE_FAILURE_CHUNK_TOO_OLD\0\u{1}CATALOGUE_FAILURE_NO_SUCH_JOIN_TOKEN\0\u{1}CATALOGUE_FAILURE_COMMAND_TOO_OLD\0\u{1}CATALOGUE_FAILURE_NO_SUCH_USER\0\u{1}CATALOGUE_FAILURE_QUOTA_EXCEEDED\0\u{1}CATALOGUE_FAILURE_NO_SUCH_VERSION\0\u{1}CATALOGUE_FAILURE_IS_DELETE_MARKER\0\u{1}CATALOGUE_FAILURE_OBJECT_LOCKED\0\u{1}CATALOGUE_FAILURE_LOCK_NOT_ENABLED\0\u{1}CATALOGUE_FAILURE_INVALID_BUCKET_STATE\0\u{1}CATALOGUE_FAILURE_VERSION_CHANGED\0\u{1}CATALOGUE_FAILURE_NEEDS_NEW_VERSION\0\u{1}CATALOGUE_FAILURE_CLOCK_AHEAD\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0CATALOGUE_FAILURE_NONE\0\u{1}CATALOGUE_FAILURE_NO_SUCH_BUCKET\0\u{1}CATALOGUE_FAILURE_NO_SUCH_KEY\0\u{1}CATALOGUE_FAILURE_NO_SUCH_UPLOAD\0\u{1}CATALOGUE_FAILURE_PRECONDITION_FAILED\0\u{1}CATALOGUE_FAILURE_INVALID_PART\0\u{1}CATALOGUE_FAILURE_INVALID_PART_ORDER\0\u{1}CATALOGUE_FAILURE_ENTITY_TOO_SMALL\0\u{1}CATALOGUE_FAILURE_BUCKET_NOT_EMPTY\0\u{1}CATALOGUE_FAILURE_BUCKET_ALREADY_EXISTS\0\u{1}CATALOGUE_FAILURE_NO_SUCH_ACCESS_KEY\0\u{1}CATALOGUE_FAILURE_STALE_EPOCH\0\u{1}CATALOGUE_FAILURE_INVALID_COMMAND\0\u{1}CATALOGUE_FAILURE_NO_SUCH_NODE\0\u{1}CATALOGUE_FAILURE_DUPLICATE_NODE_LABEL\0\u{1}CATALOGUE_FAILURE_TOO_MANY\0\u{1}CATALOGUE_FAILURE_CHUNK_TOO_OLD\0\u{1}CATALOGUE_FAILURE_NO_SUCH_JOIN_TOKEN\0\u{1}CATALOGUE_FAILURE_COMMAND_TOO_OLD\0\u{1}CATALOGUE_FAILURE_NO_SUCH_USER\0\u{1}CATALOGUE_FAILURE_QUOTA_EXCEEDED\0\u{1}CATALOGUE_FAILURE_NO_SUCH_VERSION\0\u{1}CATALOGUE_FAILURE_IS_DELETE_MARKER\0\u{1}CATALOGUE_FAILURE_OBJECT_LOCKED\0\u{1}CATALOGUE_FAILURE_LOCK_NOT_ENABLED\0\u{1}CATALOGUE_FAILURE_INVALID_BUCKET_STATE\0\u{1}CATALOGUE_FAILURE_VERSION_CHANGED\0\u{1}CATALOGUE_FAILURE_NEEDS_NEW_VERSION\0\u{1}CATALOGUE_FAILURE_CLOCK_AHEAD\0\u{1}CATALOGUE_FAILURE_OVERRIDDEN\0")
 }
 
 nonisolated extension ProtoPrecondition: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
@@ -2900,6 +3146,143 @@ nonisolated extension ProtoCompleteUpload: SwiftProtobuf.Message, SwiftProtobuf.
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
+}
+
+nonisolated extension ProtoImportVersion: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".ImportVersion"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}migration\0\u{1}key\0\u{1}action\0\u{1}head\0\u{3}if_revision\0\u{1}tags\0\u{1}body\0\u{1}parts\0\u{1}missing\0")
+
+  fileprivate class _StorageClass {
+    var _bucket: UInt64 = 0
+    var _migration: UInt64 = 0
+    var _key: Data = Data()
+    var _action: ProtoImportVersion.Action = .unknown
+    var _head: ProtoObjectHead? = nil
+    var _ifRevision: UInt64 = 0
+    var _tags: ProtoTagSet? = nil
+    var _body: ProtoBody? = nil
+    var _parts: [ProtoCompletedPart] = []
+    var _missing: [ProtoMissingCopy] = []
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _bucket = source._bucket
+      _migration = source._migration
+      _key = source._key
+      _action = source._action
+      _head = source._head
+      _ifRevision = source._ifRevision
+      _tags = source._tags
+      _body = source._body
+      _parts = source._parts
+      _missing = source._missing
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularFixed64Field(value: &_storage._bucket) }()
+        case 2: try { try decoder.decodeSingularFixed64Field(value: &_storage._migration) }()
+        case 3: try { try decoder.decodeSingularBytesField(value: &_storage._key) }()
+        case 4: try { try decoder.decodeSingularEnumField(value: &_storage._action) }()
+        case 5: try { try decoder.decodeSingularMessageField(value: &_storage._head) }()
+        case 6: try { try decoder.decodeSingularFixed64Field(value: &_storage._ifRevision) }()
+        case 7: try { try decoder.decodeSingularMessageField(value: &_storage._tags) }()
+        case 8: try { try decoder.decodeSingularMessageField(value: &_storage._body) }()
+        case 9: try { try decoder.decodeRepeatedMessageField(value: &_storage._parts) }()
+        case 10: try { try decoder.decodeRepeatedMessageField(value: &_storage._missing) }()
+        default: break
+        }
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      if _storage._bucket != 0 {
+        try visitor.visitSingularFixed64Field(value: _storage._bucket, fieldNumber: 1)
+      }
+      if _storage._migration != 0 {
+        try visitor.visitSingularFixed64Field(value: _storage._migration, fieldNumber: 2)
+      }
+      if !_storage._key.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._key, fieldNumber: 3)
+      }
+      if _storage._action != .unknown {
+        try visitor.visitSingularEnumField(value: _storage._action, fieldNumber: 4)
+      }
+      try { if let v = _storage._head {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
+      } }()
+      if _storage._ifRevision != 0 {
+        try visitor.visitSingularFixed64Field(value: _storage._ifRevision, fieldNumber: 6)
+      }
+      try { if let v = _storage._tags {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
+      } }()
+      try { if let v = _storage._body {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
+      } }()
+      if !_storage._parts.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._parts, fieldNumber: 9)
+      }
+      if !_storage._missing.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._missing, fieldNumber: 10)
+      }
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoImportVersion, rhs: ProtoImportVersion) -> Bool {
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._bucket != rhs_storage._bucket {return false}
+        if _storage._migration != rhs_storage._migration {return false}
+        if _storage._key != rhs_storage._key {return false}
+        if _storage._action != rhs_storage._action {return false}
+        if _storage._head != rhs_storage._head {return false}
+        if _storage._ifRevision != rhs_storage._ifRevision {return false}
+        if _storage._tags != rhs_storage._tags {return false}
+        if _storage._body != rhs_storage._body {return false}
+        if _storage._parts != rhs_storage._parts {return false}
+        if _storage._missing != rhs_storage._missing {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoImportVersion.Action: SwiftProtobuf._ProtoNameProviding {
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0ACTION_UNKNOWN\0\u{1}ACTION_PUT\0\u{1}ACTION_MARKER\0\u{1}ACTION_UPDATE\0\u{1}ACTION_MOVE\0\u{1}ACTION_REMOVE\0")
 }
 
 nonisolated extension ProtoAbortUpload: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
@@ -3579,7 +3962,7 @@ nonisolated extension ProtoCountUsage: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeCommand"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{3}put_object\0\u{3}delete_objects\0\u{3}create_upload\0\u{3}put_part\0\u{3}complete_upload\0\u{3}abort_upload\0\u{3}fence_bucket\0\u{3}confirm_fence\0\u{3}garbage_done\0\u{3}garbage_parts_done\0\u{3}repair_done\0\u{3}raise_sweep_fence\0\u{3}replace_head\0\u{3}raise_rules\0\u{3}pin_garbage\0\u{3}unpin_garbage\0\u{3}digest_span\0\u{3}record_findings\0\u{3}finish_census\0\u{3}set_object_access\0\u{3}set_quota\0\u{3}count_usage\0\u{3}set_versioning\0\u{3}set_object_lock\0\u{3}delete_versions\0\u{3}update_version\0\u{3}expire_versions\0\u{3}leader_time_ms\0\u{3}postdated_ms\0\u{4}\u{13}set_conversion_policy\0\u{3}swap_chunk\0\u{3}advance_conversion\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{3}put_object\0\u{3}delete_objects\0\u{3}create_upload\0\u{3}put_part\0\u{3}complete_upload\0\u{3}abort_upload\0\u{3}fence_bucket\0\u{3}confirm_fence\0\u{3}garbage_done\0\u{3}garbage_parts_done\0\u{3}repair_done\0\u{3}raise_sweep_fence\0\u{3}replace_head\0\u{3}raise_rules\0\u{3}pin_garbage\0\u{3}unpin_garbage\0\u{3}digest_span\0\u{3}record_findings\0\u{3}finish_census\0\u{3}set_object_access\0\u{3}set_quota\0\u{3}count_usage\0\u{3}set_versioning\0\u{3}set_object_lock\0\u{3}delete_versions\0\u{3}update_version\0\u{3}expire_versions\0\u{3}leader_time_ms\0\u{3}postdated_ms\0\u{4}\u{13}set_conversion_policy\0\u{3}swap_chunk\0\u{3}advance_conversion\0\u{3}begin_import\0\u{3}end_import\0\u{3}import_version\0")
 
   fileprivate class _StorageClass {
     var _id: Data = Data()
@@ -4014,6 +4397,45 @@ nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._M
             _storage._kind = .advanceConversion(v)
           }
         }()
+        case 53: try {
+          var v: ProtoBeginImport?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .beginImport(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .beginImport(v)
+          }
+        }()
+        case 54: try {
+          var v: ProtoEndImport?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .endImport(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .endImport(v)
+          }
+        }()
+        case 55: try {
+          var v: ProtoImportVersion?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .importVersion(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .importVersion(v)
+          }
+        }()
         default: break
         }
       }
@@ -4161,6 +4583,18 @@ nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._M
       case .advanceConversion?: try {
         guard case .advanceConversion(let v)? = _storage._kind else { preconditionFailure() }
         try visitor.visitSingularMessageField(value: v, fieldNumber: 52)
+      }()
+      case .beginImport?: try {
+        guard case .beginImport(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 53)
+      }()
+      case .endImport?: try {
+        guard case .endImport(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 54)
+      }()
+      case .importVersion?: try {
+        guard case .importVersion(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 55)
       }()
       default: break
       }
@@ -4847,7 +5281,7 @@ nonisolated extension ProtoReadParts: SwiftProtobuf.Message, SwiftProtobuf._Mess
 
 nonisolated extension ProtoListUploads: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListUploads"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}prefix\0\u{1}delimiter\0\u{3}after_key\0\u{3}after_upload\0\u{1}limit\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}prefix\0\u{1}delimiter\0\u{3}after_key\0\u{3}after_upload\0\u{1}limit\0\u{3}lists_imports\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -4861,6 +5295,7 @@ nonisolated extension ProtoListUploads: SwiftProtobuf.Message, SwiftProtobuf._Me
       case 4: try { try decoder.decodeSingularBytesField(value: &self.afterKey) }()
       case 5: try { try decoder.decodeSingularBytesField(value: &self.afterUpload) }()
       case 6: try { try decoder.decodeSingularUInt32Field(value: &self.limit) }()
+      case 7: try { try decoder.decodeSingularBoolField(value: &self.listsImports) }()
       default: break
       }
     }
@@ -4885,6 +5320,9 @@ nonisolated extension ProtoListUploads: SwiftProtobuf.Message, SwiftProtobuf._Me
     if self.limit != 0 {
       try visitor.visitSingularUInt32Field(value: self.limit, fieldNumber: 6)
     }
+    if self.listsImports != false {
+      try visitor.visitSingularBoolField(value: self.listsImports, fieldNumber: 7)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -4895,6 +5333,7 @@ nonisolated extension ProtoListUploads: SwiftProtobuf.Message, SwiftProtobuf._Me
     if lhs.afterKey != rhs.afterKey {return false}
     if lhs.afterUpload != rhs.afterUpload {return false}
     if lhs.limit != rhs.limit {return false}
+    if lhs.listsImports != rhs.listsImports {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -5526,81 +5965,137 @@ nonisolated extension ProtoBucketUsage: SwiftProtobuf.Message, SwiftProtobuf._Me
   package static let protoMessageName: String = _protobuf_package + ".BucketUsage"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{3}object_count\0\u{3}object_bytes\0\u{3}upload_count\0\u{3}upload_bytes\0\u{1}quota\0\u{3}is_counting\0\u{3}noncurrent_count\0\u{3}noncurrent_bytes\0\u{3}marker_count\0\u{1}settings\0")
 
+  fileprivate class _StorageClass {
+    var _bucket: UInt64 = 0
+    var _objectCount: UInt64 = 0
+    var _objectBytes: UInt64 = 0
+    var _uploadCount: UInt64 = 0
+    var _uploadBytes: UInt64 = 0
+    var _quota: ProtoQuota? = nil
+    var _isCounting: Bool = false
+    var _noncurrentCount: UInt64 = 0
+    var _noncurrentBytes: UInt64 = 0
+    var _markerCount: UInt64 = 0
+    var _settings: ProtoBucketSettings? = nil
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _bucket = source._bucket
+      _objectCount = source._objectCount
+      _objectBytes = source._objectBytes
+      _uploadCount = source._uploadCount
+      _uploadBytes = source._uploadBytes
+      _quota = source._quota
+      _isCounting = source._isCounting
+      _noncurrentCount = source._noncurrentCount
+      _noncurrentBytes = source._noncurrentBytes
+      _markerCount = source._markerCount
+      _settings = source._settings
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
+
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularFixed64Field(value: &self.bucket) }()
-      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.objectCount) }()
-      case 3: try { try decoder.decodeSingularUInt64Field(value: &self.objectBytes) }()
-      case 4: try { try decoder.decodeSingularUInt64Field(value: &self.uploadCount) }()
-      case 5: try { try decoder.decodeSingularUInt64Field(value: &self.uploadBytes) }()
-      case 6: try { try decoder.decodeSingularMessageField(value: &self._quota) }()
-      case 7: try { try decoder.decodeSingularBoolField(value: &self.isCounting) }()
-      case 8: try { try decoder.decodeSingularUInt64Field(value: &self.noncurrentCount) }()
-      case 9: try { try decoder.decodeSingularUInt64Field(value: &self.noncurrentBytes) }()
-      case 10: try { try decoder.decodeSingularUInt64Field(value: &self.markerCount) }()
-      case 11: try { try decoder.decodeSingularMessageField(value: &self._settings) }()
-      default: break
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularFixed64Field(value: &_storage._bucket) }()
+        case 2: try { try decoder.decodeSingularUInt64Field(value: &_storage._objectCount) }()
+        case 3: try { try decoder.decodeSingularUInt64Field(value: &_storage._objectBytes) }()
+        case 4: try { try decoder.decodeSingularUInt64Field(value: &_storage._uploadCount) }()
+        case 5: try { try decoder.decodeSingularUInt64Field(value: &_storage._uploadBytes) }()
+        case 6: try { try decoder.decodeSingularMessageField(value: &_storage._quota) }()
+        case 7: try { try decoder.decodeSingularBoolField(value: &_storage._isCounting) }()
+        case 8: try { try decoder.decodeSingularUInt64Field(value: &_storage._noncurrentCount) }()
+        case 9: try { try decoder.decodeSingularUInt64Field(value: &_storage._noncurrentBytes) }()
+        case 10: try { try decoder.decodeSingularUInt64Field(value: &_storage._markerCount) }()
+        case 11: try { try decoder.decodeSingularMessageField(value: &_storage._settings) }()
+        default: break
+        }
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if self.bucket != 0 {
-      try visitor.visitSingularFixed64Field(value: self.bucket, fieldNumber: 1)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      if _storage._bucket != 0 {
+        try visitor.visitSingularFixed64Field(value: _storage._bucket, fieldNumber: 1)
+      }
+      if _storage._objectCount != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._objectCount, fieldNumber: 2)
+      }
+      if _storage._objectBytes != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._objectBytes, fieldNumber: 3)
+      }
+      if _storage._uploadCount != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._uploadCount, fieldNumber: 4)
+      }
+      if _storage._uploadBytes != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._uploadBytes, fieldNumber: 5)
+      }
+      try { if let v = _storage._quota {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
+      } }()
+      if _storage._isCounting != false {
+        try visitor.visitSingularBoolField(value: _storage._isCounting, fieldNumber: 7)
+      }
+      if _storage._noncurrentCount != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._noncurrentCount, fieldNumber: 8)
+      }
+      if _storage._noncurrentBytes != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._noncurrentBytes, fieldNumber: 9)
+      }
+      if _storage._markerCount != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._markerCount, fieldNumber: 10)
+      }
+      try { if let v = _storage._settings {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
+      } }()
     }
-    if self.objectCount != 0 {
-      try visitor.visitSingularUInt64Field(value: self.objectCount, fieldNumber: 2)
-    }
-    if self.objectBytes != 0 {
-      try visitor.visitSingularUInt64Field(value: self.objectBytes, fieldNumber: 3)
-    }
-    if self.uploadCount != 0 {
-      try visitor.visitSingularUInt64Field(value: self.uploadCount, fieldNumber: 4)
-    }
-    if self.uploadBytes != 0 {
-      try visitor.visitSingularUInt64Field(value: self.uploadBytes, fieldNumber: 5)
-    }
-    try { if let v = self._quota {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
-    } }()
-    if self.isCounting != false {
-      try visitor.visitSingularBoolField(value: self.isCounting, fieldNumber: 7)
-    }
-    if self.noncurrentCount != 0 {
-      try visitor.visitSingularUInt64Field(value: self.noncurrentCount, fieldNumber: 8)
-    }
-    if self.noncurrentBytes != 0 {
-      try visitor.visitSingularUInt64Field(value: self.noncurrentBytes, fieldNumber: 9)
-    }
-    if self.markerCount != 0 {
-      try visitor.visitSingularUInt64Field(value: self.markerCount, fieldNumber: 10)
-    }
-    try { if let v = self._settings {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
-    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoBucketUsage, rhs: ProtoBucketUsage) -> Bool {
-    if lhs.bucket != rhs.bucket {return false}
-    if lhs.objectCount != rhs.objectCount {return false}
-    if lhs.objectBytes != rhs.objectBytes {return false}
-    if lhs.uploadCount != rhs.uploadCount {return false}
-    if lhs.uploadBytes != rhs.uploadBytes {return false}
-    if lhs._quota != rhs._quota {return false}
-    if lhs.isCounting != rhs.isCounting {return false}
-    if lhs.noncurrentCount != rhs.noncurrentCount {return false}
-    if lhs.noncurrentBytes != rhs.noncurrentBytes {return false}
-    if lhs.markerCount != rhs.markerCount {return false}
-    if lhs._settings != rhs._settings {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._bucket != rhs_storage._bucket {return false}
+        if _storage._objectCount != rhs_storage._objectCount {return false}
+        if _storage._objectBytes != rhs_storage._objectBytes {return false}
+        if _storage._uploadCount != rhs_storage._uploadCount {return false}
+        if _storage._uploadBytes != rhs_storage._uploadBytes {return false}
+        if _storage._quota != rhs_storage._quota {return false}
+        if _storage._isCounting != rhs_storage._isCounting {return false}
+        if _storage._noncurrentCount != rhs_storage._noncurrentCount {return false}
+        if _storage._noncurrentBytes != rhs_storage._noncurrentBytes {return false}
+        if _storage._markerCount != rhs_storage._markerCount {return false}
+        if _storage._settings != rhs_storage._settings {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -5772,7 +6267,7 @@ nonisolated extension ProtoPinList: SwiftProtobuf.Message, SwiftProtobuf._Messag
 
 nonisolated extension ProtoRangeQuery: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeQuery"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}get_object\0\u{3}list_objects\0\u{3}get_upload\0\u{3}list_parts\0\u{3}read_parts\0\u{3}list_uploads\0\u{3}list_garbage\0\u{3}list_repairs\0\u{3}list_fences\0\u{1}usage\0\u{3}find_unnamed\0\u{3}list_stale_uploads\0\u{3}list_pins\0\u{2}\u{7}walk\0\u{3}get_census\0\u{3}list_damaged\0\u{3}find_queued\0\u{3}get_bucket_usage\0\u{3}check_quota\0\u{3}get_bucket_settings\0\u{3}list_versions\0\u{4}\u{17}get_conversion_queue\0\u{3}walk_conversion\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}get_object\0\u{3}list_objects\0\u{3}get_upload\0\u{3}list_parts\0\u{3}read_parts\0\u{3}list_uploads\0\u{3}list_garbage\0\u{3}list_repairs\0\u{3}list_fences\0\u{1}usage\0\u{3}find_unnamed\0\u{3}list_stale_uploads\0\u{3}list_pins\0\u{2}\u{7}walk\0\u{3}get_census\0\u{3}list_damaged\0\u{3}find_queued\0\u{3}get_bucket_usage\0\u{3}check_quota\0\u{3}get_bucket_settings\0\u{3}list_versions\0\u{4}\u{17}get_conversion_queue\0\u{3}walk_conversion\0\u{3}find_overrides\0\u{3}list_changed_keys\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -6079,6 +6574,32 @@ nonisolated extension ProtoRangeQuery: SwiftProtobuf.Message, SwiftProtobuf._Mes
           self.kind = .walkConversion(v)
         }
       }()
+      case 52: try {
+        var v: ProtoFindOverrides?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .findOverrides(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .findOverrides(v)
+        }
+      }()
+      case 53: try {
+        var v: ProtoListChangedKeys?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .listChangedKeys(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .listChangedKeys(v)
+        }
+      }()
       default: break
       }
     }
@@ -6182,6 +6703,14 @@ nonisolated extension ProtoRangeQuery: SwiftProtobuf.Message, SwiftProtobuf._Mes
       guard case .walkConversion(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 51)
     }()
+    case .findOverrides?: try {
+      guard case .findOverrides(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 52)
+    }()
+    case .listChangedKeys?: try {
+      guard case .listChangedKeys(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 53)
+    }()
     case nil: break
     }
     try unknownFields.traverse(visitor: &visitor)
@@ -6196,7 +6725,7 @@ nonisolated extension ProtoRangeQuery: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoRangeAnswer: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeAnswer"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}object\0\u{1}objects\0\u{1}upload\0\u{1}parts\0\u{1}uploads\0\u{1}garbage\0\u{1}repairs\0\u{1}fences\0\u{1}usage\0\u{1}unnamed\0\u{3}stale_uploads\0\u{1}pins\0\u{1}versioning\0\u{3}is_lock_enabled\0\u{1}marker\0\u{2}\u{3}page\0\u{1}census\0\u{1}damaged\0\u{1}queued\0\u{3}bucket_usage\0\u{1}settings\0\u{1}versions\0\u{4}\u{e}growth_bytes\0\u{4}\u{a}conversion_queue\0\u{3}conversion_page\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}object\0\u{1}objects\0\u{1}upload\0\u{1}parts\0\u{1}uploads\0\u{1}garbage\0\u{1}repairs\0\u{1}fences\0\u{1}usage\0\u{1}unnamed\0\u{3}stale_uploads\0\u{1}pins\0\u{1}versioning\0\u{3}is_lock_enabled\0\u{1}marker\0\u{1}migration\0\u{2}\u{2}page\0\u{1}census\0\u{1}damaged\0\u{1}queued\0\u{3}bucket_usage\0\u{1}settings\0\u{1}versions\0\u{4}\u{e}growth_bytes\0\u{4}\u{a}conversion_queue\0\u{3}conversion_page\0\u{1}overrides\0\u{3}changed_keys\0")
 
   fileprivate class _StorageClass {
     var _failure: ProtoCatalogueFailure = .none
@@ -6204,6 +6733,7 @@ nonisolated extension ProtoRangeAnswer: SwiftProtobuf.Message, SwiftProtobuf._Me
     var _kind: ProtoRangeAnswer.OneOf_Kind?
     var _versioning: ProtoVersioning = .never
     var _isLockEnabled: Bool = false
+    var _migration: UInt64 = 0
     var _marker: ProtoDeleteMarker? = nil
 
       // This property is used as the initial default value for new instances of the type.
@@ -6220,6 +6750,7 @@ nonisolated extension ProtoRangeAnswer: SwiftProtobuf.Message, SwiftProtobuf._Me
       _kind = source._kind
       _versioning = source._versioning
       _isLockEnabled = source._isLockEnabled
+      _migration = source._migration
       _marker = source._marker
     }
   }
@@ -6400,6 +6931,7 @@ nonisolated extension ProtoRangeAnswer: SwiftProtobuf.Message, SwiftProtobuf._Me
         case 15: try { try decoder.decodeSingularEnumField(value: &_storage._versioning) }()
         case 16: try { try decoder.decodeSingularBoolField(value: &_storage._isLockEnabled) }()
         case 17: try { try decoder.decodeSingularMessageField(value: &_storage._marker) }()
+        case 18: try { try decoder.decodeSingularUInt64Field(value: &_storage._migration) }()
         case 20: try {
           var v: ProtoWalkPage?
           var hadOneofValue = false
@@ -6525,6 +7057,32 @@ nonisolated extension ProtoRangeAnswer: SwiftProtobuf.Message, SwiftProtobuf._Me
             _storage._kind = .conversionPage(v)
           }
         }()
+        case 52: try {
+          var v: ProtoOverrides?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .overrides(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .overrides(v)
+          }
+        }()
+        case 53: try {
+          var v: ProtoChangedKeyList?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .changedKeys(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .changedKeys(v)
+          }
+        }()
         default: break
         }
       }
@@ -6603,6 +7161,9 @@ nonisolated extension ProtoRangeAnswer: SwiftProtobuf.Message, SwiftProtobuf._Me
       try { if let v = _storage._marker {
         try visitor.visitSingularMessageField(value: v, fieldNumber: 17)
       } }()
+      if _storage._migration != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._migration, fieldNumber: 18)
+      }
       switch _storage._kind {
       case .page?: try {
         guard case .page(let v)? = _storage._kind else { preconditionFailure() }
@@ -6644,6 +7205,14 @@ nonisolated extension ProtoRangeAnswer: SwiftProtobuf.Message, SwiftProtobuf._Me
         guard case .conversionPage(let v)? = _storage._kind else { preconditionFailure() }
         try visitor.visitSingularMessageField(value: v, fieldNumber: 51)
       }()
+      case .overrides?: try {
+        guard case .overrides(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 52)
+      }()
+      case .changedKeys?: try {
+        guard case .changedKeys(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 53)
+      }()
       default: break
       }
     }
@@ -6660,6 +7229,7 @@ nonisolated extension ProtoRangeAnswer: SwiftProtobuf.Message, SwiftProtobuf._Me
         if _storage._kind != rhs_storage._kind {return false}
         if _storage._versioning != rhs_storage._versioning {return false}
         if _storage._isLockEnabled != rhs_storage._isLockEnabled {return false}
+        if _storage._migration != rhs_storage._migration {return false}
         if _storage._marker != rhs_storage._marker {return false}
         return true
       }

@@ -122,6 +122,48 @@ package nonisolated enum ProtoMembership: SwiftProtobuf.Enum, Swift.CaseIterable
 
 }
 
+package nonisolated enum ProtoBucketMigration: SwiftProtobuf.Enum, Swift.CaseIterable {
+  package typealias RawValue = Int
+  case none // = 0
+
+  /// gateways read through to the source, and lifecycle rules wait
+  case active // = 1
+
+  /// it may have version ids from another store
+  case ended // = 2
+  case UNRECOGNIZED(Int)
+
+  package init() {
+    self = .none
+  }
+
+  package init?(rawValue: Int) {
+    switch rawValue {
+    case 0: self = .none
+    case 1: self = .active
+    case 2: self = .ended
+    default: self = .UNRECOGNIZED(rawValue)
+    }
+  }
+
+  package var rawValue: Int {
+    switch self {
+    case .none: return 0
+    case .active: return 1
+    case .ended: return 2
+    case .UNRECOGNIZED(let i): return i
+    }
+  }
+
+  // The compiler won't synthesize support with the UNRECOGNIZED case.
+  package static let allCases: [ProtoBucketMigration] = [
+    .none,
+    .active,
+    .ended,
+  ]
+
+}
+
 package nonisolated enum ProtoDocumentKind: SwiftProtobuf.Enum, Swift.CaseIterable {
   package typealias RawValue = Int
   case unknown // = 0
@@ -447,6 +489,9 @@ package nonisolated struct ProtoBucket: Sendable {
   package var hasErasureProfile: Bool {self._erasureProfile != nil}
   /// Clears the value of `erasureProfile`. Subsequent reads from it will return its default value.
   package mutating func clearErasureProfile() {self._erasureProfile = nil}
+
+  /// since feature version 4
+  package var migration: ProtoBucketMigration = .none
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1851,42 +1896,60 @@ package nonisolated struct ProtoSystemCommand: Sendable {
   package init() {}
 }
 
-package nonisolated struct ProtoSystemResult: Sendable {
+package nonisolated struct ProtoSystemResult: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var failure: ProtoCatalogueFailure = .none
+  package var failure: ProtoCatalogueFailure {
+    get {_storage._failure}
+    set {_uniqueStorage()._failure = newValue}
+  }
 
-  package var detail: String = String()
+  package var detail: String {
+    get {_storage._detail}
+    set {_uniqueStorage()._detail = newValue}
+  }
 
   /// of the map, after the command
-  package var epoch: UInt64 = 0
+  package var epoch: UInt64 {
+    get {_storage._epoch}
+    set {_uniqueStorage()._epoch = newValue}
+  }
 
   /// of the system range, after the command
-  package var revision: UInt64 = 0
+  package var revision: UInt64 {
+    get {_storage._revision}
+    set {_uniqueStorage()._revision = newValue}
+  }
 
   /// create: as stored (also the existing one, with BUCKET_ALREADY_EXISTS)
   package var bucket: ProtoBucket {
-    get {_bucket ?? ProtoBucket()}
-    set {_bucket = newValue}
+    get {_storage._bucket ?? ProtoBucket()}
+    set {_uniqueStorage()._bucket = newValue}
   }
   /// Returns true if `bucket` has been explicitly set.
-  package var hasBucket: Bool {self._bucket != nil}
+  package var hasBucket: Bool {_storage._bucket != nil}
   /// Clears the value of `bucket`. Subsequent reads from it will return its default value.
-  package mutating func clearBucket() {self._bucket = nil}
+  package mutating func clearBucket() {_uniqueStorage()._bucket = nil}
 
   /// as in RangeResult
-  package var forgottenBeforeMs: Int64 = 0
+  package var forgottenBeforeMs: Int64 {
+    get {_storage._forgottenBeforeMs}
+    set {_uniqueStorage()._forgottenBeforeMs = newValue}
+  }
 
   /// renew_lease: the count after the command
-  package var backupRenewals: UInt64 = 0
+  package var backupRenewals: UInt64 {
+    get {_storage._backupRenewals}
+    set {_uniqueStorage()._backupRenewals = newValue}
+  }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _bucket: ProtoBucket? = nil
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 package nonisolated struct ProtoGetBucket: Sendable {
@@ -2527,6 +2590,10 @@ nonisolated extension ProtoMembership: SwiftProtobuf._ProtoNameProviding {
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0MEMBERSHIP_UNKNOWN\0\u{1}MEMBERSHIP_MEMBER\0\u{1}MEMBERSHIP_DRAINING\0\u{1}MEMBERSHIP_LOST\0\u{1}MEMBERSHIP_LEFT\0")
 }
 
+nonisolated extension ProtoBucketMigration: SwiftProtobuf._ProtoNameProviding {
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0BUCKET_MIGRATION_NONE\0\u{1}BUCKET_MIGRATION_ACTIVE\0\u{1}BUCKET_MIGRATION_ENDED\0")
+}
+
 nonisolated extension ProtoDocumentKind: SwiftProtobuf._ProtoNameProviding {
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0DOCUMENT_KIND_UNKNOWN\0\u{1}DOCUMENT_KIND_POLICY\0\u{1}DOCUMENT_KIND_ACL\0\u{1}DOCUMENT_KIND_OWNERSHIP_CONTROLS\0\u{1}DOCUMENT_KIND_PUBLIC_ACCESS_BLOCK\0\u{1}DOCUMENT_KIND_CORS\0\u{1}DOCUMENT_KIND_WEBSITE\0\u{1}DOCUMENT_KIND_LIFECYCLE\0\u{1}DOCUMENT_KIND_TAGGING\0\u{1}DOCUMENT_KIND_ENCRYPTION\0\u{1}DOCUMENT_KIND_ACCELERATION\0\u{1}DOCUMENT_KIND_MFA_DELETE\0\u{1}DOCUMENT_KIND_TRANSITION_MINIMUM\0")
 }
@@ -2680,7 +2747,7 @@ nonisolated extension ProtoPartitionNodes: SwiftProtobuf.Message, SwiftProtobuf.
 
 nonisolated extension ProtoBucket: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Bucket"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}name\0\u{3}created_ms\0\u{1}owner\0\u{3}documents_revision\0\u{3}is_configured\0\u{3}omits_default_ownership\0\u{3}omits_default_block\0\u{3}has_lifecycle\0\u{3}erasure_profile\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}name\0\u{3}created_ms\0\u{1}owner\0\u{3}documents_revision\0\u{3}is_configured\0\u{3}omits_default_ownership\0\u{3}omits_default_block\0\u{3}has_lifecycle\0\u{3}erasure_profile\0\u{1}migration\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2698,6 +2765,7 @@ nonisolated extension ProtoBucket: SwiftProtobuf.Message, SwiftProtobuf._Message
       case 8: try { try decoder.decodeSingularBoolField(value: &self.omitsDefaultBlock) }()
       case 9: try { try decoder.decodeSingularBoolField(value: &self.hasLifecycle_p) }()
       case 10: try { try decoder.decodeSingularUInt32Field(value: &self._erasureProfile) }()
+      case 11: try { try decoder.decodeSingularEnumField(value: &self.migration) }()
       default: break
       }
     }
@@ -2738,6 +2806,9 @@ nonisolated extension ProtoBucket: SwiftProtobuf.Message, SwiftProtobuf._Message
     try { if let v = self._erasureProfile {
       try visitor.visitSingularUInt32Field(value: v, fieldNumber: 10)
     } }()
+    if self.migration != .none {
+      try visitor.visitSingularEnumField(value: self.migration, fieldNumber: 11)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -2752,6 +2823,7 @@ nonisolated extension ProtoBucket: SwiftProtobuf.Message, SwiftProtobuf._Message
     if lhs.omitsDefaultBlock != rhs.omitsDefaultBlock {return false}
     if lhs.hasLifecycle_p != rhs.hasLifecycle_p {return false}
     if lhs._erasureProfile != rhs._erasureProfile {return false}
+    if lhs.migration != rhs.migration {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -5480,61 +5552,109 @@ nonisolated extension ProtoSystemResult: SwiftProtobuf.Message, SwiftProtobuf._M
   package static let protoMessageName: String = _protobuf_package + ".SystemResult"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}epoch\0\u{1}revision\0\u{1}bucket\0\u{3}forgotten_before_ms\0\u{3}backup_renewals\0")
 
+  fileprivate class _StorageClass {
+    var _failure: ProtoCatalogueFailure = .none
+    var _detail: String = String()
+    var _epoch: UInt64 = 0
+    var _revision: UInt64 = 0
+    var _bucket: ProtoBucket? = nil
+    var _forgottenBeforeMs: Int64 = 0
+    var _backupRenewals: UInt64 = 0
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _failure = source._failure
+      _detail = source._detail
+      _epoch = source._epoch
+      _revision = source._revision
+      _bucket = source._bucket
+      _forgottenBeforeMs = source._forgottenBeforeMs
+      _backupRenewals = source._backupRenewals
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
+
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularEnumField(value: &self.failure) }()
-      case 2: try { try decoder.decodeSingularStringField(value: &self.detail) }()
-      case 3: try { try decoder.decodeSingularUInt64Field(value: &self.epoch) }()
-      case 4: try { try decoder.decodeSingularUInt64Field(value: &self.revision) }()
-      case 5: try { try decoder.decodeSingularMessageField(value: &self._bucket) }()
-      case 6: try { try decoder.decodeSingularInt64Field(value: &self.forgottenBeforeMs) }()
-      case 7: try { try decoder.decodeSingularUInt64Field(value: &self.backupRenewals) }()
-      default: break
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularEnumField(value: &_storage._failure) }()
+        case 2: try { try decoder.decodeSingularStringField(value: &_storage._detail) }()
+        case 3: try { try decoder.decodeSingularUInt64Field(value: &_storage._epoch) }()
+        case 4: try { try decoder.decodeSingularUInt64Field(value: &_storage._revision) }()
+        case 5: try { try decoder.decodeSingularMessageField(value: &_storage._bucket) }()
+        case 6: try { try decoder.decodeSingularInt64Field(value: &_storage._forgottenBeforeMs) }()
+        case 7: try { try decoder.decodeSingularUInt64Field(value: &_storage._backupRenewals) }()
+        default: break
+        }
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if self.failure != .none {
-      try visitor.visitSingularEnumField(value: self.failure, fieldNumber: 1)
-    }
-    if !self.detail.isEmpty {
-      try visitor.visitSingularStringField(value: self.detail, fieldNumber: 2)
-    }
-    if self.epoch != 0 {
-      try visitor.visitSingularUInt64Field(value: self.epoch, fieldNumber: 3)
-    }
-    if self.revision != 0 {
-      try visitor.visitSingularUInt64Field(value: self.revision, fieldNumber: 4)
-    }
-    try { if let v = self._bucket {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
-    } }()
-    if self.forgottenBeforeMs != 0 {
-      try visitor.visitSingularInt64Field(value: self.forgottenBeforeMs, fieldNumber: 6)
-    }
-    if self.backupRenewals != 0 {
-      try visitor.visitSingularUInt64Field(value: self.backupRenewals, fieldNumber: 7)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      if _storage._failure != .none {
+        try visitor.visitSingularEnumField(value: _storage._failure, fieldNumber: 1)
+      }
+      if !_storage._detail.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._detail, fieldNumber: 2)
+      }
+      if _storage._epoch != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._epoch, fieldNumber: 3)
+      }
+      if _storage._revision != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._revision, fieldNumber: 4)
+      }
+      try { if let v = _storage._bucket {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
+      } }()
+      if _storage._forgottenBeforeMs != 0 {
+        try visitor.visitSingularInt64Field(value: _storage._forgottenBeforeMs, fieldNumber: 6)
+      }
+      if _storage._backupRenewals != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._backupRenewals, fieldNumber: 7)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoSystemResult, rhs: ProtoSystemResult) -> Bool {
-    if lhs.failure != rhs.failure {return false}
-    if lhs.detail != rhs.detail {return false}
-    if lhs.epoch != rhs.epoch {return false}
-    if lhs.revision != rhs.revision {return false}
-    if lhs._bucket != rhs._bucket {return false}
-    if lhs.forgottenBeforeMs != rhs.forgottenBeforeMs {return false}
-    if lhs.backupRenewals != rhs.backupRenewals {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._failure != rhs_storage._failure {return false}
+        if _storage._detail != rhs_storage._detail {return false}
+        if _storage._epoch != rhs_storage._epoch {return false}
+        if _storage._revision != rhs_storage._revision {return false}
+        if _storage._bucket != rhs_storage._bucket {return false}
+        if _storage._forgottenBeforeMs != rhs_storage._forgottenBeforeMs {return false}
+        if _storage._backupRenewals != rhs_storage._backupRenewals {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

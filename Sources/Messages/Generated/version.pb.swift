@@ -10,8 +10,8 @@
 
 /// Versions, object lock, tags and lifecycle in a data range. Since feature version 3.
 ///
-/// A `version` is a VersionID: 16 bytes, or empty for the null version. Where it is optional, absent
-/// means the current version.
+/// A `version` is a VersionID: 16 bytes, empty for the null version, or another length for an id
+/// from another store. Where it is optional, absent means the current version.
 
 #if canImport(FoundationEssentials)
 import FoundationEssentials
@@ -164,6 +164,9 @@ package nonisolated struct ProtoBucketSettings: Sendable {
   package var hasDefaultRetention: Bool {self._defaultRetention != nil}
   /// Clears the value of `defaultRetention`. Subsequent reads from it will return its default value.
   package mutating func clearDefaultRetention() {self._defaultRetention = nil}
+
+  /// between BeginImport and EndImport; else 0
+  package var migration: UInt64 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -530,9 +533,21 @@ package nonisolated struct ProtoListedVersion: Sendable {
   /// empty: the bucket's
   package var owner: String = String()
 
+  /// absent: written by a client
+  package var origin: ProtoOrigin {
+    get {_origin ?? ProtoOrigin()}
+    set {_origin = newValue}
+  }
+  /// Returns true if `origin` has been explicitly set.
+  package var hasOrigin: Bool {self._origin != nil}
+  /// Clears the value of `origin`. Subsequent reads from it will return its default value.
+  package mutating func clearOrigin() {self._origin = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
+
+  fileprivate var _origin: ProtoOrigin? = nil
 }
 
 package nonisolated struct ProtoVersionList: Sendable {
@@ -549,7 +564,8 @@ package nonisolated struct ProtoVersionList: Sendable {
   package var nextKey: Data = Data()
 
   /// Absent after a common prefix. After a null version it is an id with that version's sequence,
-  /// unless that is the only version of its key and older than the bucket's versioning.
+  /// unless that is the only version of its key and older than the bucket's versioning. The same
+  /// holds after an imported version.
   package var nextVersion: Data {
     get {_nextVersion ?? Data()}
     set {_nextVersion = newValue}
@@ -575,9 +591,20 @@ package nonisolated struct ProtoDeleteMarker: Sendable {
 
   package var modifiedMs: Int64 = 0
 
+  package var origin: ProtoOrigin {
+    get {_origin ?? ProtoOrigin()}
+    set {_origin = newValue}
+  }
+  /// Returns true if `origin` has been explicitly set.
+  package var hasOrigin: Bool {self._origin != nil}
+  /// Clears the value of `origin`. Subsequent reads from it will return its default value.
+  package mutating func clearOrigin() {self._origin = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
+
+  fileprivate var _origin: ProtoOrigin? = nil
 }
 
 // MARK: - Code below here is support for the SwiftProtobuf runtime.
@@ -664,7 +691,7 @@ nonisolated extension ProtoGetBucketSettings: SwiftProtobuf.Message, SwiftProtob
 
 nonisolated extension ProtoBucketSettings: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".BucketSettings"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}versioning\0\u{3}is_lock_enabled\0\u{3}default_retention\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}versioning\0\u{3}is_lock_enabled\0\u{3}default_retention\0\u{1}migration\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -675,6 +702,7 @@ nonisolated extension ProtoBucketSettings: SwiftProtobuf.Message, SwiftProtobuf.
       case 1: try { try decoder.decodeSingularEnumField(value: &self.versioning) }()
       case 2: try { try decoder.decodeSingularBoolField(value: &self.isLockEnabled) }()
       case 3: try { try decoder.decodeSingularMessageField(value: &self._defaultRetention) }()
+      case 4: try { try decoder.decodeSingularFixed64Field(value: &self.migration) }()
       default: break
       }
     }
@@ -694,6 +722,9 @@ nonisolated extension ProtoBucketSettings: SwiftProtobuf.Message, SwiftProtobuf.
     try { if let v = self._defaultRetention {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
     } }()
+    if self.migration != 0 {
+      try visitor.visitSingularFixed64Field(value: self.migration, fieldNumber: 4)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -701,6 +732,7 @@ nonisolated extension ProtoBucketSettings: SwiftProtobuf.Message, SwiftProtobuf.
     if lhs.versioning != rhs.versioning {return false}
     if lhs.isLockEnabled != rhs.isLockEnabled {return false}
     if lhs._defaultRetention != rhs._defaultRetention {return false}
+    if lhs.migration != rhs.migration {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1212,7 +1244,7 @@ nonisolated extension ProtoListVersions: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension ProtoListedVersion: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListedVersion"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}version\0\u{3}is_latest\0\u{3}is_marker\0\u{1}size\0\u{1}etag\0\u{3}modified_ms\0\u{3}checksum_algorithm\0\u{3}checksum_is_composite\0\u{1}owner\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}version\0\u{3}is_latest\0\u{3}is_marker\0\u{1}size\0\u{1}etag\0\u{3}modified_ms\0\u{3}checksum_algorithm\0\u{3}checksum_is_composite\0\u{1}owner\0\u{1}origin\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1230,12 +1262,17 @@ nonisolated extension ProtoListedVersion: SwiftProtobuf.Message, SwiftProtobuf._
       case 8: try { try decoder.decodeSingularEnumField(value: &self.checksumAlgorithm) }()
       case 9: try { try decoder.decodeSingularBoolField(value: &self.checksumIsComposite) }()
       case 10: try { try decoder.decodeSingularStringField(value: &self.owner) }()
+      case 11: try { try decoder.decodeSingularMessageField(value: &self._origin) }()
       default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
     if !self.key.isEmpty {
       try visitor.visitSingularBytesField(value: self.key, fieldNumber: 1)
     }
@@ -1266,6 +1303,9 @@ nonisolated extension ProtoListedVersion: SwiftProtobuf.Message, SwiftProtobuf._
     if !self.owner.isEmpty {
       try visitor.visitSingularStringField(value: self.owner, fieldNumber: 10)
     }
+    try { if let v = self._origin {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1280,6 +1320,7 @@ nonisolated extension ProtoListedVersion: SwiftProtobuf.Message, SwiftProtobuf._
     if lhs.checksumAlgorithm != rhs.checksumAlgorithm {return false}
     if lhs.checksumIsComposite != rhs.checksumIsComposite {return false}
     if lhs.owner != rhs.owner {return false}
+    if lhs._origin != rhs._origin {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1341,7 +1382,7 @@ nonisolated extension ProtoVersionList: SwiftProtobuf.Message, SwiftProtobuf._Me
 
 nonisolated extension ProtoDeleteMarker: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DeleteMarker"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}version\0\u{3}modified_ms\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}version\0\u{3}modified_ms\0\u{1}origin\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1351,24 +1392,33 @@ nonisolated extension ProtoDeleteMarker: SwiftProtobuf.Message, SwiftProtobuf._M
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularBytesField(value: &self.version) }()
       case 2: try { try decoder.decodeSingularInt64Field(value: &self.modifiedMs) }()
+      case 3: try { try decoder.decodeSingularMessageField(value: &self._origin) }()
       default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
     if !self.version.isEmpty {
       try visitor.visitSingularBytesField(value: self.version, fieldNumber: 1)
     }
     if self.modifiedMs != 0 {
       try visitor.visitSingularInt64Field(value: self.modifiedMs, fieldNumber: 2)
     }
+    try { if let v = self._origin {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoDeleteMarker, rhs: ProtoDeleteMarker) -> Bool {
     if lhs.version != rhs.version {return false}
     if lhs.modifiedMs != rhs.modifiedMs {return false}
+    if lhs._origin != rhs._origin {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
