@@ -211,6 +211,12 @@ let package = Package(
             "ClusterView",
             ["Core", "Messages", "Placement", "Wire", nioCore, logging, protobuf]),
         module("ObjectStore", ["Core", "Messages", "Placement", "ErasureCoding", "S3", nioCore]),
+        module(
+            "Migration",
+            [
+                "Core", "Messages", "AdminAPI", "S3Base", "S3", "S3Lifecycle", "Cloud", "S3Client",
+                "ObjectStore", nioCore,
+            ]),
 
         // 4: the parts of a gateway. Each may use those before it.
         module(
@@ -404,7 +410,7 @@ if isTested {
         "Access", "AdminServer", "Audit", "ClusterClient", "HTTPServer", "Jobs", "AdminAPI",
         "Backup", "Cloud", "Discovery", "Gateway", "NodeConfiguration", "ObjectStoreModel",
         "Provisioning", "S3", "S3Base", "S3Client", "S3Lifecycle", "Vault", "dstnode",
-        "IAM", "IAMAPI", "OIDC",
+        "IAM", "IAMAPI", "OIDC", "Migration",
     ]
     for target in package.targets where unoptimized.contains(target.name) {
         target.swiftSettings?.append(.unsafeFlags(["-Onone"]))

@@ -40,10 +40,9 @@ extension BucketChange {
         let old = try replaced(under: current)
         let removable = old.flatMap { LockRules.removable($0, at: range.clocks, bypassing: false) }
         if old != nil, removable == nil { return .refused(RangeResult(.objectLocked)) }
-        let growth = BucketUsage.Change.put(
-            key, size: Int64(head.size) - freedBytes, replacing: old)
-        if let reason = usage?.refusal(of: growth) {
-            return .refused(RangeResult(.quotaExceeded, reason))
+        let growth = Int64(head.size) - freedBytes
+        if let refusal = quotaRefusal(key, growth: growth, replacing: old) {
+            return .refused(refusal)
         }
         return .admitted(Write(key: key, current: current, replaced: removable))
     }
@@ -77,8 +76,14 @@ extension BucketChange {
         if table.hasVersions, !tags.tags.isEmpty {
             try setTags(tags, key: write.key, id: head.version)
         }
+        try recordLocalWrite(write.key)
         try finish()
         return RangeResult(result, head: stored)
+    }
+
+    func quotaRefusal(_ key: Data, growth: Int64, replacing old: StoredVersion?) -> RangeResult? {
+        usage?.refusal(of: .put(key, size: growth, replacing: old))
+            .map { RangeResult(.quotaExceeded, $0) }
     }
 
     /// Refuses a retention or a legal hold that the bucket would not enforce.

@@ -70,7 +70,9 @@ struct BucketChange {
     /// Gives a new version or delete marker its id and its place in the order.
     mutating func identify(_ head: inout ProtoObjectHead) {
         (head.version, head.nullSequence) = (Data(), 0)
-        guard settings.versioning != .never, let last = usage?.lastSequence else { return }
+        if head.hasOrigin, writer.rules >= FeatureVersion.interoperability { head.clearOrigin() }
+        guard settings.versioning != .never || isMigrating, let last = usage?.lastSequence
+        else { return }
         usage?.lastSequence = last + 1
         if settings.versioning == .enabled {
             head.version = Data(VersionID(sequence: UInt64(last + 1), random: range.random).bytes)
@@ -149,6 +151,14 @@ struct BucketChange {
         if !owner.isEmpty { head.access.owner = owner }
         identify(&head)
         let position = StoredVersion.position(sequence: UInt64(usage?.lastSequence ?? 0))
+        try insertMarkerRow(head, key: key, position: position)
+        try recordLocalWrite(key)
+        return head.version
+    }
+
+    mutating func insertMarkerRow(
+        _ head: ProtoObjectHead, key: Data, position: Int64
+    ) throws(SQLiteError) {
         try statement(
             """
             INSERT OR REPLACE INTO versions (
@@ -158,12 +168,23 @@ struct BucketChange {
         ).bind(3, position).bind(4, head.version).bind(5, head.modifiedMs)
             .bind(6, RangeBodyKind.marker.rawValue).bind(7, encode(head)).run()
         count(.markers(1))
-        return head.version
     }
 
     // MARK: Changing
 
+    /// A client's change. During a migration, the version stops following the source.
     func update(_ version: StoredVersion, head: ProtoObjectHead, modified: Int64)
+        throws(SQLiteError)
+    {
+        var head = head
+        if isMigrating, version.isImported {
+            head.origin.isEdited = true
+            try recordLocalChange(version.key, overriding: .version(version.id))
+        }
+        try updateRow(version, head: head, modified: modified)
+    }
+
+    func updateRow(_ version: StoredVersion, head: ProtoObjectHead, modified: Int64)
         throws(SQLiteError)
     {
         let sql: StaticString =
@@ -199,9 +220,12 @@ struct BucketChange {
         let version = removable.version
         try discard(removable)
         try deleteRow(of: version)
-        guard version.isCurrent, settings.versioning != .never,
-            let next = try table.next(bucket, version.key, after: 0)
-        else { return }
+        if version.isCurrent, settings.versioning != .never { try promoteNewest(version.key) }
+    }
+
+    /// Makes the first row of `versions` current. The key has no row in `heads`.
+    mutating func promoteNewest(_ key: Data) throws(SQLiteError) {
+        guard let next = try table.next(bucket, key, after: 0) else { return }
         if next.isMarker { return try setNoncurrent(0, of: next) }
         try statement(
             """
@@ -219,6 +243,7 @@ struct BucketChange {
     /// Drops all that a version owns but its row: body, tags, damage record and usage.
     private mutating func discard(_ removable: LockRules.Removable) throws(SQLiteError) {
         let old = removable.version
+        try range.imports.removeAlias(of: old)
         if old.isMarker { return count(.markers(-1)) }
         count(
             old.isInHeads
@@ -245,7 +270,7 @@ struct BucketChange {
 
     // MARK: Rows
 
-    private func deleteRow(of version: StoredVersion) throws(SQLiteError) {
+    func deleteRow(of version: StoredVersion) throws(SQLiteError) {
         let sql: StaticString =
             version.isInHeads
             ? "DELETE FROM heads WHERE bucket = ?1 AND key = ?2 AND version = ?3"
@@ -260,8 +285,7 @@ struct BucketChange {
         ).bind(3, marker.position).bind(4, since).run()
     }
 
-    private func statement(_ sql: StaticString, _ key: Data) throws(SQLiteError) -> SQLiteStatement
-    {
+    func statement(_ sql: StaticString, _ key: Data) throws(SQLiteError) -> SQLiteStatement {
         try connection.statement(sql).bind(1, RangeSchema.column(bucket)).bind(2, key)
     }
 }

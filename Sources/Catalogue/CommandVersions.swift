@@ -35,6 +35,7 @@ enum CommandVersions {
             .deleteVersions, .updateVersion, .expireVersions:
             FeatureVersion.recovery
         case .setConversionPolicy, .swapChunk, .advanceConversion: FeatureVersion.interoperability
+        case .beginImport, .endImport, .importVersion: FeatureVersion.interoperability
         }
     }
 }

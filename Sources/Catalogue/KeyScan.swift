@@ -100,12 +100,14 @@ struct KeyScan {
     /// Goes through the keys from `start` until the page is full or the prefix ends.
     ///
     /// - Parameters:
+    ///   - isHidden: Whether a row is treated as absent.
     ///   - seek: Binds and answers the statement for keys from the given one on; its first column
     ///     is the key.
     ///   - entry: Takes a row that is an entry of its own.
     ///   - commonPrefix: Takes a common prefix.
     mutating func run(
         from start: [UInt8]?,
+        hiding isHidden: ((SQLiteStatement) throws(SQLiteError) -> Bool)? = nil,
         seek: ([UInt8]) throws(SQLiteError) -> SQLiteStatement,
         entry: (SQLiteStatement) throws(SQLiteError) -> Void,
         commonPrefix: ([UInt8]) -> Void
@@ -131,6 +133,7 @@ struct KeyScan {
                     steps += 1
                     isSeekDue = steps >= stepsBeforeSeek
                 case .key, .group:
+                    if let isHidden, try isHidden(rows) { continue }
                     if entryCount == limit {
                         isTruncated = true
                         return

@@ -32,6 +32,12 @@ enum LockRules {
             ? nil : Removable(version)
     }
 
+    /// For a version that the source no longer has. The source has enforced its own locks, but
+    /// nothing can have ended a compliance retention early.
+    static func removable(imported version: StoredVersion, at clocks: CommandClocks) -> Removable? {
+        binds(version.state.retention, at: clocks, bypassing: true) ? nil : Removable(version)
+    }
+
     /// A retention that still binds can only be extended, in the same mode.
     static func allows(
         _ new: ProtoRetention, after old: ProtoRetention, at clocks: CommandClocks, bypassing: Bool

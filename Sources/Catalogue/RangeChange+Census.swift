@@ -84,15 +84,19 @@ extension RangeChange {
     }
 
     /// The upload has ended. A damaged part that became part of the current version marks that.
-    func moveDamage(ofUpload upload: ProtoBodyAddress) throws(SQLiteError) {
+    ///
+    /// - Parameter version: That the upload has become; `nil`: the current one.
+    func moveDamage(
+        ofUpload upload: ProtoBodyAddress, to version: Data? = nil
+    ) throws(SQLiteError) {
         guard hasDamage else { return }
         let current = try VersionTable(connection: connection).head(upload.bucket, upload.key)
         for part in try damaged.parts(from: upload) {
             try damaged.remove(part.address, in: writer)
-            guard let current else { continue }
+            guard let id = version ?? current?.id else { continue }
             var finding = ProtoFinding()
             (finding.address, finding.witness) = (part.address, part.witness)
-            finding.address.version = current.id
+            finding.address.version = id
             (finding.address.upload, finding.damage) = (Data(), part.damage)
             if try finding.address.part(containing: part.witness, on: connection) != nil {
                 _ = try recordDamage(finding)

@@ -72,8 +72,12 @@ extension BucketChange {
             }
         }
         guard target.hasVersion else { return try delete(target.key, current: found, owner: owner) }
-        guard let found else { return .with { $0.version = target.version } }
-        return try delete(version: found, bypassing: target.bypassesGovernance)
+        var outcome = ProtoDeleteOutcome.with { $0.version = target.version }
+        if let found { outcome = try delete(version: found, bypassing: target.bypassesGovernance) }
+        if outcome.failure == .none, found?.isImported != false {
+            try recordLocalChange(target.key, overriding: .version(target.version))
+        }
+        return outcome
     }
 
     private static func meets(_ version: StoredVersion, _ target: ProtoDeleteTarget) -> Bool {
@@ -87,6 +91,8 @@ extension BucketChange {
         _ key: Data, current: StoredVersion?, owner: String = ""
     ) throws(SQLiteError) -> ProtoDeleteOutcome {
         guard settings.versioning != .never else {
+            // The source may have enabled versioning since its settings were copied.
+            try recordLocalChange(key, overriding: .all)
             guard let current else { return ProtoDeleteOutcome() }
             return try delete(version: current, bypassing: false)
         }
@@ -115,6 +121,7 @@ extension BucketChange {
     fileprivate mutating func expire(
         _ expiry: ProtoExpiry
     ) throws(SQLiteError) -> ProtoDeleteOutcome {
+        if isMigrating { return ProtoDeleteOutcome(.versionChanged) }
         let isCurrent = expiry.action == .current
         guard let found = try find(expiry.key, version: isCurrent ? nil : expiry.expected.version),
             try isAsJudged(found, expiry) || Mutation.isOn(.expiryUnconditional)

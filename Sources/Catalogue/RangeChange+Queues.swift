@@ -14,6 +14,10 @@ extension RangeChange {
     /// Repeating it is harmless: a fenced bucket stays fenced.
     func fence(_ command: ProtoFenceBucket) throws(SQLiteError) -> RangeResult {
         if try isFenced(command.bucket) { return .done }
+        if try BucketChange(self, bucket: command.bucket).isMigrating {
+            return RangeResult(
+                .invalidBucketState, "The bucket cannot be deleted until its migration has ended.")
+        }
         if try holdsAnything(command.bucket) { return RangeResult(.bucketNotEmpty) }
         try connection.statement(
             "INSERT INTO fences (bucket, fenced, is_confirmed) VALUES (?1, ?2, 0)"
@@ -22,7 +26,7 @@ extension RangeChange {
         return .done
     }
 
-    private func holdsAnything(_ bucket: UInt64) throws(SQLiteError) -> Bool {
+    func holdsAnything(_ bucket: UInt64) throws(SQLiteError) -> Bool {
         let object = try connection.statement("SELECT 1 FROM heads WHERE bucket = ?1 LIMIT 1")
         object.bind(1, RangeSchema.column(bucket))
         defer { object.reset() }

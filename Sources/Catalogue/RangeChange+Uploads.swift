@@ -70,9 +70,6 @@ extension RangeChange {
 
     func complete(_ command: ProtoCompleteUpload) throws(SQLiteError) -> RangeResult {
         if try isFenced(command.bucket) { return RangeResult(.noSuchBucket) }
-        guard try hasUpload(command.bucket, command.key, command.upload) else {
-            return RangeResult(.noSuchUpload)
-        }
         let sizes: [Int64]
         switch try check(command) {
         case .refused(let result): return result
@@ -90,6 +87,17 @@ extension RangeChange {
         }
 
         change.count(.upload(command.upload, of: command.key, count: -1, bytes: -partBytes))
+        let body = try close(command, sizes: sizes)
+        let result = try change.commit(write, head: command.head, tags: command.tags, body: body)
+        try queueConversion(of: command)
+        try moveDamage(
+            ofUpload: ProtoBodyAddress(
+                bucket: command.bucket, key: command.key, upload: command.upload))
+        return result
+    }
+
+    /// Turns an open upload into the body of an object.
+    func close(_ command: ProtoCompleteUpload, sizes: [Int64]) throws(SQLiteError) -> ProtoBody {
         try dropUnusedParts(command)
         var offset: Int64 = 0
         for (part, size) in zip(command.parts, sizes) {
@@ -99,16 +107,10 @@ extension RangeChange {
             offset += size
         }
         try removeUpload(command.bucket, command.key, command.upload)
-        let body = ProtoBody.with {
+        return ProtoBody.with {
             $0.multipart.upload = command.upload
             $0.multipart.partCount = UInt32(command.parts.count)
         }
-        let result = try change.commit(write, head: command.head, tags: command.tags, body: body)
-        try queueConversion(of: command)
-        try moveDamage(
-            ofUpload: ProtoBodyAddress(
-                bucket: command.bucket, key: command.key, upload: command.upload))
-        return result
     }
 
     func abort(_ command: ProtoAbortUpload) throws(SQLiteError) -> RangeResult {
@@ -136,12 +138,17 @@ extension RangeChange {
 
     // MARK: Checks of a completion
 
-    private enum Check {
+    enum Check {
         case refused(RangeResult)
         case sizes([Int64])
     }
 
-    private func check(_ command: ProtoCompleteUpload) throws(SQLiteError) -> Check {
+    func check(
+        _ command: ProtoCompleteUpload, partBytesMin: Int = Limits.partBytesMin
+    ) throws(SQLiteError) -> Check {
+        guard try hasUpload(command.bucket, command.key, command.upload) else {
+            return .refused(RangeResult(.noSuchUpload))
+        }
         var sizes: [Int64] = []
         var number: UInt32 = 0
         for part in command.parts {
@@ -162,7 +169,7 @@ extension RangeChange {
             sizes.append(row.integer(0))
         }
         for (part, size) in zip(command.parts, sizes).dropLast()
-        where size < Limits.partBytesMin {
+        where size < partBytesMin {
             return .refused(RangeResult(.entityTooSmall, "part \(part.number)"))
         }
         let size = sizes.reduce(0, +)

@@ -28,7 +28,7 @@ extension RangeLimits {
         }
     }
 
-    private static func additions(to head: ProtoObjectHead) -> String? {
+    static func additions(to head: ProtoObjectHead) -> String? {
         let check = head.customerKey
         guard check.salt.count + check.digest.count <= CatalogueLimits.textBytesMax else {
             return "the check value of the customer's key is too long"
@@ -55,11 +55,11 @@ extension RangeLimits {
         return key(expiry.key) ?? version(expiry.expected.version)
     }
 
-    private static func version(_ id: Data) -> String? {
+    static func version(_ id: Data) -> String? {
         VersionID(bytes: id) == nil ? "a version id is invalid" : nil
     }
 
-    private static func tags(_ tags: [ProtoTag]) -> String? {
+    static func tags(_ tags: [ProtoTag]) -> String? {
         guard tags.count <= CatalogueLimits.tagsPerObjectMax else {
             return "an object has at most \(CatalogueLimits.tagsPerObjectMax) tags"
         }

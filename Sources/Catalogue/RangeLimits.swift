@@ -10,7 +10,8 @@ enum RangeLimits {
         // feature version 3.
         broken(by: kind)
             ?? (rules >= FeatureVersion.recovery ? access(in: kind) ?? versions(in: kind) : nil)
-            ?? (rules >= FeatureVersion.interoperability ? kms(in: kind) : nil)
+            ?? (rules >= FeatureVersion.interoperability
+                ? kms(in: kind) : ImportLimits.foreignVersion(in: kind))
     }
 
     private static func kms(in kind: ProtoRangeCommand.OneOf_Kind) -> String? {
@@ -19,6 +20,7 @@ enum RangeLimits {
         case .putObject(let command): head = command.head
         case .completeUpload(let command): head = command.head
         case .createUpload(let command): head = command.upload.head
+        case .importVersion(let command): head = command.head
         default: return nil
         }
         guard head.hasCustomerKey || head.hasKms else { return nil }
@@ -66,6 +68,9 @@ enum RangeLimits {
         case .setConversionPolicy(let command): return ConversionLimits.broken(by: command)
         case .swapChunk(let command): return ConversionLimits.broken(by: command)
         case .advanceConversion(let command): return ConversionLimits.broken(by: command)
+        case .beginImport(let command): return ImportLimits.migration(command.migration)
+        case .endImport(let command): return ImportLimits.migration(command.migration)
+        case .importVersion(let command): return ImportLimits.broken(by: command)
         case .setObjectAccess(let command): return key(command.key)
         case .setQuota(let command):
             return max(command.quota.bytes, command.quota.objects) <= Int64.max
@@ -96,7 +101,7 @@ enum RangeLimits {
         }
     }
 
-    private static func access(_ access: ProtoObjectAccess) -> String? {
+    static func access(_ access: ProtoObjectAccess) -> String? {
         guard access.grants.count <= CatalogueLimits.grantsPerObjectMax else {
             return "an ACL has at most \(CatalogueLimits.grantsPerObjectMax) grants"
         }
@@ -117,7 +122,7 @@ enum RangeLimits {
             ? nil : "a key has 1 to \(Limits.objectKeyBytesMax) bytes"
     }
 
-    private static func id(_ id: Data, _ name: String) -> String? {
+    static func id(_ id: Data, _ name: String) -> String? {
         id.count == UploadID.byteCount ? nil : "an id of an \(name) has 16 bytes"
     }
 
@@ -147,7 +152,7 @@ enum RangeLimits {
             ? nil : "too many rows, or no rows of ours"
     }
 
-    private static func head(_ head: ProtoObjectHead) -> String? {
+    static func head(_ head: ProtoObjectHead) -> String? {
         var bytes = head.etag.utf8.count + head.checksum.value.count
         for pair in head.headers { bytes += pair.name.utf8.count + pair.value.utf8.count + 8 }
         for pair in head.userMetadata { bytes += pair.name.utf8.count + pair.value.utf8.count + 8 }
@@ -161,7 +166,7 @@ enum RangeLimits {
             ? nil : "the time is out of range"
     }
 
-    private static func body(_ body: ProtoBody, size: UInt64) -> String? {
+    static func body(_ body: ProtoBody, size: UInt64) -> String? {
         switch body.kind {
         case .inline(let inline):
             return inline.sealed.count <= Limits.inlineBytesMax + Limits.sealTagBytes
@@ -182,7 +187,7 @@ enum RangeLimits {
         }
     }
 
-    private static func missing(_ missing: [ProtoMissingCopy]) -> String? {
+    static func missing(_ missing: [ProtoMissingCopy]) -> String? {
         if missing.count > CatalogueLimits.missingCopiesMax { return "too many missing copies" }
         let isValid = missing.allSatisfy {
             $0.chunk.count == ChunkID.byteCount && $0.node.count == NodeID.byteCount
@@ -201,7 +206,7 @@ enum RangeLimits {
         return time(part.modifiedMs) ?? body(part.body, size: part.size)
     }
 
-    private static func completed(_ parts: [ProtoCompletedPart]) -> String? {
+    static func completed(_ parts: [ProtoCompletedPart]) -> String? {
         (1...Limits.partCountMax).contains(parts.count)
             ? nil : "an object has 1 to \(Limits.partCountMax) parts"
     }

@@ -11,7 +11,7 @@ struct RangeMachine: StoreMachine {
     var rules = CatalogueRules.current
     let largeTables: Set<String> = [
         "heads", "bodies", "parts", "layouts", "named", "commands", "damaged", "repair_index",
-        "versions", "tags",
+        "versions", "tags", "version_aliases", "changed_keys", "overrides",
     ]
 
     /// Version 1 had no table of the chunks that are named.
@@ -86,6 +86,9 @@ struct RangeMachine: StoreMachine {
         case .setConversionPolicy(let command): return try change.setPolicy(command)
         case .swapChunk(let command): return try change.swapChunk(command)
         case .advanceConversion(let command): return try change.advance(command)
+        case .beginImport(let command): return try change.beginImport(command)
+        case .endImport(let command): return try change.endImport(command)
+        case .importVersion(let command): return try change.importVersion(command)
         case .digestSpan(let command):
             try writer.digest(command)
             return .done

@@ -38,7 +38,14 @@ extension RangeReader {
         var list = ProtoUploadList()
         var lastKey = Data()
         var lastUpload = Data()
-        try scan.run(from: start) { (key: [UInt8]) throws(SQLiteError) -> SQLiteStatement in
+        // What a migration has left behind is listed, so that it can be aborted.
+        let isFiltered = try settings(of: query.bucket).migration != 0 || query.listsImports
+        func isHidden(_ row: SQLiteStatement) throws(SQLiteError) -> Bool {
+            guard isFiltered else { return false }
+            return try decode(ProtoUpload.self, row.bytes(2)).isImport != query.listsImports
+        }
+        try scan.run(from: start, hiding: isHidden) {
+            (key: [UInt8]) throws(SQLiteError) -> SQLiteStatement in
             let statement = try connection.statement(
                 """
                 SELECT key, upload, value FROM uploads

@@ -71,9 +71,10 @@ extension RangeReader {
         return answer.bytes
     }
 
-    private static func append(_ settings: ProtoBucketSettings, to answer: inout ProtoWriter) {
+    static func append(_ settings: ProtoBucketSettings, to answer: inout ProtoWriter) {
         answer.number(15, UInt64(clamping: settings.versioning.rawValue))
         answer.number(16, settings.isLockEnabled ? 1 : 0)
+        answer.number(18, settings.migration)
     }
 
     func settings(_ query: ProtoGetBucketSettings) throws(SQLiteError) -> [UInt8] {
@@ -82,7 +83,7 @@ extension RangeReader {
         return Self.bytes { $0.settings = settings }
     }
 
-    private func settings(of bucket: UInt64) throws(SQLiteError) -> ProtoBucketSettings {
+    func settings(of bucket: UInt64) throws(SQLiteError) -> ProtoBucketSettings {
         guard try connection.hasVersions() else { return ProtoBucketSettings() }
         return try UsageTable(connection: connection, isCounting: false).usage(of: bucket).settings
     }
@@ -133,6 +134,8 @@ extension RangeReader {
             list.clearNextVersion()
         } else if list.hasNextVersion, list.nextVersion.isEmpty {
             list.nextVersion = try markerOfNullVersion(query.bucket, list.nextKey)
+        } else if list.hasNextVersion, let last = list.versions.last, last.hasOrigin {
+            list.nextVersion = Data(VersionID.marker(ofNullAt: last.origin.sequence).bytes)
         }
         return Self.bytes { $0.versions = list }
     }
@@ -142,9 +145,9 @@ extension RangeReader {
     private func markerOfNullVersion(_ bucket: UInt64, _ key: Data) throws(SQLiteError) -> Data {
         let table = VersionTable(connection: connection)
         guard let null = try table.find(bucket, key, version: Data()),
-            !null.isCurrent || null.state.nullSequence > 0
+            !null.isCurrent || null.sequence > 0, try settings(of: bucket).versioning != .never
         else { return Data() }
-        return Data(VersionID.marker(ofNullAt: null.state.nullSequence).bytes)
+        return Data(VersionID.marker(ofNullAt: null.sequence).bytes)
     }
 
     /// Where a listing continues within a key. An older version may have become the head since.
@@ -152,15 +155,16 @@ extension RangeReader {
         _ query: ProtoListVersions
     ) throws(SQLiteError) -> (position: Int64, skipsHead: Bool) {
         let table = VersionTable(connection: connection)
-        let position =
-            query.afterVersion.isEmpty
-            ? try table.find(query.bucket, query.afterKey, version: Data())?.order ?? .max
-            : StoredVersion.position(of: query.afterVersion)
+        let id = query.afterVersion
+        let found = try table.find(query.bucket, query.afterKey, version: id)
+        // The place of a deleted foreign id is unknown, so its key is listed again.
+        if found == nil, VersionID(bytes: id)?.isForeign == true { return (0, false) }
+        let position = found?.order ?? StoredVersion.position(of: id)
         let head = try table.head(query.bucket, query.afterKey)
         return (position, head.map { $0.order <= position } ?? true)
     }
 
-    private static func listed(_ row: SQLiteStatement) throws(SQLiteError) -> ProtoListedVersion {
+    static func listed(_ row: SQLiteStatement) throws(SQLiteError) -> ProtoListedVersion {
         let head = try decodeFields(ProtoHeadOwner.self, row.bytes(8))
         var version = ProtoListedVersion()
         (version.key, version.version) = (row.data(0), head.version)
@@ -171,6 +175,7 @@ extension RangeReader {
         version.checksumAlgorithm = .init(rawValue: Int(row.integer(6) >> 1)) ?? .none
         version.checksumIsComposite = row.integer(6) & 1 == 1
         version.owner = head.access.owner
+        if head.hasOrigin { version.origin = head.origin }
         return version
     }
 }

@@ -36,6 +36,8 @@ struct RangeReader {
         case .getConversionQueue(let query):
             let queue = try ConversionTables(connection: connection).queue(query)
             return Self.bytes { $0.conversionQueue = queue }
+        case .findOverrides(let query): return try overrides(query)
+        case .listChangedKeys(let query): return try changedKeys(query)
         case .getCensus: return try census()
         case .listDamaged(let query): return try damaged(query)
         case .findQueued(let query): return try queued(query)

@@ -26,19 +26,28 @@ struct StoredVersion {
     var isMarker: Bool { kind == .marker }
     var isInHeads: Bool { position == 0 }
     var isCurrent: Bool { noncurrentMs == 0 }
+    var isImported: Bool { state.hasOrigin }
 
-    /// The place that it has or would have in `versions`. It never changes.
-    var order: Int64 {
-        id.isEmpty ? Self.position(sequence: state.nullSequence) : Self.position(of: id)
+    /// The place that it has or would have in `versions`. Only a migration changes it.
+    var order: Int64 { Self.position(sequence: sequence) }
+
+    var sequence: UInt64 {
+        if isImported { return state.origin.sequence }
+        return id.isEmpty ? state.nullSequence : VersionID(nativeBytes: id)?.sequence ?? 0
     }
 
-    var marker: ProtoDeleteMarker { .with { ($0.version, $0.modifiedMs) = (id, modifiedMs) } }
+    var marker: ProtoDeleteMarker {
+        var marker = ProtoDeleteMarker()
+        (marker.version, marker.modifiedMs) = (id, modifiedMs)
+        if isImported { marker.origin = state.origin }
+        return marker
+    }
 
     /// Positive, and ascending from the newest version to the oldest.
     static func position(sequence: UInt64) -> Int64 { max(1, .max - Int64(clamping: sequence)) }
 
     static func position(of id: Data) -> Int64 {
-        position(sequence: VersionID(bytes: id)?.sequence ?? 0)
+        position(sequence: VersionID(nativeBytes: id)?.sequence ?? 0)
     }
 
     func isSame(as expected: ProtoExpectedVersion) -> Bool {

@@ -50,12 +50,21 @@ struct VersionTable {
                 FROM versions INDEXED BY null_versions WHERE bucket = ?1 AND key = ?2 AND id = x''
                 """, bucket, key)
         }
-        return try first(
+        if let row = try row(bucket, key, id: id, at: StoredVersion.position(of: id)) { return row }
+        guard let position = try ImportTables(connection: connection).position(bucket, key, id: id)
+        else { return nil }
+        return try row(bucket, key, id: id, at: position)
+    }
+
+    private func row(
+        _ bucket: UInt64, _ key: Data, id: Data, at position: Int64
+    ) throws(SQLiteError) -> StoredVersion? {
+        try first(
             """
             SELECT position, noncurrent, size, modified, etag, kind, body_row, head, body
             FROM versions WHERE bucket = ?1 AND key = ?2 AND position = ?3 AND id = ?4
             """, bucket, key
-        ) { $0.bind(3, StoredVersion.position(of: id)).bind(4, id) }
+        ) { $0.bind(3, position).bind(4, id) }
     }
 
     /// Noncurrent versions and delete markers that are newer than this one, counted up to a limit.

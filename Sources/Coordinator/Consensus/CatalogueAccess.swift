@@ -66,7 +66,8 @@ enum CatalogueAccess {
         case .putObject, .deleteObjects, .replaceHead, .createUpload, .putPart, .completeUpload,
             .abortUpload, .fenceBucket, .confirmFence, .pinGarbage, .recordFindings,
             .setObjectAccess, .setQuota, .setVersioning, .setObjectLock, .deleteVersions,
-            .updateVersion, .setConversionPolicy, .swapChunk, .advanceConversion:
+            .updateVersion, .setConversionPolicy, .swapChunk, .advanceConversion, .beginImport,
+            .endImport, .importVersion:
             [.gateway]
         // The system leader raises the data ranges before its own.
         case .raiseRules: [.coordinator]
@@ -93,7 +94,7 @@ enum CatalogueAccess {
         switch kind {
         case .getObject, .listObjects, .getUpload, .listParts, .readParts, .listUploads, .listPins,
             .usage, .walk, .listDamaged, .getBucketUsage, .checkQuota, .getBucketSettings,
-            .listVersions, .getConversionQueue, .walkConversion:
+            .listVersions, .getConversionQueue, .walkConversion, .findOverrides, .listChangedKeys:
             [.gateway]
         case .listGarbage, .listRepairs, .listFences, .findUnnamed, .listStaleUploads, .getCensus,
             .findQueued, nil:

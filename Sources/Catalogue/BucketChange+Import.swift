@@ -1,0 +1,145 @@
+import Core
+import Foundation
+import Messages
+
+/// Imported versions, which take any place in a key's history below those that clients wrote.
+extension BucketChange {
+    var isMigrating: Bool { settings.migration != 0 }
+
+    /// Keeps a migration from undoing what a client does in this command.
+    func recordLocalChange(_ key: Data, overriding scope: ImportTables.Scope) throws(SQLiteError) {
+        if isMigrating { try range.imports.record(bucket, key, overriding: scope) }
+    }
+
+    /// A new version or delete marker replaces the null version, unless it gets an id.
+    func recordLocalWrite(_ key: Data) throws(SQLiteError) {
+        try recordLocalChange(
+            key, overriding: settings.versioning == .enabled ? .nothing : .version(Data()))
+    }
+
+    func refusal(
+        of command: ProtoImportVersion, over old: StoredVersion?
+    ) throws(SQLiteError) -> RangeResult? {
+        let head = command.head
+        guard settings.migration == command.migration else {
+            return RangeResult(.invalidBucketState, "the bucket is not part of this migration")
+        }
+        let isOverridden = try range.imports.isOverridden(bucket, command.key, id: head.version)
+        if isOverridden || old?.isImported == false { return RangeResult(.overridden) }
+        guard old?.state.origin.revision ?? 0 == command.ifRevision else {
+            return RangeResult(.versionChanged)
+        }
+        guard command.action != .remove else { return clockRefusal }
+        if settings.versioning == .never, !head.version.isEmpty || command.action == .marker {
+            return RangeResult(.invalidBucketState, "the bucket has never been versioned")
+        }
+        let position = StoredVersion.position(sequence: head.origin.sequence)
+        if position != old?.order {
+            let taken = [
+                try table.head(bucket, command.key)?.order,
+                try table.next(bucket, command.key, after: position - 1)?.position,
+            ]
+            if taken.contains(position) { return RangeResult(.versionChanged) }
+        }
+        return clockRefusal ?? lockRefusal(of: head)
+    }
+
+    /// - Parameter body: `nil` for a delete marker.
+    mutating func insertImported(
+        _ command: ProtoImportVersion, body: ProtoBody?
+    ) throws(SQLiteError) {
+        let key = command.key
+        var head = body == nil ? ProtoObjectHead() : command.head
+        (head.version, head.modifiedMs) = (command.head.version, command.head.modifiedMs)
+        (head.origin, head.nullSequence) = (revised(command.head.origin), 0)
+        let position = StoredVersion.position(sequence: head.origin.sequence)
+        let current = try find(key)
+        try supersede(current, replacing: nil)
+        if let current, current.isInHeads { try deleteRow(of: current) }
+        if let body {
+            head.tagCount = UInt32(command.tags.tags.count)
+            if !settings.isLockEnabled { head.legalHold = .none }
+            try insertHead(head, stored: encode(head), key: key, body: body)
+            if head.tagCount > 0 { try setTags(command.tags, key: key, id: head.version) }
+        } else {
+            try insertMarkerRow(head, key: key, position: position)
+        }
+        try range.imports.setAlias(bucket, key, id: head.version, position: position)
+        guard current != nil else { return }
+        try demoteHead(key)
+        try restoreOrder(key, around: position)
+    }
+
+    /// - Returns: A refusal, with nothing written.
+    mutating func updateImported(
+        _ old: StoredVersion, by command: ProtoImportVersion
+    ) throws(SQLiteError) -> RangeResult? {
+        let new = command.head
+        var head = try decode(ProtoObjectHead.self, old.head)
+        if command.action == .update, !old.isMarker {
+            guard
+                LockRules.allows(
+                    new.retention, after: head.retention, at: range.clocks, bypassing: true)
+            else { return RangeResult(.objectLocked) }
+            (head.headers, head.userMetadata) = (new.headers, new.userMetadata)
+            head.clearRetention()
+            if new.retention.mode != .none { head.retention = new.retention }
+            head.legalHold = settings.isLockEnabled ? new.legalHold : .none
+            head.tagCount = UInt32(command.tags.tags.count)
+            try setTags(command.tags, key: old.key, id: old.id)
+        }
+        if command.action == .update { head.origin.fingerprint = new.origin.fingerprint }
+        head.origin.sequence = new.origin.sequence
+        head.origin = revised(head.origin)
+        try updateRow(old, head: head, modified: old.modifiedMs)
+        let position = StoredVersion.position(sequence: head.origin.sequence)
+        if position != old.order { try move(old, to: position) }
+        return nil
+    }
+
+    /// Its head has the new sequence already.
+    private mutating func move(_ old: StoredVersion, to position: Int64) throws(SQLiteError) {
+        if let current = try find(old.key), current.isMarker {
+            try supersede(current, replacing: nil)
+        }
+        if !old.isInHeads {
+            try statement(
+                """
+                UPDATE versions SET position = ?4 WHERE bucket = ?1 AND key = ?2 AND position = ?3
+                """, old.key
+            ).bind(3, old.position).bind(4, position).run()
+        }
+        try demoteHead(old.key)
+        try range.imports.setAlias(bucket, old.key, id: old.id, position: position)
+        try restoreOrder(old.key, around: position)
+    }
+
+    private mutating func demoteHead(_ key: Data) throws(SQLiteError) {
+        guard let head = try table.head(bucket, key) else { return }
+        try supersede(head, replacing: nil)
+        try deleteRow(of: head)
+    }
+
+    /// With all of the key's versions in `versions`, makes the newest one current. The version at
+    /// `position` and the next older one count as noncurrent since their successors were written,
+    /// so lifecycle rules see the ages that the source had.
+    private mutating func restoreOrder(_ key: Data, around position: Int64) throws(SQLiteError) {
+        let older = try table.next(bucket, key, after: position)?.position ?? position
+        try statement(
+            """
+            UPDATE versions SET noncurrent = max(1, coalesce((
+                SELECT newer.modified FROM versions AS newer
+                WHERE newer.bucket = ?1 AND newer.key = ?2 AND newer.position < versions.position
+                ORDER BY newer.position DESC LIMIT 1
+            ), 1)) WHERE bucket = ?1 AND key = ?2 AND position IN (?3, ?4)
+            """, key
+        ).bind(3, position).bind(4, older).run()
+        try promoteNewest(key)
+    }
+
+    private func revised(_ origin: ProtoOrigin) -> ProtoOrigin {
+        var origin = origin
+        (origin.revision, origin.isEdited) = (max(1, range.random), false)
+        return origin
+    }
+}

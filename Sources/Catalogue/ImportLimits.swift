@@ -1,0 +1,58 @@
+import Core
+import Foundation
+import Messages
+
+/// What an import command may not be, whatever the state.
+enum ImportLimits {
+    static let overridesPerQueryMax = 500
+    static var rowsPerEndMax: Int { ProcessDoors.limit(5_000, tight: 2) }
+
+    static func migration(_ id: UInt64) -> String? { id == 0 ? "a migration's id is not 0" : nil }
+
+    static func broken(by command: ProtoImportVersion) -> String? {
+        let head = command.head
+        let name = RangeLimits.key(command.key) ?? RangeLimits.version(head.version)
+        if let broken = migration(command.migration) ?? name { return broken }
+        switch command.action {
+        case .remove: return nil
+        case .marker, .update, .move: return metadata(of: command)
+        case .put: return metadata(of: command) ?? body(of: command)
+        case .unknown, .UNRECOGNIZED: return "the import action is unknown"
+        }
+    }
+
+    private static func metadata(of command: ProtoImportVersion) -> String? {
+        let head = command.head
+        guard (1..<VersionID.importedSequenceEnd).contains(head.origin.sequence) else {
+            return "the sequence of an imported version is out of range"
+        }
+        return RangeLimits.head(head) ?? RangeLimits.access(head.access)
+            ?? RangeLimits.additions(to: head) ?? RangeLimits.tags(command.tags.tags)
+    }
+
+    private static func body(of command: ProtoImportVersion) -> String? {
+        if let broken = RangeLimits.missing(command.missing) { return broken }
+        guard case .multipart(let body) = command.body.kind else {
+            return RangeLimits.body(command.body, size: command.head.size)
+        }
+        guard [0, command.parts.count].contains(Int(command.head.partCount)) else {
+            return "the head has another number of parts"
+        }
+        return RangeLimits.id(body.upload, "upload") ?? RangeLimits.completed(command.parts)
+    }
+
+    /// Release 0.2.0 refuses these ids, so all replicas do until feature version 4.
+    static func foreignVersion(in kind: ProtoRangeCommand.OneOf_Kind) -> String? {
+        let ids: [Data] =
+            switch kind {
+            case .setObjectAccess(let command): [command.version]
+            case .updateVersion(let command): [command.version]
+            case .deleteVersions(let command): command.targets.map(\.version)
+            case .expireVersions(let command): command.expiries.map(\.expected.version)
+            case .recordFindings(let command): command.findings.map(\.address.version)
+            default: []
+            }
+        return ids.allSatisfy { VersionID(nativeBytes: $0) != nil }
+            ? nil : "a version id is invalid"
+    }
+}
