@@ -168,7 +168,7 @@ extension ObjectStoreError {
         case .none: return nil
         case .noSuchBucket: self = .noSuchBucket
         case .noSuchKey: self = .noSuchKey
-        case .isDeleteMarker, .versionChanged, .needsNewVersion: self = .versionChanged
+        case .isDeleteMarker, .versionChanged, .needsNewVersion, .overridden: self = .versionChanged
         case .noSuchVersion: self = .noSuchVersion
         case .objectLocked: self = .objectLocked(detail)
         case .lockNotEnabled: self = .objectLockNotEnabled
