@@ -10,7 +10,7 @@ package enum SettingText {
     /// Quotation marks are legal characters of these secrets.
     private static let quotesAreLiteral = [
         Setting.rootSecretKey.name, "AWS_SECRET_ACCESS_KEY", "MINIO_ROOT_PASSWORD",
-        "MINIO_SECRET_KEY",
+        "MINIO_SECRET_KEY", "SOURCE_SECRET_KEY",
     ]
 
     /// The environment with names and values trimmed, and without empty variables: compose passes

@@ -14,7 +14,7 @@ struct Dstnode: AsyncParsableCommand {
             StartCommand.self, ServerCommand.self,
             ConfigCommand.self, StatusCommand.self, UserCommand.self,
             KeyCommand.self, IAMCommand.self,
-            BucketCommand.self, ApplyCommand.self,
+            BucketCommand.self, ApplyCommand.self, MigrateCommand.self,
             PolicyCommand.self,
             TokenCommand.self, NodeCommand.self, DiskCommand.self, DrainCommand.self,
             UpgradeCommand.self,

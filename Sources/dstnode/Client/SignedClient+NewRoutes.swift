@@ -22,6 +22,11 @@ extension SignedClient {
             try (body as? EncodedBody)?.bytes ?? body.map { Array(try JSONEncoder().encode($0)) }
             ?? []
         let response = try await send(method, path, body: bytes)
+        try check(response, ofNewRoute: path)
+        return response
+    }
+
+    func check(_ response: Response, ofNewRoute path: String) throws {
         if response.status == 405, response.text.contains("The admin API has no") {
             throw CommandFailure(
                 "the gateway at \(endpoint) runs an older release, which does not have this "
@@ -32,6 +37,5 @@ extension SignedClient {
             throw CommandFailure(
                 "\(endpoint)\(path): \(response.status) \(Self.errorText(response.text))")
         }
-        return response
     }
 }

@@ -1,0 +1,40 @@
+import Foundation
+
+/// The requests of a long command, each of which must be safe to repeat. After the first response,
+/// they outlast an election or a restart of the gateway. A refusal is not repeated.
+struct RetryingClient {
+    static let outageMax = Duration.seconds(60)
+
+    let client: SignedClient
+    var hasResponded = false
+    /// Ends the retries before ``outageMax``.
+    var deadline: ContinuousClock.Instant?
+
+    mutating func json<Answer: Decodable>(
+        _ method: String, _ path: String, body: (any Encodable)? = nil, as type: Answer.Type
+    ) async throws -> Answer {
+        let bytes = try body.map { Array(try JSONEncoder().encode($0)) } ?? []
+        var end: ContinuousClock.Instant?
+        while true {
+            var isTransient = true
+            do {
+                let response = try await client.send(method, path, body: bytes)
+                isTransient = [429, 500, 502, 503, 504].contains(response.status)
+                try client.check(response, ofNewRoute: path)
+                hasResponded = true
+                return try client.decode(type, from: response, of: path)
+            } catch {
+                let now = ContinuousClock.now
+                guard hasResponded, isTransient,
+                    [end, deadline].allSatisfy({ limit in limit.map { now < $0 } ?? true })
+                else { throw error }
+                if end == nil {
+                    end = now + Self.outageMax
+                    ProgressLine.note(
+                        "retrying for up to \(Self.outageMax.components.seconds) s: \(error)")
+                }
+                try await Task.sleep(for: .seconds(1))
+            }
+        }
+    }
+}

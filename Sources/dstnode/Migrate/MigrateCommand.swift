@@ -1,0 +1,19 @@
+import ArgumentParser
+
+/// `dstnode migrate`: moves in from another S3 store, through the admin API of a gateway.
+struct MigrateCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "migrate", abstract: "Move in from MinIO or another S3 store.",
+        discussion: """
+            From `start` to `finish`, the cluster copies the source's changes in repeated passes, \
+            and reads from the source what is not yet copied. Clients can switch at any time in \
+            between. Nothing is written to the source.
+            """,
+        subcommands: [])
+
+    struct Options: ParsableArguments {
+        @Flag(help: "Print JSON.")
+        var json = false
+        @OptionGroup var connection: ClientOptions
+    }
+}
