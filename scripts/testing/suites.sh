@@ -36,11 +36,22 @@ install_vault() {
     if install_conda_packages "$vault" vault=1.21.4; then export VAULT_SERVER=$vault/bin/vault; fi
 }
 
+# The stores that migrations are tested from. Each variable may already name a binary.
+install_sources() {
+    local prefix=$ROOT/.build/sources
+    if [ -n "${MINIO_SERVER:-}" ] && [ -n "${SEAWEEDFS_SERVER:-}" ] && [ -n "${GARAGE_SERVER:-}" ]; then return; fi
+    install_conda_packages "$prefix" minio-server=2025.01.20 seaweedfs=4.18 garage=2.2.0 || return 0
+    export MINIO_SERVER=${MINIO_SERVER:-$prefix/bin/minio}
+    export SEAWEEDFS_SERVER=${SEAWEEDFS_SERVER:-$prefix/bin/weed}
+    export GARAGE_SERVER=${GARAGE_SERVER:-$prefix/bin/garage}
+}
+
 # prepare DIRECTORY CODE: makes what several test processes would otherwise each try to make.
 prepare() { as_root env "PATH=$PATH" "PYTHONPATH=Tests/Integration:Tests/ComposeTests:Tests/$1" "$PYTHON" -c "$2"; }
 
 integration_setup() {
     install_packages gcc libc6-dev prometheus
+    install_sources
     install_chromium
     install_vault
 }
