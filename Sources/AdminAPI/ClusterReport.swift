@@ -198,6 +198,8 @@ package struct ClusterReport: Codable, Sendable, Equatable {
     package var backup: BackupStatus?
     /// Absent in a cluster without erasure coding.
     package var conversion: ConversionStatus?
+    /// Absent unless a migration is in progress.
+    package var migration: MigrationStatus?
     /// The last comparison of the catalogue with the storage nodes; `nil` if none is known.
     package var census: CensusReport?
     /// `nil`: no hold is set.

@@ -19,7 +19,8 @@ enum CommandVersions {
             .setUserEnabled, .deleteUser, .createAccessKey, .changeBucketDocuments,
             .setPublicAccessBlocked:
             FeatureVersion.recovery
-        case .setDefaultOwnership, .raiseReplication, .finishReplication, .setErasureCoding:
+        case .setDefaultOwnership, .raiseReplication, .finishReplication, .setErasureCoding,
+            .putMigration, .acquireMigration, .recordMigration, .markMigrationBucket:
             FeatureVersion.interoperability
         }
     }

@@ -35,6 +35,8 @@ struct Registers {
         /// The buckets below this id are counted.
         case nextUsageBucket = 25
         // The system range.
+        /// Of the last change to the migration; 0: ``MigrationTables`` do not exist.
+        case migrationRevision = 27
         case revision = 30
         case epoch = 31
         case nodeCount = 32

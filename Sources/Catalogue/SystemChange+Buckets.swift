@@ -4,7 +4,9 @@ import Messages
 
 /// Creation and deletion of buckets.
 extension SystemChange {
-    func createBucket(_ command: ProtoCreateBucket) throws(SQLiteError) -> [UInt8] {
+    func createBucket(
+        _ command: ProtoCreateBucket, adjust: (inout ProtoBucket) -> Void = { _ in }
+    ) throws(SQLiteError) -> [UInt8] {
         if let bucket = try StoredBuckets.read(name: command.name, on: connection) {
             return result(.bucketAlreadyExists, bucket: bucket)
         }
@@ -37,6 +39,7 @@ extension SystemChange {
                     .bind(1, bucket.owner).bind(2, Data(bucket.name.utf8)).run()
             }
         }
+        adjust(&bucket)
         try write(bucket, revision: revision)
         writer.registers[.bucketCount] += 1
         return result(.none, bucket: bucket)

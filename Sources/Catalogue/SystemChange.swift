@@ -54,6 +54,10 @@ struct SystemChange {
         case .raiseReplication(let command): return try raiseReplication(to: command.factor)
         case .finishReplication(let command): return try finishReplication(command)
         case .setErasureCoding(let command): return try setErasureCoding(command)
+        case .putMigration(let command): return try putMigration(command)
+        case .acquireMigration(let command): return try acquireMigration(command)
+        case .recordMigration(let command): return try recordMigration(command)
+        case .markMigrationBucket(let command): return try markBucket(command)
         case .digestSpan(let command):
             try writer.digest(command)
             return result(.none)

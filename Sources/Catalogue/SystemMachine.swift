@@ -99,6 +99,10 @@ enum SystemLimits {
                 ? "too many nodes" : command.marks.lazy.compactMap { id($0.node) }.first
         case .digestSpan(let command): return SpanDigest.broken(by: command)
         case .controlConversion(let command): return ConversionLimits.broken(by: command)
+        case .putMigration(let command): return migration(command)
+        case .acquireMigration(let command): return migration(command)
+        case .recordMigration(let command): return migration(command)
+        case .markMigrationBucket(let command): return migration(command, version: version)
         case .beginBackup(let command): return backup(command.record)
         case .changeBackup(let command): return backup(command)
         case .setHold(let command): return text(command.reason)

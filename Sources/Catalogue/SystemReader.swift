@@ -30,6 +30,18 @@ struct SystemReader {
         case .getConversionControl:
             let control = try conversionControl()
             return bytes { $0.conversionControl = control }
+        case .getMigration:
+            let state = try migrationTables()?.state()
+            return bytes { $0.migration = state ?? .init() }
+        case .listMigrationBuckets(let query):
+            let list = try migrationTables()?.buckets(after: query.after)
+            return bytes { $0.migrationBuckets = list ?? .init() }
+        case .getMigrationSettings(let query):
+            let settings = try migrationTables()?.settings(of: query.bucket)
+            return bytes { $0.migrationSettings = settings ?? .init() }
+        case .listMigrationFailures(let query):
+            let list = try migrationTables()?.failures(after: query.after)
+            return bytes { $0.migrationFailures = list ?? .init() }
         case .getDiskMark(let query):
             let hasTable = try Registers.read(.rules, on: connection) >= FeatureVersion.recovery
             let mark = hasTable ? try StoredDiskMarks.read(query.node, on: connection) : 0
@@ -52,6 +64,11 @@ struct SystemReader {
     private func bytes(_ fill: (inout ProtoSystemAnswer) -> Void) -> [UInt8] {
         // Encoding to memory fails for text that is no UTF-8 only, which decoding refused.
         (try? ProtoSystemAnswer.with(fill).serializedBytes()) ?? []
+    }
+
+    private func migrationTables() throws(SQLiteError) -> MigrationTables? {
+        let revision = try Registers.read(.migrationRevision, on: connection)
+        return MigrationTables(connection, revision: revision)
     }
 
     private func bucket(_ query: ProtoGetBucket) throws(SQLiteError) -> [UInt8] {
@@ -186,6 +203,7 @@ struct SystemReader {
             changes.censusAlarm = UInt64(try Registers.read(.censusAlarm, on: connection))
         }
         changes.iamRevision = UInt64(try Registers.read(.iamRevision, on: connection))
+        changes.migrationRevision = UInt64(try Registers.read(.migrationRevision, on: connection))
         // Every node asks every second, and no row is newer than the range.
         if from == revision, !isFull { return changes }
         if try Registers.read(.rangesRevision, on: connection) > from {

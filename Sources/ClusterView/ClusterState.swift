@@ -67,6 +67,8 @@ package struct ClusterState: PartitionMap, Sendable {
     package private(set) var censusAlarm: UInt64 = 0
     /// Of the last change to an IAM entity. Gateways fetch the entities themselves.
     package private(set) var iamRevision: UInt64 = 0
+    /// The same for the migration's record; 0 if there has never been one.
+    package private(set) var migrationRevision: UInt64 = 0
     /// Its generation is 0 until the first gateway has created it.
     package private(set) var keyRing = ProtoKeyRing()
     package private(set) var replicationFactor = 0
@@ -213,6 +215,7 @@ package struct ClusterState: PartitionMap, Sendable {
         censusRequest = changes.censusRequest
         censusAlarm = changes.censusAlarm
         iamRevision = changes.iamRevision
+        migrationRevision = changes.migrationRevision
         if changes.hasKeyRing { keyRing = changes.keyRing }
         return true
     }

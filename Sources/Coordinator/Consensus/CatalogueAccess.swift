@@ -49,6 +49,7 @@ enum CatalogueAccess {
         // Only the leader releases a pin, because of its expiry or for space.
         case .changeBackup(let command):
             if case .releasePin = command.change { [] } else { [.gateway] }
+        case .putMigration, .acquireMigration, .recordMigration, .markMigrationBucket: [.gateway]
         case .controlConversion, .changeIam, .setAccountLimits: [.gateway]
         // The leader of a range finishes a bucket deletion that a gateway began.
         case .deleteBucket, .requestCensus: [.gateway, .coordinator]
@@ -81,6 +82,8 @@ enum CatalogueAccess {
         switch kind {
         case .getBucket, .listBuckets, .listJoinTokens, .listAccessKeyUses, .findDeleted: [.gateway]
         case .getConversionControl, .getIamChanges: [.gateway]
+        case .getMigration, .listMigrationBuckets, .getMigrationSettings, .listMigrationFailures:
+            [.gateway]
         // The leader of a range reads lifecycle rules.
         case .getDocuments: [.gateway, .coordinator]
         // The leader of a range reads the newest cluster map.

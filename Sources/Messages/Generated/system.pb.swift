@@ -1517,6 +1517,39 @@ package nonisolated struct ProtoRaiseDiskMarks: Sendable {
   package init() {}
 }
 
+/// Sets Bucket.migration. PRECONDITION_FAILED unless `token` holds the migration's lease.
+package nonisolated struct ProtoMarkMigrationBucket: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var token: UInt64 = 0
+
+  package var mark: ProtoBucketMigration = .none
+
+  /// only its id, unless it is created
+  package var bucket: ProtoCreateBucket {
+    get {_bucket ?? ProtoCreateBucket()}
+    set {_bucket = newValue}
+  }
+  /// Returns true if `bucket` has been explicitly set.
+  package var hasBucket: Bool {self._bucket != nil}
+  /// Clears the value of `bucket`. Subsequent reads from it will return its default value.
+  package mutating func clearBucket() {self._bucket = nil}
+
+  /// if no bucket has the id; otherwise that is NO_SUCH_BUCKET
+  package var creates: Bool = false
+
+  /// 0: now
+  package var createdMs: Int64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+
+  fileprivate var _bucket: ProtoCreateBucket? = nil
+}
+
 package nonisolated struct ProtoSystemCommand: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -1841,6 +1874,39 @@ package nonisolated struct ProtoSystemCommand: Sendable {
     set {kind = .controlConversion(newValue)}
   }
 
+  /// feature version 4, like the next three
+  package var putMigration: ProtoPutMigration {
+    get {
+      if case .putMigration(let v)? = kind {return v}
+      return ProtoPutMigration()
+    }
+    set {kind = .putMigration(newValue)}
+  }
+
+  package var acquireMigration: ProtoAcquireMigration {
+    get {
+      if case .acquireMigration(let v)? = kind {return v}
+      return ProtoAcquireMigration()
+    }
+    set {kind = .acquireMigration(newValue)}
+  }
+
+  package var recordMigration: ProtoRecordMigration {
+    get {
+      if case .recordMigration(let v)? = kind {return v}
+      return ProtoRecordMigration()
+    }
+    set {kind = .recordMigration(newValue)}
+  }
+
+  package var markMigrationBucket: ProtoMarkMigrationBucket {
+    get {
+      if case .markMigrationBucket(let v)? = kind {return v}
+      return ProtoMarkMigrationBucket()
+    }
+    set {kind = .markMigrationBucket(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Kind: Equatable, Sendable {
@@ -1890,6 +1956,11 @@ package nonisolated struct ProtoSystemCommand: Sendable {
     case setAccountLimits(ProtoSetAccountLimits)
     /// feature version 4
     case controlConversion(ProtoControlConversion)
+    /// feature version 4, like the next three
+    case putMigration(ProtoPutMigration)
+    case acquireMigration(ProtoAcquireMigration)
+    case recordMigration(ProtoRecordMigration)
+    case markMigrationBucket(ProtoMarkMigrationBucket)
 
   }
 
@@ -2143,6 +2214,12 @@ package nonisolated struct ProtoChanges: @unchecked Sendable {
   package var iamRevision: UInt64 {
     get {_storage._iamRevision}
     set {_uniqueStorage()._iamRevision = newValue}
+  }
+
+  /// Migration.revision; in every answer
+  package var migrationRevision: UInt64 {
+    get {_storage._migrationRevision}
+    set {_uniqueStorage()._migrationRevision = newValue}
   }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -2429,6 +2506,38 @@ package nonisolated struct ProtoSystemQuery: Sendable {
     set {kind = .getConversionControl(newValue)}
   }
 
+  package var getMigration: ProtoGetMigration {
+    get {
+      if case .getMigration(let v)? = kind {return v}
+      return ProtoGetMigration()
+    }
+    set {kind = .getMigration(newValue)}
+  }
+
+  package var listMigrationBuckets: ProtoListMigrationBuckets {
+    get {
+      if case .listMigrationBuckets(let v)? = kind {return v}
+      return ProtoListMigrationBuckets()
+    }
+    set {kind = .listMigrationBuckets(newValue)}
+  }
+
+  package var getMigrationSettings: ProtoGetMigrationSettings {
+    get {
+      if case .getMigrationSettings(let v)? = kind {return v}
+      return ProtoGetMigrationSettings()
+    }
+    set {kind = .getMigrationSettings(newValue)}
+  }
+
+  package var listMigrationFailures: ProtoListMigrationFailures {
+    get {
+      if case .listMigrationFailures(let v)? = kind {return v}
+      return ProtoListMigrationFailures()
+    }
+    set {kind = .listMigrationFailures(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Kind: Equatable, Sendable {
@@ -2444,6 +2553,10 @@ package nonisolated struct ProtoSystemQuery: Sendable {
     case findDeleted(ProtoFindDeleted)
     case getIamChanges(ProtoGetIAMChanges)
     case getConversionControl(ProtoGetConversionControl)
+    case getMigration(ProtoGetMigration)
+    case listMigrationBuckets(ProtoListMigrationBuckets)
+    case getMigrationSettings(ProtoGetMigrationSettings)
+    case listMigrationFailures(ProtoListMigrationFailures)
 
   }
 
@@ -2557,6 +2670,38 @@ package nonisolated struct ProtoSystemAnswer: Sendable {
     set {kind = .conversionControl(newValue)}
   }
 
+  package var migration: ProtoMigrationState {
+    get {
+      if case .migration(let v)? = kind {return v}
+      return ProtoMigrationState()
+    }
+    set {kind = .migration(newValue)}
+  }
+
+  package var migrationBuckets: ProtoMigrationBucketList {
+    get {
+      if case .migrationBuckets(let v)? = kind {return v}
+      return ProtoMigrationBucketList()
+    }
+    set {kind = .migrationBuckets(newValue)}
+  }
+
+  package var migrationSettings: ProtoMigrationSettings {
+    get {
+      if case .migrationSettings(let v)? = kind {return v}
+      return ProtoMigrationSettings()
+    }
+    set {kind = .migrationSettings(newValue)}
+  }
+
+  package var migrationFailures: ProtoMigrationFailureList {
+    get {
+      if case .migrationFailures(let v)? = kind {return v}
+      return ProtoMigrationFailureList()
+    }
+    set {kind = .migrationFailures(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Kind: Equatable, Sendable {
@@ -2572,6 +2717,10 @@ package nonisolated struct ProtoSystemAnswer: Sendable {
     case deleted(ProtoDeletedNames)
     case iamChanges(ProtoIAMChanges)
     case conversionControl(ProtoConversionControl)
+    case migration(ProtoMigrationState)
+    case migrationBuckets(ProtoMigrationBucketList)
+    case migrationSettings(ProtoMigrationSettings)
+    case migrationFailures(ProtoMigrationFailureList)
 
   }
 
@@ -4859,9 +5008,63 @@ nonisolated extension ProtoRaiseDiskMarks: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
+nonisolated extension ProtoMarkMigrationBucket: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".MarkMigrationBucket"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}token\0\u{1}mark\0\u{1}bucket\0\u{1}creates\0\u{3}created_ms\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularFixed64Field(value: &self.token) }()
+      case 2: try { try decoder.decodeSingularEnumField(value: &self.mark) }()
+      case 3: try { try decoder.decodeSingularMessageField(value: &self._bucket) }()
+      case 4: try { try decoder.decodeSingularBoolField(value: &self.creates) }()
+      case 5: try { try decoder.decodeSingularInt64Field(value: &self.createdMs) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if self.token != 0 {
+      try visitor.visitSingularFixed64Field(value: self.token, fieldNumber: 1)
+    }
+    if self.mark != .none {
+      try visitor.visitSingularEnumField(value: self.mark, fieldNumber: 2)
+    }
+    try { if let v = self._bucket {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+    } }()
+    if self.creates != false {
+      try visitor.visitSingularBoolField(value: self.creates, fieldNumber: 4)
+    }
+    if self.createdMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.createdMs, fieldNumber: 5)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoMarkMigrationBucket, rhs: ProtoMarkMigrationBucket) -> Bool {
+    if lhs.token != rhs.token {return false}
+    if lhs.mark != rhs.mark {return false}
+    if lhs._bucket != rhs._bucket {return false}
+    if lhs.creates != rhs.creates {return false}
+    if lhs.createdMs != rhs.createdMs {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
 nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SystemCommand"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{1}initialize\0\u{3}put_node\0\u{3}set_membership\0\u{3}create_bucket\0\u{3}delete_bucket\0\u{3}put_access_key\0\u{3}set_access_key_enabled\0\u{3}delete_access_key\0\u{3}change_partitions\0\u{3}put_join_token\0\u{3}revoke_join_token\0\u{3}raise_rules\0\u{3}set_hold\0\u{3}release_hold\0\u{3}begin_timeline\0\u{3}begin_backup\0\u{3}change_backup\0\u{3}end_backup_schedule\0\u{3}request_census\0\u{3}set_repair_delay\0\u{4}\u{2}raise_disk_marks\0\u{3}digest_span\0\u{3}put_key_ring\0\u{3}set_access_key_expiry\0\u{3}record_access_key_uses\0\u{3}create_user\0\u{3}set_user_enabled\0\u{3}delete_user\0\u{3}create_access_key\0\u{3}change_bucket_documents\0\u{3}set_public_access_blocked\0\u{3}set_default_ownership\0\u{3}raise_replication\0\u{3}finish_replication\0\u{3}set_erasure_coding\0\u{3}change_iam\0\u{3}set_account_limits\0\u{4}\u{a}control_conversion\0\u{c}\u{17}\u{1}")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{1}initialize\0\u{3}put_node\0\u{3}set_membership\0\u{3}create_bucket\0\u{3}delete_bucket\0\u{3}put_access_key\0\u{3}set_access_key_enabled\0\u{3}delete_access_key\0\u{3}change_partitions\0\u{3}put_join_token\0\u{3}revoke_join_token\0\u{3}raise_rules\0\u{3}set_hold\0\u{3}release_hold\0\u{3}begin_timeline\0\u{3}begin_backup\0\u{3}change_backup\0\u{3}end_backup_schedule\0\u{3}request_census\0\u{3}set_repair_delay\0\u{4}\u{2}raise_disk_marks\0\u{3}digest_span\0\u{3}put_key_ring\0\u{3}set_access_key_expiry\0\u{3}record_access_key_uses\0\u{3}create_user\0\u{3}set_user_enabled\0\u{3}delete_user\0\u{3}create_access_key\0\u{3}change_bucket_documents\0\u{3}set_public_access_blocked\0\u{3}set_default_ownership\0\u{3}raise_replication\0\u{3}finish_replication\0\u{3}set_erasure_coding\0\u{3}change_iam\0\u{3}set_account_limits\0\u{4}\u{a}control_conversion\0\u{3}put_migration\0\u{3}acquire_migration\0\u{3}record_migration\0\u{3}mark_migration_bucket\0\u{c}\u{17}\u{1}")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -5365,6 +5568,58 @@ nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._
           self.kind = .controlConversion(v)
         }
       }()
+      case 51: try {
+        var v: ProtoPutMigration?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .putMigration(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .putMigration(v)
+        }
+      }()
+      case 52: try {
+        var v: ProtoAcquireMigration?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .acquireMigration(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .acquireMigration(v)
+        }
+      }()
+      case 53: try {
+        var v: ProtoRecordMigration?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .recordMigration(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .recordMigration(v)
+        }
+      }()
+      case 54: try {
+        var v: ProtoMarkMigrationBucket?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .markMigrationBucket(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .markMigrationBucket(v)
+        }
+      }()
       default: break
       }
     }
@@ -5533,6 +5788,22 @@ nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._
     case .controlConversion?: try {
       guard case .controlConversion(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 50)
+    }()
+    case .putMigration?: try {
+      guard case .putMigration(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 51)
+    }()
+    case .acquireMigration?: try {
+      guard case .acquireMigration(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 52)
+    }()
+    case .recordMigration?: try {
+      guard case .recordMigration(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 53)
+    }()
+    case .markMigrationBucket?: try {
+      guard case .markMigrationBucket(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 54)
     }()
     case nil: break
     }
@@ -5802,7 +6073,7 @@ nonisolated extension ProtoGetChanges: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoChanges: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Changes"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}revision\0\u{3}is_full\0\u{1}epoch\0\u{1}settings\0\u{1}nodes\0\u{1}partitions\0\u{1}buckets\0\u{3}deleted_buckets\0\u{3}access_keys\0\u{3}deleted_access_keys\0\u{1}ranges\0\u{1}cluster\0\u{3}cluster_name\0\u{3}feature_version\0\u{1}timeline\0\u{1}hold\0\u{3}census_request\0\u{4}\u{2}census_alarm\0\u{3}key_ring\0\u{1}users\0\u{3}deleted_users\0\u{3}iam_revision\0\u{c}\u{12}\u{1}")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}revision\0\u{3}is_full\0\u{1}epoch\0\u{1}settings\0\u{1}nodes\0\u{1}partitions\0\u{1}buckets\0\u{3}deleted_buckets\0\u{3}access_keys\0\u{3}deleted_access_keys\0\u{1}ranges\0\u{1}cluster\0\u{3}cluster_name\0\u{3}feature_version\0\u{1}timeline\0\u{1}hold\0\u{3}census_request\0\u{4}\u{2}census_alarm\0\u{3}key_ring\0\u{1}users\0\u{3}deleted_users\0\u{3}iam_revision\0\u{3}migration_revision\0\u{c}\u{12}\u{1}")
 
   fileprivate class _StorageClass {
     var _revision: UInt64 = 0
@@ -5827,6 +6098,7 @@ nonisolated extension ProtoChanges: SwiftProtobuf.Message, SwiftProtobuf._Messag
     var _users: [ProtoUser] = []
     var _deletedUsers: [String] = []
     var _iamRevision: UInt64 = 0
+    var _migrationRevision: UInt64 = 0
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -5859,6 +6131,7 @@ nonisolated extension ProtoChanges: SwiftProtobuf.Message, SwiftProtobuf._Messag
       _users = source._users
       _deletedUsers = source._deletedUsers
       _iamRevision = source._iamRevision
+      _migrationRevision = source._migrationRevision
     }
   }
 
@@ -5899,6 +6172,7 @@ nonisolated extension ProtoChanges: SwiftProtobuf.Message, SwiftProtobuf._Messag
         case 21: try { try decoder.decodeRepeatedMessageField(value: &_storage._users) }()
         case 22: try { try decoder.decodeRepeatedStringField(value: &_storage._deletedUsers) }()
         case 23: try { try decoder.decodeSingularUInt64Field(value: &_storage._iamRevision) }()
+        case 24: try { try decoder.decodeSingularUInt64Field(value: &_storage._migrationRevision) }()
         default: break
         }
       }
@@ -5977,6 +6251,9 @@ nonisolated extension ProtoChanges: SwiftProtobuf.Message, SwiftProtobuf._Messag
       if _storage._iamRevision != 0 {
         try visitor.visitSingularUInt64Field(value: _storage._iamRevision, fieldNumber: 23)
       }
+      if _storage._migrationRevision != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._migrationRevision, fieldNumber: 24)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -6008,6 +6285,7 @@ nonisolated extension ProtoChanges: SwiftProtobuf.Message, SwiftProtobuf._Messag
         if _storage._users != rhs_storage._users {return false}
         if _storage._deletedUsers != rhs_storage._deletedUsers {return false}
         if _storage._iamRevision != rhs_storage._iamRevision {return false}
+        if _storage._migrationRevision != rhs_storage._migrationRevision {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -6377,7 +6655,7 @@ nonisolated extension ProtoDeletedNames: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension ProtoSystemQuery: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SystemQuery"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}get_bucket\0\u{3}list_buckets\0\u{3}get_changes\0\u{3}get_join_token\0\u{3}list_join_tokens\0\u{3}list_backups\0\u{3}get_disk_mark\0\u{3}list_access_key_uses\0\u{3}get_documents\0\u{3}find_deleted\0\u{3}get_iam_changes\0\u{4}'get_conversion_control\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}get_bucket\0\u{3}list_buckets\0\u{3}get_changes\0\u{3}get_join_token\0\u{3}list_join_tokens\0\u{3}list_backups\0\u{3}get_disk_mark\0\u{3}list_access_key_uses\0\u{3}get_documents\0\u{3}find_deleted\0\u{3}get_iam_changes\0\u{4}'get_conversion_control\0\u{3}get_migration\0\u{3}list_migration_buckets\0\u{3}get_migration_settings\0\u{3}list_migration_failures\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -6541,6 +6819,58 @@ nonisolated extension ProtoSystemQuery: SwiftProtobuf.Message, SwiftProtobuf._Me
           self.kind = .getConversionControl(v)
         }
       }()
+      case 51: try {
+        var v: ProtoGetMigration?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .getMigration(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .getMigration(v)
+        }
+      }()
+      case 52: try {
+        var v: ProtoListMigrationBuckets?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .listMigrationBuckets(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .listMigrationBuckets(v)
+        }
+      }()
+      case 53: try {
+        var v: ProtoGetMigrationSettings?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .getMigrationSettings(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .getMigrationSettings(v)
+        }
+      }()
+      case 54: try {
+        var v: ProtoListMigrationFailures?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .listMigrationFailures(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .listMigrationFailures(v)
+        }
+      }()
       default: break
       }
     }
@@ -6600,6 +6930,22 @@ nonisolated extension ProtoSystemQuery: SwiftProtobuf.Message, SwiftProtobuf._Me
       guard case .getConversionControl(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 50)
     }()
+    case .getMigration?: try {
+      guard case .getMigration(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 51)
+    }()
+    case .listMigrationBuckets?: try {
+      guard case .listMigrationBuckets(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 52)
+    }()
+    case .getMigrationSettings?: try {
+      guard case .getMigrationSettings(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 53)
+    }()
+    case .listMigrationFailures?: try {
+      guard case .listMigrationFailures(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 54)
+    }()
     case nil: break
     }
     try unknownFields.traverse(visitor: &visitor)
@@ -6614,7 +6960,7 @@ nonisolated extension ProtoSystemQuery: SwiftProtobuf.Message, SwiftProtobuf._Me
 
 nonisolated extension ProtoSystemAnswer: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SystemAnswer"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}bucket\0\u{1}buckets\0\u{1}changes\0\u{3}join_token\0\u{3}join_tokens\0\u{1}backups\0\u{3}disk_mark\0\u{3}access_key_uses\0\u{1}documents\0\u{1}deleted\0\u{3}iam_changes\0\u{4}%conversion_control\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}bucket\0\u{1}buckets\0\u{1}changes\0\u{3}join_token\0\u{3}join_tokens\0\u{1}backups\0\u{3}disk_mark\0\u{3}access_key_uses\0\u{1}documents\0\u{1}deleted\0\u{3}iam_changes\0\u{4}%conversion_control\0\u{1}migration\0\u{3}migration_buckets\0\u{3}migration_settings\0\u{3}migration_failures\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -6775,6 +7121,58 @@ nonisolated extension ProtoSystemAnswer: SwiftProtobuf.Message, SwiftProtobuf._M
           self.kind = .conversionControl(v)
         }
       }()
+      case 51: try {
+        var v: ProtoMigrationState?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .migration(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .migration(v)
+        }
+      }()
+      case 52: try {
+        var v: ProtoMigrationBucketList?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .migrationBuckets(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .migrationBuckets(v)
+        }
+      }()
+      case 53: try {
+        var v: ProtoMigrationSettings?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .migrationSettings(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .migrationSettings(v)
+        }
+      }()
+      case 54: try {
+        var v: ProtoMigrationFailureList?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .migrationFailures(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .migrationFailures(v)
+        }
+      }()
       default: break
       }
     }
@@ -6839,6 +7237,22 @@ nonisolated extension ProtoSystemAnswer: SwiftProtobuf.Message, SwiftProtobuf._M
     case .conversionControl?: try {
       guard case .conversionControl(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 50)
+    }()
+    case .migration?: try {
+      guard case .migration(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 51)
+    }()
+    case .migrationBuckets?: try {
+      guard case .migrationBuckets(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 52)
+    }()
+    case .migrationSettings?: try {
+      guard case .migrationSettings(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 53)
+    }()
+    case .migrationFailures?: try {
+      guard case .migrationFailures(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 54)
     }()
     case nil: break
     }
