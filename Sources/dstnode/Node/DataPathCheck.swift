@@ -13,8 +13,8 @@ enum DataPathCheck {
             case .minioData(let path):
                 "\(path) holds MinIO's data (.minio.sys), which dstorage cannot read; nothing was "
                     + "changed. To migrate, keep MinIO running on it, start dstorage on a new, "
-                    + "empty volume, and copy the objects between the two servers with `mc mirror` "
-                    + "or `rclone sync`: see docs/deploy/minio.md"
+                    + "empty volume, and copy the objects with `dstnode migrate start`: "
+                    + "see docs/deploy/minio.md"
             case .owner(let path):
                 "the volume at \(path) can't be written by user \(geteuid()), which runs this "
                     + "container: run `chown -R \(geteuid()):\(getegid())` on the mounted "
