@@ -137,7 +137,7 @@ install_python_clients() {
 
 # Stock clients, in an environment of their own unless the machine has them.
 install_clients() {
-    install_packages python3 python3-venv rclone s3cmd curl openssl
+    install_packages python3 python3-venv rclone restic s3cmd curl openssl
     CLIENTS=$ROOT/.build/test-clients
     if command -v aws >/dev/null && python3 -c 'import boto3' 2>/dev/null; then
         PYTHON=python3

@@ -83,6 +83,10 @@ class SourceProxy:
         self.clear()
         self._server.shutdown()
         self._server.server_close()
+        self.disconnect()
+
+    def disconnect(self):
+        """Breaks the open connections, as a crash of the source does."""
         for connection in list(self._sockets):
             with suppress(OSError):
                 connection.shutdown(socket.SHUT_RDWR)
