@@ -19,6 +19,7 @@ from pathlib import Path
 import boto3
 from botocore.config import Config
 from botocore.exceptions import BotoCoreError, ClientError
+from botocore.handlers import add_expect_header
 from certificates import Authority
 from cluster import http_get, scratch, wait_until
 from ports import free_ports
@@ -70,11 +71,14 @@ class SourceStore:
             retries={"total_max_attempts": attempts, "mode": "standard"}, s3={"addressing_style": "path"},
             max_pool_connections=32, proxies={}, **options,
         )
-        return boto3.client(
+        client = boto3.client(
             "s3", endpoint_url=self.url, aws_access_key_id=access_key or self.access_key,
             aws_secret_access_key=secret_key or self.secret_key, region_name=self.region,
             verify=self.ca_file and str(self.ca_file), config=config,
         )
+        # After an empty PUT with `Expect`, botocore's next request to MinIO hangs for 30 seconds.
+        client.meta.events.unregister("before-call.s3", add_expect_header)
+        return client
 
     def start(self):
         """Returns when the store serves requests."""
