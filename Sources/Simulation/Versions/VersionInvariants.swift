@@ -35,6 +35,7 @@ enum VersionInvariants {
         var problems = try violations.filter { try Row.fetchOne(db, sql: $0.value) != nil }
             .map(\.key)
         var tagCounts: [Address: Int] = [:]
+        var aliases: [Address: Int64] = [:]
         let versions = """
             SELECT bucket, key, NULL, head FROM heads
             UNION ALL SELECT bucket, key, id, head FROM versions
@@ -45,6 +46,12 @@ enum VersionInvariants {
             if tagCounts.updateValue(Int(state.tagCount), forKey: address) != nil {
                 problems.append("two versions of a key have the same id")
             }
+            if state.hasOrigin, !address.id.isEmpty {
+                aliases[address] = .max - Int64(state.origin.sequence)
+            }
+        }
+        if try aliases != storedAliases(in: db) {
+            problems.append("the table of aliases differs from the imported versions")
         }
         var stored: [Address: Int] = [:]
         for row in try Row.fetchAll(db, sql: "SELECT bucket, key, id, value FROM tags") {
@@ -55,5 +62,15 @@ enum VersionInvariants {
             problems.append("the table of tags differs from the versions' tag counts")
         }
         return problems
+    }
+
+    private static func storedAliases(in db: Database) throws -> [Address: Int64] {
+        guard try db.tableExists("version_aliases") else { return [:] }
+        let rows = try Row.fetchAll(
+            db, sql: "SELECT bucket, key, id, position FROM version_aliases")
+        return Dictionary(
+            uniqueKeysWithValues: rows.map {
+                (Address(bucket: $0[0], key: $0[1], id: $0[2]), $0[3])
+            })
     }
 }
