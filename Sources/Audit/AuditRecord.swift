@@ -108,7 +108,7 @@ package struct AuditRecord {
         longest.reason = String(repeating: "\\", count: AuditLimits.reasonBytesMax + 1)
         (longest.bytesReceived, longest.bytesSent, longest.microseconds) = (.max, .max, .max)
         // The allowance is for an id that the response adds.
-        return longest.lines.reduce(128) { $0 + $1.count }
+        return longest.lines.reduce(128 + VersionID.foreignBytesMax) { $0 + $1.count }
     }
 
     private var commonFields: JSONLine {
@@ -142,7 +142,7 @@ package struct AuditRecord {
         if let source = request.source {
             line.add("sourceBucket", source.bucket.utf8)
             line.add("sourceKey", source.key, bytesMax: Limits.objectKeyBytesMax)
-            if let version = source.version.flatMap({ VersionID(text: $0) }) {
+            if let version = source.version.flatMap({ VersionID(anyText: $0) }) {
                 line.add("sourceVersionId", version.description)
             }
         }

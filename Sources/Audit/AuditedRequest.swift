@@ -49,7 +49,7 @@ package struct AuditedRequest {
         if kind.hasCopySource {
             source = head.headers["x-amz-copy-source"].flatMap { try? CopySource($0) }
         }
-        if kind.takesVersion { version = query["versionId"].flatMap { VersionID(text: $0) } }
+        if kind.takesVersion { version = query["versionId"].flatMap { VersionID(anyText: $0) } }
         asksToBypassGovernance = (try? ObjectLockHeaders.bypassesGovernance(head.headers)) == true
         upload = query["uploadId"].flatMap { UploadID(hex: $0) }
         partNumber = query["partNumber"].flatMap { Int($0) }

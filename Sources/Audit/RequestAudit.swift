@@ -151,7 +151,7 @@ package final class RequestAudit {
         let denied = AuditRecord.Result(outcome: .denied, error: S3ErrorCode.accessDenied.rawValue)
         record.objects = zip(entries, denials).map { entry, denial in
             AuditRecord.Object(
-                key: entry.key, version: entry.version.flatMap { VersionID(text: $0) },
+                key: entry.key, version: entry.version.flatMap { VersionID(anyText: $0) },
                 result: denial == nil ? nil : denied, reason: denial?.decision.description)
         }
         try await admit()
@@ -195,7 +195,7 @@ package final class RequestAudit {
         explain()
         if let limit = exchange.exceededLimit { record.reason = "limited: \(limit)" }
         record.status = reply.status
-        if let text = reply.fields[.versionID] { record.request.version = VersionID(text: text) }
+        if let text = reply.fields[.versionID] { record.request.version = VersionID(anyText: text) }
         record.isDeleteMarker = reply.fields[.deleteMarker] != nil
         record.result = result(status: reply.status, code: revocation?.code.rawValue ?? reply.code)
         if failure != nil, !isWrite, record.result.outcome == .success {

@@ -54,14 +54,15 @@ package struct VersionID: Hashable, Sendable, CustomStringConvertible {
         self = id
     }
 
-    /// Also accepts a foreign id: up to ``foreignBytesMax`` visible ASCII characters.
+    /// Also accepts a foreign id: up to ``foreignBytesMax`` visible ASCII characters that need
+    /// no escape in JSON.
     package init?(anyText text: some StringProtocol) {
         if let id = Self(text: text) {
             self = id
             return
         }
         guard (1...Self.foreignBytesMax).contains(text.utf8.count),
-            text.utf8.allSatisfy({ (0x21...0x7E).contains($0) })
+            text.utf8.allSatisfy({ (0x21...0x7E).contains($0) && $0 != 0x22 && $0 != 0x5C })
         else { return nil }
         self = .null
         foreign = String(text)

@@ -1,13 +1,16 @@
 import Core
+import ObjectStore
 import S3
 
 extension VersionID {
     /// - Parameter name: Of the parameter, for the error.
     /// - Returns: `nil` if the request names no version.
     /// - Throws: `InvalidArgument`.
-    package init?(requested text: String?, as name: String = "versionId") throws(S3Error) {
+    package init?(
+        requested text: String?, in bucket: BucketInfo, as name: String = "versionId"
+    ) throws(S3Error) {
         guard let text else { return nil }
-        guard let id = VersionID(text: text) else {
+        guard let id = VersionID(text: text, in: bucket) else {
             throw .invalidArgument(
                 name, text,
                 text.isEmpty

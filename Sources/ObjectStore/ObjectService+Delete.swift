@@ -150,7 +150,7 @@ extension DeleteEntry {
     /// What ``target`` adds to a command, with the tags and lengths of its fields.
     fileprivate var targetBytesMax: Int {
         let conditionBytes = ObjectStoreLimits.etagBytesMax + 24
-        return key.bytes.count + 8 + (version == nil ? 0 : VersionID.byteCount + 2)
+        return key.bytes.count + 8 + (version.map { $0.bytes.count + 3 } ?? 0)
             + (conditions == WriteConditions() ? 0 : conditionBytes)
     }
 

@@ -9,7 +9,14 @@ extension VersionID {
         self = id
     }
 
-    /// An id that the catalogue generated.
+    /// As a client sent it. Only a bucket that was migrated can have foreign ids.
+    package init?(text: String, in bucket: BucketInfo) {
+        guard let id = VersionID(anyText: text), !id.isForeign || bucket.migration != .none
+        else { return nil }
+        self = id
+    }
+
+    /// An id that the catalogue holds.
     init(stored data: Data) throws(ObjectStoreError) {
         guard let id = VersionID(bytes: data) else { throw .damaged("a version id is invalid") }
         self = id

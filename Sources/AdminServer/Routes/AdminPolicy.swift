@@ -42,7 +42,7 @@ struct AdminPolicy: AdminRoute {
             rules = try BucketRules(bucket)
             facts.resourceOwner = bucket.owner
             if let key {
-                let version = try VersionID(requested: facts.overrides[.versionID])
+                let version = try VersionID(requested: facts.overrides[.versionID], in: bucket.info)
                 object = try await head(
                     ObjectAddress(bucket: bucket.info, key: ObjectKey(key), version: version))
                 facts.existingTags = object?.tags.map { TagSet($0) }

@@ -110,7 +110,7 @@ extension ProtoExpiry {
     }
 
     fileprivate var serializedBytesMax: Int {
-        tags.reduce(key.count + expected.etag.utf8.count + 80) {
+        tags.reduce(key.count + expected.version.count + expected.etag.utf8.count + 80) {
             $0 + $1.key.utf8.count + $1.value.utf8.count + 12
         }
     }

@@ -54,9 +54,6 @@ extension PermissionQuery.Check {
             throw S3Error(.invalidRequest, "\(known.name) needs a key.")
         }
         try KeyRules.check(Array(key.utf8))
-        if let versionId, VersionID(text: versionId) == nil {
-            throw S3Error(.invalidRequest, "The versionId of a check is invalid.")
-        }
         return known
     }
 

@@ -56,6 +56,10 @@ extension S3Application {
         guard let key = check.key.map({ Array($0.utf8) }) else {
             return try grant.allows(.init(action, on: bucket))
         }
+        let version = check.versionId.flatMap { VersionID(text: $0, in: bucket.info) }
+        guard version != nil || check.versionId == nil else {
+            throw S3Error(.invalidRequest, "The versionId of a check is invalid.")
+        }
         let writes: [PolicyAction] = [.putObject, .deleteObject, .deleteObjectVersion]
         var question = AccessGrant.Question(
             action, on: key, version: check.versionId, in: bucket,
@@ -67,7 +71,7 @@ extension S3Application {
         }
         let address = ObjectAddress(
             bucket: bucket.info, key: try ObjectKey(key),
-            version: try VersionID(requested: check.versionId))
+            version: version)
         do {
             question.object = ObjectFacts(try await objects.info(of: address, authorize: nil))
         } catch {

@@ -364,8 +364,8 @@ extension S3Application {
         var question = Question(.getObject, on: key, version: version, in: bucket, .unknown)
         if let decision = try grant.decide(question) { return (decision, question) }
         let address = ObjectAddress(
-            bucket: bucket.info, key: try ObjectKey(key), version: try VersionID(requested: version)
-        )
+            bucket: bucket.info, key: try ObjectKey(key),
+            version: try VersionID(requested: version, in: bucket.info))
         do {
             question.object = ObjectFacts(try await objects.info(of: address, authorize: nil))
         } catch {

@@ -86,7 +86,8 @@ extension S3Application {
         guard decision.isAllowed else {
             return .denied(.init(action: question.action, decision: decision))
         }
-        if let etag = entry.ifMatch, etag != "*", (try? DeleteEntry(entry)) != nil {
+        if let etag = entry.ifMatch, etag != "*", (try? DeleteEntry(entry, in: bucket.info)) != nil
+        {
             let (read, asked) = try await decideETagComparison(
                 entry.key, version: entry.version, in: bucket, grant)
             guard read.isAllowed else {
@@ -104,6 +105,7 @@ extension S3Application {
         _ entries: [DeleteDocument.Entry], _ permissions: [Permission], _ request: S3Request
     ) async throws -> [Outcome] {
         let audit = request.audit
+        let bucket = try request.bucketAccess().info
         var outcomes = [Outcome](repeating: .failure(S3Error(.internalError)), count: entries.count)
         var accepted: [DeleteEntry] = []
         var positions: [Int] = []
@@ -112,7 +114,8 @@ extension S3Application {
             case .denied(let why): outcomes[index] = .failure(why.decision.error(for: why.action))
             case .allowed(let bypassesGovernance):
                 do {
-                    accepted.append(try DeleteEntry(entry, bypassesGovernance: bypassesGovernance))
+                    accepted.append(
+                        try DeleteEntry(entry, in: bucket, bypassesGovernance: bypassesGovernance))
                     positions.append(index)
                 } catch {
                     outcomes[index] = .failure(error)
@@ -120,8 +123,7 @@ extension S3Application {
                 }
             }
         }
-        let results = try await objects.delete(
-            accepted, in: try request.bucketAccess().info, owner: request.markerOwner)
+        let results = try await objects.delete(accepted, in: bucket, owner: request.markerOwner)
         for (index, result) in zip(positions, results) {
             outcomes[index] = result.mapError(S3Error.init(answering:))
             switch outcomes[index] {
@@ -140,12 +142,12 @@ extension S3Request {
 
 extension DeleteEntry {
     /// - Throws: As in S3, `NoSuchVersion` for a malformed version id; a key's own errors.
-    fileprivate init(_ entry: DeleteDocument.Entry, bypassesGovernance: Bool = false)
-        throws(S3Error)
-    {
+    fileprivate init(
+        _ entry: DeleteDocument.Entry, in bucket: BucketInfo, bypassesGovernance: Bool = false
+    ) throws(S3Error) {
         let key: ObjectKey
         do { key = try ObjectKey(entry.key) } catch { throw S3Error(answering: error) }
-        let version = entry.version.flatMap { VersionID(text: $0) }
+        let version = entry.version.flatMap { VersionID(text: $0, in: bucket) }
         guard version != nil || entry.version == nil else { throw S3Error(.noSuchVersion) }
         var conditions = WriteConditions(ifMatch: entry.ifMatch)
         conditions.size = entry.size

@@ -65,7 +65,7 @@ extension S3Application {
         list.limit = parameters.limit
         list.keyMarker = Array(marker.utf8)
         list.versionMarker = try VersionID(
-            requested: version.isEmpty ? nil : version, as: "version-id-marker")
+            requested: version.isEmpty ? nil : version, in: bucket.info, as: "version-id-marker")
         let page = try await objects.listVersions(list)
         var xml = XMLWriter(capacity: 512 + page.versions.count * 384)
         xml.openRoot("ListVersionsResult")

@@ -210,7 +210,7 @@ extension S3Request {
         guard let source else { throw S3Error(.invalidArgument) }
         return ObjectAddress(
             bucket: source.bucket.info, key: try ObjectKey(source.object.key),
-            version: try VersionID(requested: source.object.version))
+            version: try VersionID(requested: source.object.version, in: source.bucket.info))
     }
 
     /// Otherwise anyone could link to a public file and have it served as, say, `text/html`.

@@ -75,9 +75,10 @@ struct S3Request {
     /// Pinned to the bucket that was authorized.
     func address() throws -> ObjectAddress {
         guard let key = target.key else { throw S3Error(.invalidURI) }
+        let bucket = try bucketAccess().info
         return ObjectAddress(
-            bucket: try bucketAccess().info, key: try ObjectKey(key),
-            version: try VersionID(requested: versionText))
+            bucket: bucket, key: try ObjectKey(key),
+            version: try VersionID(requested: versionText, in: bucket))
     }
 
     /// - Throws: `NoSuchUpload` for an id that no upload can have.
