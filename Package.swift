@@ -169,6 +169,7 @@ let package = Package(
         .systemLibrary(
             name: "CLibCrypto", pkgConfig: "libcrypto", providers: [.apt(["libssl-dev"])]),
         .systemLibrary(name: "CISAL", pkgConfig: "libisal", providers: [.apt(["libisal-dev"])]),
+        .systemLibrary(name: "CZlib", providers: [.apt(["zlib1g-dev"])]),
         module("Core", ["CCore", "CLibCrypto"]),
 
         // 1: pure rules, and the doors to the network.
@@ -184,6 +185,7 @@ let package = Package(
         module("S3", ["Core", "S3Base", crypto]),
         module("IAM", ["Core", "Messages", "S3"]),
         module("IAMAPI", ["Core", "Messages", "S3", "IAM"]),
+        module("MinIO", ["Core", "CZlib", "Messages", "IAM", "S3", "AdminAPI"]),
         module("Provisioning", ["Core", "Messages", "IAM", "S3", "S3Lifecycle", "AdminAPI"]),
         module(
             "Wire",
@@ -410,7 +412,7 @@ if isTested {
         "Access", "AdminServer", "Audit", "ClusterClient", "HTTPServer", "Jobs", "AdminAPI",
         "Backup", "Cloud", "Discovery", "Gateway", "NodeConfiguration", "ObjectStoreModel",
         "Provisioning", "S3", "S3Base", "S3Client", "S3Lifecycle", "Vault", "dstnode",
-        "IAM", "IAMAPI", "OIDC", "Migration",
+        "IAM", "IAMAPI", "OIDC", "MinIO", "Migration",
     ]
     for target in package.targets where unoptimized.contains(target.name) {
         target.swiftSettings?.append(.unsafeFlags(["-Onone"]))

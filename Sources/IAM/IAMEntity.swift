@@ -1,5 +1,6 @@
 import Core
 import Messages
+import S3
 
 package typealias IAMEntity = ProtoIAMEntity
 
@@ -23,6 +24,9 @@ extension IAMEntity {
     /// Whether it is one of ``BuiltInPolicies``, which belong to no account.
     package var isBuiltIn: Bool { account.isEmpty }
 
+    /// Whether `dstnode migrate import-iam` created it.
+    package var isImported: Bool { IAMPrincipal.isImported(id: id) }
+
     package var arn: String {
         "arn:aws:iam::\(isBuiltIn ? "aws" : AccountID.of(account)):\(kind.arnType)\(path)\(name)"
     }
@@ -45,7 +49,7 @@ extension ProtoEntityKind {
         }
     }
 
-    fileprivate var idPrefix: String {
+    package var idPrefix: String {
         switch self {
         case .user: "AIDA"
         case .group: "AGPA"

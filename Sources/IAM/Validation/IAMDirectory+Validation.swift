@@ -22,7 +22,8 @@ extension IAMDirectory {
         let created = change.put.filter { before[id: $0.id] == nil }
         for kind in ProtoEntityKind.allCases where created.contains(where: { $0.kind == kind }) {
             try IAMSyntax.check(
-                count: after.all(kind).count, of: "\(kind.arnType) entities in the account",
+                count: after.all(kind).count { !$0.isImported },
+                of: "\(kind.arnType) entities in the account",
                 atMost: IAMLimits.countMax(of: kind))
         }
         for entity in created where entity.kind == .provider && account != UserName.builtIn {

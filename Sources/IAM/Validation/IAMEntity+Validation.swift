@@ -35,12 +35,16 @@ extension IAMEntity {
         let inlineSize = inlinePolicies.reduce(0) { $0 + Self.size(of: $1.document) }
         let versionSize = versions.map { Self.size(of: $0.document) }.max() ?? 0
         let characters = "characters besides white space in"
+        let factor = isImported ? IAMLimits.importedFactor : 1
         let counts: [(Int, String, Int)] = [
-            (groups.count, "groups", IAMLimits.groupsPerUserMax),
-            (attachedPolicies.count, "attached policies", IAMLimits.attachedPoliciesMax),
+            (groups.count, "groups", IAMLimits.groupsPerUserMax * factor),
+            (attachedPolicies.count, "attached policies", IAMLimits.attachedPoliciesMax * factor),
             (versions.count, "versions", IAMLimits.versionsMax),
-            (inlineSize, "\(characters) the inline policies", IAMLimits.inlinePoliciesSizeMax),
-            (versionSize, "\(characters) a version", IAMLimits.managedPolicySizeMax),
+            (
+                inlineSize, "\(characters) the inline policies",
+                IAMLimits.inlinePoliciesSizeMax * factor
+            ),
+            (versionSize, "\(characters) a version", IAMLimits.managedPolicySizeMax * factor),
             (
                 Self.size(of: trustPolicy), "\(characters) the trust policy",
                 IAMLimits.trustPolicySizeMax

@@ -28,6 +28,9 @@ package enum IAMLimits {
     package static let managedPolicySizeMax = 6_144
     package static let inlinePoliciesSizeMax = 10_240
     package static let trustPolicySizeMax = 4_096
+    /// MinIO has no such limits, so an imported entity may have this many times the groups,
+    /// attached policies and policy text. ``countMax(of:)`` does not count it.
+    static let importedFactor = 50
     /// A role's `MaxSessionDuration`. The lower bound is the default.
     package static let sessionSeconds: ClosedRange<UInt32> = 3_600...43_200
 

@@ -119,9 +119,12 @@ package struct Authorizer: Sendable {
         guard let bucket, bucket.owner == requester.user, let policy = bucket.policy else {
             return .notAllowed(by: .identityPolicies)
         }
+        // In MinIO, a statement for everyone gives a signed request nothing.
+        let isImported = IAMPrincipal.isImported(id: context.principal.iamPrincipal?.id ?? "")
         var budget = MatchBudget()
         switch policy.evaluate(
-            action, on: resource, in: context, naming: .everyone, budget: &budget)
+            action, on: resource, in: context, naming: isImported ? .itself : .everyone,
+            budget: &budget)
         {
         case .allow(let statement):
             return ignoresAllows(of: policy, in: bucket)

@@ -55,6 +55,13 @@ package struct IAMPrincipal: Equatable, Sendable {
         self.path = path
     }
 
+    /// Follows the first four letters in the id of an entity that was imported from MinIO.
+    package static let importMarker = "MINIO0"
+
+    package static func isImported(id: String) -> Bool {
+        id.utf8.dropFirst(4).starts(with: importMarker.utf8)
+    }
+
     /// As GetCallerIdentity returns it.
     package var arn: String { callerARN(in: AccountID.of(account)) }
 

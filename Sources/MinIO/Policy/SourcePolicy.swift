@@ -1,0 +1,66 @@
+import S3
+
+/// A policy as MinIO serializes it.
+struct SourcePolicy: Sendable {
+    struct Statement: Sendable {
+        var isDeny = false
+        var actions: [String] = []
+        var notActions: [String] = []
+        var resources: [String] = []
+        var notResources: [String] = []
+        var conditions: [Condition] = []
+        var principals: [String] = []
+        /// An element whose meaning is not known.
+        var unknownElement: String?
+    }
+
+    var statements: [Statement]
+
+    static let fullAccess = SourcePolicy(statements: [.init(actions: ["s3:*"], resources: ["*"])])
+
+    var dependsOnUserName: Bool {
+        statements.contains { statement in
+            let conditions = statement.conditions.flatMap { $0.values + [$0.key] }
+            return (statement.resources + statement.notResources + conditions).contains { text in
+                Caller.nameKeys.contains { text.contains($0) }
+            }
+        }
+    }
+}
+
+extension SourcePolicy {
+    init(_ value: JSONValue) throws(FormatError) {
+        statements = []
+        for element in try value.required("Statement").elements {
+            statements.append(try Statement(element))
+        }
+    }
+}
+
+extension SourcePolicy.Statement {
+    fileprivate init(_ value: JSONValue) throws(FormatError) {
+        self.init()
+        isDeny = try value.required("Effect").choice(["Allow": false, "Deny": true])
+        for member in try value.members() {
+            switch member.name {
+            case "Sid", "Effect": break
+            case "Action": actions = try member.value.texts()
+            case "NotAction": notActions = try member.value.texts()
+            case "Resource": resources = try member.value.texts()
+            case "NotResource": notResources = try member.value.texts()
+            case "Principal": principals = try (member.value["AWS"] ?? member.value).texts()
+            case "Condition":
+                for test in try member.value.members() {
+                    for key in try test.value.members() {
+                        conditions.append(Condition(test.name, key.name, try key.value.texts()))
+                    }
+                }
+            default: unknownElement = member.name
+            }
+        }
+        if actions.isEmpty, notActions.isEmpty { throw value.unexpected("an Action") }
+        if !resources.isEmpty, !notResources.isEmpty { unknownElement = "NotResource" }
+        // MinIO writes sets in random order, and a translation must be repeatable.
+        conditions.sort { ($0.test, $0.key) < ($1.test, $1.key) }
+    }
+}
