@@ -332,7 +332,7 @@ let package = Package(
         tests("ClusterView", ["ClusterView"]),
         // What two test targets need: the catalogue as a dictionary.
         .target(
-            name: "ObjectStoreModel", dependencies: ["Core", "Messages", "ObjectStore"],
+            name: "ObjectStoreModel", dependencies: ["Core", "Messages", "ObjectStore", nioCore],
             path: "Tests/ObjectStoreModel", swiftSettings: settings),
         tests("ObjectStore", ["ObjectStore", "ObjectStoreModel", "Catalogue"]),
         tests(

@@ -14,6 +14,7 @@ package final class ObjectService: Sendable {
     let writer: BodyWriter
     let avoided: AvoidedNodes
     let budget: MemoryBudget
+    let importState: ImportState
     package let accountQuotas: AccountQuotas
     private let chunks: any ChunkDoor
     let keys: KeyRing
@@ -40,6 +41,7 @@ package final class ObjectService: Sendable {
         watch = WriteWatch()
         accountQuotas = AccountQuotas(clocks: clocks)
         budget = MemoryBudget(bytesMax: memoryBytesMax, clocks: clocks)
+        importState = ImportState(memoryBytesMax: memoryBytesMax, clocks: clocks)
         writer = BodyWriter(
             writing: ChunkWriting(
                 cluster: cluster, chunks: chunks, clocks: clocks, random: random,
@@ -56,6 +58,7 @@ package final class ObjectService: Sendable {
             try? await clocks.tick(every: .milliseconds(period))
             tick()
         }
+        await importState.background.stop()
     }
 
     func tick() {

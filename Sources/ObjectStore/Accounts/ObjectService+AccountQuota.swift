@@ -70,6 +70,7 @@ extension ProtoCheckQuota {
         self.init()
         switch kind {
         case .putObject(let put): (bucket, key, size) = (put.bucket, put.key, put.head.size)
+        case .importVersion(let put): (bucket, key, size) = (put.bucket, put.key, put.head.size)
         case .putPart(let put):
             (bucket, key, size) = (put.bucket, put.key, put.part.size)
             (upload, part) = (put.upload, put.part.number)
