@@ -61,282 +61,270 @@ static const unsigned char file18[] = {
 #embed "Assets/lib/transport.js"
 };
 static const unsigned char file19[] = {
-#embed "Assets/lib/ui.js"
-};
-static const unsigned char file20[] = {
 #embed "Assets/lib/ui/controls.js"
 };
-static const unsigned char file21[] = {
+static const unsigned char file20[] = {
 #embed "Assets/lib/ui/dialogs.js"
 };
-static const unsigned char file22[] = {
+static const unsigned char file21[] = {
 #embed "Assets/lib/ui/forms.js"
 };
-static const unsigned char file23[] = {
+static const unsigned char file22[] = {
 #embed "Assets/lib/ui/layout.js"
 };
-static const unsigned char file24[] = {
+static const unsigned char file23[] = {
 #embed "Assets/lib/ui/states.js"
 };
-static const unsigned char file25[] = {
+static const unsigned char file24[] = {
 #embed "Assets/lib/xml.js"
 };
-static const unsigned char file26[] = {
+static const unsigned char file25[] = {
 #embed "Assets/pages/access/create-key.js"
 };
-static const unsigned char file27[] = {
+static const unsigned char file26[] = {
 #embed "Assets/pages/access/explain.js"
 };
-static const unsigned char file28[] = {
+static const unsigned char file27[] = {
 #embed "Assets/pages/access/index.js"
 };
-static const unsigned char file29[] = {
+static const unsigned char file28[] = {
 #embed "Assets/pages/access/key-policy.js"
 };
-static const unsigned char file30[] = {
+static const unsigned char file29[] = {
 #embed "Assets/pages/access/keys.js"
 };
-static const unsigned char file31[] = {
-#embed "Assets/pages/access/limits.js"
-};
-static const unsigned char file32[] = {
+static const unsigned char file30[] = {
 #embed "Assets/pages/access/parts.js"
 };
-static const unsigned char file33[] = {
+static const unsigned char file31[] = {
 #embed "Assets/pages/access/sections.js"
 };
-static const unsigned char file34[] = {
+static const unsigned char file32[] = {
 #embed "Assets/pages/access/tokens.js"
 };
-static const unsigned char file35[] = {
+static const unsigned char file33[] = {
 #embed "Assets/pages/access/users.js"
 };
-static const unsigned char file36[] = {
+static const unsigned char file34[] = {
 #embed "Assets/pages/buckets/cors.js"
 };
-static const unsigned char file37[] = {
+static const unsigned char file35[] = {
 #embed "Assets/pages/buckets/create.js"
 };
-static const unsigned char file38[] = {
+static const unsigned char file36[] = {
 #embed "Assets/pages/buckets/encryption.js"
 };
-static const unsigned char file39[] = {
-#embed "Assets/pages/buckets/general.js"
-};
-static const unsigned char file40[] = {
+static const unsigned char file37[] = {
 #embed "Assets/pages/buckets/header.js"
 };
-static const unsigned char file41[] = {
+static const unsigned char file38[] = {
 #embed "Assets/pages/buckets/index.js"
 };
-static const unsigned char file42[] = {
+static const unsigned char file39[] = {
 #embed "Assets/pages/buckets/lifecycle-filter.js"
 };
-static const unsigned char file43[] = {
+static const unsigned char file40[] = {
 #embed "Assets/pages/buckets/lifecycle.js"
 };
-static const unsigned char file44[] = {
+static const unsigned char file41[] = {
 #embed "Assets/pages/buckets/list.js"
 };
-static const unsigned char file45[] = {
+static const unsigned char file42[] = {
 #embed "Assets/pages/buckets/markup.js"
 };
-static const unsigned char file46[] = {
+static const unsigned char file43[] = {
 #embed "Assets/pages/buckets/policy.js"
 };
-static const unsigned char file47[] = {
+static const unsigned char file44[] = {
 #embed "Assets/pages/buckets/protection.js"
 };
-static const unsigned char file48[] = {
+static const unsigned char file45[] = {
 #embed "Assets/pages/buckets/public-access.js"
 };
-static const unsigned char file49[] = {
+static const unsigned char file46[] = {
 #embed "Assets/pages/buckets/public-mark.js"
 };
-static const unsigned char file50[] = {
+static const unsigned char file47[] = {
 #embed "Assets/pages/buckets/rule-list.js"
 };
-static const unsigned char file51[] = {
+static const unsigned char file48[] = {
 #embed "Assets/pages/buckets/sections.js"
 };
-static const unsigned char file52[] = {
-#embed "Assets/pages/buckets/setting-card.js"
-};
-static const unsigned char file53[] = {
+static const unsigned char file49[] = {
 #embed "Assets/pages/buckets/settings-api.js"
 };
-static const unsigned char file54[] = {
+static const unsigned char file50[] = {
 #embed "Assets/pages/buckets/usage.js"
 };
-static const unsigned char file55[] = {
+static const unsigned char file51[] = {
 #embed "Assets/pages/iam/api.js"
 };
-static const unsigned char file56[] = {
+static const unsigned char file52[] = {
 #embed "Assets/pages/iam/index.js"
 };
-static const unsigned char file57[] = {
+static const unsigned char file53[] = {
 #embed "Assets/pages/iam/parts.js"
 };
-static const unsigned char file58[] = {
+static const unsigned char file54[] = {
 #embed "Assets/pages/iam/policy.js"
 };
-static const unsigned char file59[] = {
+static const unsigned char file55[] = {
 #embed "Assets/pages/iam/principals.js"
 };
-static const unsigned char file60[] = {
+static const unsigned char file56[] = {
 #embed "Assets/pages/iam/provider.js"
 };
-static const unsigned char file61[] = {
+static const unsigned char file57[] = {
 #embed "Assets/pages/objects/copy.js"
 };
-static const unsigned char file62[] = {
+static const unsigned char file58[] = {
 #embed "Assets/pages/objects/delete.js"
 };
-static const unsigned char file63[] = {
+static const unsigned char file59[] = {
 #embed "Assets/pages/objects/details.js"
 };
-static const unsigned char file64[] = {
+static const unsigned char file60[] = {
 #embed "Assets/pages/objects/folder-table.js"
 };
-static const unsigned char file65[] = {
+static const unsigned char file61[] = {
 #embed "Assets/pages/objects/folder.js"
 };
-static const unsigned char file66[] = {
+static const unsigned char file62[] = {
 #embed "Assets/pages/objects/head.js"
 };
-static const unsigned char file67[] = {
+static const unsigned char file63[] = {
 #embed "Assets/pages/objects/index.js"
 };
-static const unsigned char file68[] = {
+static const unsigned char file64[] = {
 #embed "Assets/pages/objects/links.js"
 };
-static const unsigned char file69[] = {
+static const unsigned char file65[] = {
 #embed "Assets/pages/objects/listing.js"
 };
-static const unsigned char file70[] = {
+static const unsigned char file66[] = {
 #embed "Assets/pages/objects/multipart.js"
 };
-static const unsigned char file71[] = {
+static const unsigned char file67[] = {
 #embed "Assets/pages/objects/needs.js"
 };
-static const unsigned char file72[] = {
+static const unsigned char file68[] = {
 #embed "Assets/pages/objects/object.js"
 };
-static const unsigned char file73[] = {
+static const unsigned char file69[] = {
 #embed "Assets/pages/objects/pager.js"
 };
-static const unsigned char file74[] = {
+static const unsigned char file70[] = {
 #embed "Assets/pages/objects/pairs.js"
 };
-static const unsigned char file75[] = {
+static const unsigned char file71[] = {
 #embed "Assets/pages/objects/paths.js"
 };
-static const unsigned char file76[] = {
+static const unsigned char file72[] = {
 #embed "Assets/pages/objects/preview.js"
 };
-static const unsigned char file77[] = {
+static const unsigned char file73[] = {
 #embed "Assets/pages/objects/tags.js"
 };
-static const unsigned char file78[] = {
+static const unsigned char file74[] = {
 #embed "Assets/pages/objects/upload/panel.js"
 };
-static const unsigned char file79[] = {
+static const unsigned char file75[] = {
 #embed "Assets/pages/objects/upload/pick.js"
 };
-static const unsigned char file80[] = {
+static const unsigned char file76[] = {
 #embed "Assets/pages/objects/upload/put.js"
 };
-static const unsigned char file81[] = {
+static const unsigned char file77[] = {
 #embed "Assets/pages/objects/upload/queue.js"
 };
-static const unsigned char file82[] = {
+static const unsigned char file78[] = {
 #embed "Assets/pages/objects/upload/transfer.js"
 };
-static const unsigned char file83[] = {
+static const unsigned char file79[] = {
 #embed "Assets/pages/objects/versions.js"
 };
-static const unsigned char file84[] = {
+static const unsigned char file80[] = {
 #embed "Assets/pages/operations/backups.js"
 };
-static const unsigned char file85[] = {
+static const unsigned char file81[] = {
 #embed "Assets/pages/operations/fsck.js"
 };
-static const unsigned char file86[] = {
+static const unsigned char file82[] = {
 #embed "Assets/pages/operations/index.js"
 };
-static const unsigned char file87[] = {
+static const unsigned char file83[] = {
 #embed "Assets/pages/operations/live.js"
 };
-static const unsigned char file88[] = {
+static const unsigned char file84[] = {
 #embed "Assets/pages/operations/nodes.js"
 };
-static const unsigned char file89[] = {
+static const unsigned char file85[] = {
 #embed "Assets/pages/operations/scrub.js"
 };
-static const unsigned char file90[] = {
+static const unsigned char file86[] = {
 #embed "Assets/pages/operations/upgrade.js"
 };
-static const unsigned char file91[] = {
+static const unsigned char file87[] = {
 #embed "Assets/pages/overview/chart.js"
 };
-static const unsigned char file92[] = {
+static const unsigned char file88[] = {
 #embed "Assets/pages/overview/health.js"
 };
-static const unsigned char file93[] = {
+static const unsigned char file89[] = {
 #embed "Assets/pages/overview/index.js"
 };
-static const unsigned char file94[] = {
+static const unsigned char file90[] = {
 #embed "Assets/pages/overview/maintenance.js"
 };
-static const unsigned char file95[] = {
+static const unsigned char file91[] = {
 #embed "Assets/pages/overview/nodes.js"
 };
-static const unsigned char file96[] = {
+static const unsigned char file92[] = {
 #embed "Assets/pages/overview/rates.js"
 };
-static const unsigned char file97[] = {
+static const unsigned char file93[] = {
 #embed "Assets/pages/overview/redundancy.js"
 };
-static const unsigned char file98[] = {
+static const unsigned char file94[] = {
 #embed "Assets/pages/overview/refresh.js"
 };
-static const unsigned char file99[] = {
+static const unsigned char file95[] = {
 #embed "Assets/pages/overview/traffic.js"
 };
-static const unsigned char file100[] = {
+static const unsigned char file96[] = {
 #embed "Assets/pages/sign-in/authenticate.js"
 };
-static const unsigned char file101[] = {
+static const unsigned char file97[] = {
 #embed "Assets/pages/sign-in/index.js"
 };
-static const unsigned char file102[] = {
+static const unsigned char file98[] = {
 #embed "Assets/pages/sign-in/sso.js"
 };
-static const unsigned char file103[] = {
+static const unsigned char file99[] = {
 #embed "Assets/styles/access.css"
 };
-static const unsigned char file104[] = {
+static const unsigned char file100[] = {
 #embed "Assets/styles/base.css"
 };
-static const unsigned char file105[] = {
+static const unsigned char file101[] = {
 #embed "Assets/styles/buckets.css"
 };
-static const unsigned char file106[] = {
+static const unsigned char file102[] = {
 #embed "Assets/styles/components.css"
 };
-static const unsigned char file107[] = {
+static const unsigned char file103[] = {
 #embed "Assets/styles/controls.css"
 };
-static const unsigned char file108[] = {
+static const unsigned char file104[] = {
 #embed "Assets/styles/objects.css"
 };
-static const unsigned char file109[] = {
+static const unsigned char file105[] = {
 #embed "Assets/styles/operations.css"
 };
-static const unsigned char file110[] = {
+static const unsigned char file106[] = {
 #embed "Assets/styles/overview.css"
 };
-static const unsigned char file111[] = {
+static const unsigned char file107[] = {
 #embed "Assets/styles/shell.css"
 };
 
@@ -360,99 +348,95 @@ static const dst_console_asset assets[] = {
     {"lib/sigv4.js", file16, sizeof file16},
     {"lib/theme.js", file17, sizeof file17},
     {"lib/transport.js", file18, sizeof file18},
-    {"lib/ui.js", file19, sizeof file19},
-    {"lib/ui/controls.js", file20, sizeof file20},
-    {"lib/ui/dialogs.js", file21, sizeof file21},
-    {"lib/ui/forms.js", file22, sizeof file22},
-    {"lib/ui/layout.js", file23, sizeof file23},
-    {"lib/ui/states.js", file24, sizeof file24},
-    {"lib/xml.js", file25, sizeof file25},
-    {"pages/access/create-key.js", file26, sizeof file26},
-    {"pages/access/explain.js", file27, sizeof file27},
-    {"pages/access/index.js", file28, sizeof file28},
-    {"pages/access/key-policy.js", file29, sizeof file29},
-    {"pages/access/keys.js", file30, sizeof file30},
-    {"pages/access/limits.js", file31, sizeof file31},
-    {"pages/access/parts.js", file32, sizeof file32},
-    {"pages/access/sections.js", file33, sizeof file33},
-    {"pages/access/tokens.js", file34, sizeof file34},
-    {"pages/access/users.js", file35, sizeof file35},
-    {"pages/buckets/cors.js", file36, sizeof file36},
-    {"pages/buckets/create.js", file37, sizeof file37},
-    {"pages/buckets/encryption.js", file38, sizeof file38},
-    {"pages/buckets/general.js", file39, sizeof file39},
-    {"pages/buckets/header.js", file40, sizeof file40},
-    {"pages/buckets/index.js", file41, sizeof file41},
-    {"pages/buckets/lifecycle-filter.js", file42, sizeof file42},
-    {"pages/buckets/lifecycle.js", file43, sizeof file43},
-    {"pages/buckets/list.js", file44, sizeof file44},
-    {"pages/buckets/markup.js", file45, sizeof file45},
-    {"pages/buckets/policy.js", file46, sizeof file46},
-    {"pages/buckets/protection.js", file47, sizeof file47},
-    {"pages/buckets/public-access.js", file48, sizeof file48},
-    {"pages/buckets/public-mark.js", file49, sizeof file49},
-    {"pages/buckets/rule-list.js", file50, sizeof file50},
-    {"pages/buckets/sections.js", file51, sizeof file51},
-    {"pages/buckets/setting-card.js", file52, sizeof file52},
-    {"pages/buckets/settings-api.js", file53, sizeof file53},
-    {"pages/buckets/usage.js", file54, sizeof file54},
-    {"pages/iam/api.js", file55, sizeof file55},
-    {"pages/iam/index.js", file56, sizeof file56},
-    {"pages/iam/parts.js", file57, sizeof file57},
-    {"pages/iam/policy.js", file58, sizeof file58},
-    {"pages/iam/principals.js", file59, sizeof file59},
-    {"pages/iam/provider.js", file60, sizeof file60},
-    {"pages/objects/copy.js", file61, sizeof file61},
-    {"pages/objects/delete.js", file62, sizeof file62},
-    {"pages/objects/details.js", file63, sizeof file63},
-    {"pages/objects/folder-table.js", file64, sizeof file64},
-    {"pages/objects/folder.js", file65, sizeof file65},
-    {"pages/objects/head.js", file66, sizeof file66},
-    {"pages/objects/index.js", file67, sizeof file67},
-    {"pages/objects/links.js", file68, sizeof file68},
-    {"pages/objects/listing.js", file69, sizeof file69},
-    {"pages/objects/multipart.js", file70, sizeof file70},
-    {"pages/objects/needs.js", file71, sizeof file71},
-    {"pages/objects/object.js", file72, sizeof file72},
-    {"pages/objects/pager.js", file73, sizeof file73},
-    {"pages/objects/pairs.js", file74, sizeof file74},
-    {"pages/objects/paths.js", file75, sizeof file75},
-    {"pages/objects/preview.js", file76, sizeof file76},
-    {"pages/objects/tags.js", file77, sizeof file77},
-    {"pages/objects/upload/panel.js", file78, sizeof file78},
-    {"pages/objects/upload/pick.js", file79, sizeof file79},
-    {"pages/objects/upload/put.js", file80, sizeof file80},
-    {"pages/objects/upload/queue.js", file81, sizeof file81},
-    {"pages/objects/upload/transfer.js", file82, sizeof file82},
-    {"pages/objects/versions.js", file83, sizeof file83},
-    {"pages/operations/backups.js", file84, sizeof file84},
-    {"pages/operations/fsck.js", file85, sizeof file85},
-    {"pages/operations/index.js", file86, sizeof file86},
-    {"pages/operations/live.js", file87, sizeof file87},
-    {"pages/operations/nodes.js", file88, sizeof file88},
-    {"pages/operations/scrub.js", file89, sizeof file89},
-    {"pages/operations/upgrade.js", file90, sizeof file90},
-    {"pages/overview/chart.js", file91, sizeof file91},
-    {"pages/overview/health.js", file92, sizeof file92},
-    {"pages/overview/index.js", file93, sizeof file93},
-    {"pages/overview/maintenance.js", file94, sizeof file94},
-    {"pages/overview/nodes.js", file95, sizeof file95},
-    {"pages/overview/rates.js", file96, sizeof file96},
-    {"pages/overview/redundancy.js", file97, sizeof file97},
-    {"pages/overview/refresh.js", file98, sizeof file98},
-    {"pages/overview/traffic.js", file99, sizeof file99},
-    {"pages/sign-in/authenticate.js", file100, sizeof file100},
-    {"pages/sign-in/index.js", file101, sizeof file101},
-    {"pages/sign-in/sso.js", file102, sizeof file102},
-    {"styles/access.css", file103, sizeof file103},
-    {"styles/base.css", file104, sizeof file104},
-    {"styles/buckets.css", file105, sizeof file105},
-    {"styles/components.css", file106, sizeof file106},
-    {"styles/controls.css", file107, sizeof file107},
-    {"styles/objects.css", file108, sizeof file108},
-    {"styles/operations.css", file109, sizeof file109},
-    {"styles/overview.css", file110, sizeof file110},
-    {"styles/shell.css", file111, sizeof file111},
+    {"lib/ui/controls.js", file19, sizeof file19},
+    {"lib/ui/dialogs.js", file20, sizeof file20},
+    {"lib/ui/forms.js", file21, sizeof file21},
+    {"lib/ui/layout.js", file22, sizeof file22},
+    {"lib/ui/states.js", file23, sizeof file23},
+    {"lib/xml.js", file24, sizeof file24},
+    {"pages/access/create-key.js", file25, sizeof file25},
+    {"pages/access/explain.js", file26, sizeof file26},
+    {"pages/access/index.js", file27, sizeof file27},
+    {"pages/access/key-policy.js", file28, sizeof file28},
+    {"pages/access/keys.js", file29, sizeof file29},
+    {"pages/access/parts.js", file30, sizeof file30},
+    {"pages/access/sections.js", file31, sizeof file31},
+    {"pages/access/tokens.js", file32, sizeof file32},
+    {"pages/access/users.js", file33, sizeof file33},
+    {"pages/buckets/cors.js", file34, sizeof file34},
+    {"pages/buckets/create.js", file35, sizeof file35},
+    {"pages/buckets/encryption.js", file36, sizeof file36},
+    {"pages/buckets/header.js", file37, sizeof file37},
+    {"pages/buckets/index.js", file38, sizeof file38},
+    {"pages/buckets/lifecycle-filter.js", file39, sizeof file39},
+    {"pages/buckets/lifecycle.js", file40, sizeof file40},
+    {"pages/buckets/list.js", file41, sizeof file41},
+    {"pages/buckets/markup.js", file42, sizeof file42},
+    {"pages/buckets/policy.js", file43, sizeof file43},
+    {"pages/buckets/protection.js", file44, sizeof file44},
+    {"pages/buckets/public-access.js", file45, sizeof file45},
+    {"pages/buckets/public-mark.js", file46, sizeof file46},
+    {"pages/buckets/rule-list.js", file47, sizeof file47},
+    {"pages/buckets/sections.js", file48, sizeof file48},
+    {"pages/buckets/settings-api.js", file49, sizeof file49},
+    {"pages/buckets/usage.js", file50, sizeof file50},
+    {"pages/iam/api.js", file51, sizeof file51},
+    {"pages/iam/index.js", file52, sizeof file52},
+    {"pages/iam/parts.js", file53, sizeof file53},
+    {"pages/iam/policy.js", file54, sizeof file54},
+    {"pages/iam/principals.js", file55, sizeof file55},
+    {"pages/iam/provider.js", file56, sizeof file56},
+    {"pages/objects/copy.js", file57, sizeof file57},
+    {"pages/objects/delete.js", file58, sizeof file58},
+    {"pages/objects/details.js", file59, sizeof file59},
+    {"pages/objects/folder-table.js", file60, sizeof file60},
+    {"pages/objects/folder.js", file61, sizeof file61},
+    {"pages/objects/head.js", file62, sizeof file62},
+    {"pages/objects/index.js", file63, sizeof file63},
+    {"pages/objects/links.js", file64, sizeof file64},
+    {"pages/objects/listing.js", file65, sizeof file65},
+    {"pages/objects/multipart.js", file66, sizeof file66},
+    {"pages/objects/needs.js", file67, sizeof file67},
+    {"pages/objects/object.js", file68, sizeof file68},
+    {"pages/objects/pager.js", file69, sizeof file69},
+    {"pages/objects/pairs.js", file70, sizeof file70},
+    {"pages/objects/paths.js", file71, sizeof file71},
+    {"pages/objects/preview.js", file72, sizeof file72},
+    {"pages/objects/tags.js", file73, sizeof file73},
+    {"pages/objects/upload/panel.js", file74, sizeof file74},
+    {"pages/objects/upload/pick.js", file75, sizeof file75},
+    {"pages/objects/upload/put.js", file76, sizeof file76},
+    {"pages/objects/upload/queue.js", file77, sizeof file77},
+    {"pages/objects/upload/transfer.js", file78, sizeof file78},
+    {"pages/objects/versions.js", file79, sizeof file79},
+    {"pages/operations/backups.js", file80, sizeof file80},
+    {"pages/operations/fsck.js", file81, sizeof file81},
+    {"pages/operations/index.js", file82, sizeof file82},
+    {"pages/operations/live.js", file83, sizeof file83},
+    {"pages/operations/nodes.js", file84, sizeof file84},
+    {"pages/operations/scrub.js", file85, sizeof file85},
+    {"pages/operations/upgrade.js", file86, sizeof file86},
+    {"pages/overview/chart.js", file87, sizeof file87},
+    {"pages/overview/health.js", file88, sizeof file88},
+    {"pages/overview/index.js", file89, sizeof file89},
+    {"pages/overview/maintenance.js", file90, sizeof file90},
+    {"pages/overview/nodes.js", file91, sizeof file91},
+    {"pages/overview/rates.js", file92, sizeof file92},
+    {"pages/overview/redundancy.js", file93, sizeof file93},
+    {"pages/overview/refresh.js", file94, sizeof file94},
+    {"pages/overview/traffic.js", file95, sizeof file95},
+    {"pages/sign-in/authenticate.js", file96, sizeof file96},
+    {"pages/sign-in/index.js", file97, sizeof file97},
+    {"pages/sign-in/sso.js", file98, sizeof file98},
+    {"styles/access.css", file99, sizeof file99},
+    {"styles/base.css", file100, sizeof file100},
+    {"styles/buckets.css", file101, sizeof file101},
+    {"styles/components.css", file102, sizeof file102},
+    {"styles/controls.css", file103, sizeof file103},
+    {"styles/objects.css", file104, sizeof file104},
+    {"styles/operations.css", file105, sizeof file105},
+    {"styles/overview.css", file106, sizeof file106},
+    {"styles/shell.css", file107, sizeof file107},
 };
 
 const dst_console_asset *dst_console_assets(size_t *count) {

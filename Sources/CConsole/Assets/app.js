@@ -25,6 +25,7 @@ import {
 	replace,
 	reportError,
 	sessionSignal,
+	span,
 	startSession,
 	storedSession,
 	themeButtons,
@@ -86,16 +87,11 @@ async function renderPage(page, route) {
 	const action = h('a', { class: 'button', href: link([home.name]) }, `Go to ${home.label}`);
 	if (!route || !area) {
 		const text = 'The console has no page at this address.';
-		const state = emptyState({ icon: 'search', title: 'Page not found', text, action });
+		const state = emptyState('search', 'Page not found', text, action);
 		replace(page, pageHeader({ title: 'Not found' }), state);
 	} else if (!shownAreas().includes(area)) {
 		const text = `Ask an administrator for ${area.needs?.join(' or ')}.`;
-		const state = emptyState({
-			icon: 'lock',
-			title: 'This page needs further rights',
-			text,
-			action,
-		});
+		const state = emptyState('lock', 'This page needs further rights', text, action);
 		replace(page, pageHeader({ title: area.label }), state);
 	} else {
 		replace(page, loadingState());
@@ -119,11 +115,11 @@ function sidebar(session, links) {
 	return h(
 		'header',
 		{ class: 'sidebar' },
-		h('a', { class: 'brand', href: '#/' }, h('span', { class: 'logo' }, icon('logo')), 'dstorage'),
+		h('a', { class: 'line brand', href: '#/' }, span('logo', icon('logo')), 'dstorage'),
 		h('nav', { class: 'areas', 'aria-label': 'Main' }, links),
 		themeButtons(),
 		div(
-			'account',
+			'line account',
 			h(
 				'div',
 				{ class: 'account-text', title: `Signed in until ${dateTime(session.expires)}` },
@@ -168,7 +164,7 @@ async function showConsole(session) {
 			links[i].setAttribute('aria-current', name === route?.parts[0] ? 'page' : 'false');
 		}
 		// Each visit has its own element, so a late response cannot draw into the next page.
-		const page = div('page');
+		const page = div('stack page');
 		replace(deniedNote);
 		main.replaceChildren(page, deniedNote);
 		main.focus({ preventScroll: true });

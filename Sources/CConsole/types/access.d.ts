@@ -53,3 +53,6 @@ type User = {
 	keyCount: number;
 	bucketCount: number;
 };
+
+/** A key or an account, with the question that precedes disabling it. */
+type Switchable = { name: string; path: string; isEnabled: boolean } & Omit<Confirmation, 'action'>;

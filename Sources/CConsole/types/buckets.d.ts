@@ -11,7 +11,7 @@ interface RuleEditor {
 
 interface RuleKind {
 	heading: { title: string; subtitle: string };
-	empty: { icon: string; title: string; text: string };
+	empty: [icon: string, title: string, text: string];
 	resource: string;
 	root: string;
 	/** The name of a rule's element. */

@@ -105,18 +105,76 @@ interface FormOptions {
 
 type Tone = 'ok' | 'warn' | 'danger' | 'info' | 'neutral';
 
-interface Column<Row> {
-	/** An empty label marks the column of a row's actions. */
-	label: Child;
-	cell: (row: Row) => Child;
-	/** Aligned right, and not wrapped. */
-	numeric?: boolean;
-	/** Hidden on phones. */
-	secondary?: boolean;
-}
+/**
+ * An empty label marks the column of a row's actions. A numeric column is aligned right and not
+ * wrapped; a secondary one is hidden on phones.
+ */
+type Column<Row> = [
+	label: Child,
+	cell: (row: Row) => Child,
+	kind?: 'numeric' | 'secondary' | 'numeric secondary',
+];
 
 interface Limits {
 	signal?: AbortSignal;
 	/** Milliseconds to wait for the response, and for each part of its body. */
 	timeout?: number;
 }
+
+interface SignedRequest {
+	url: string;
+	headers: Record<string, string>;
+}
+
+interface UnsignedRequest {
+	method: string;
+	path: string;
+	query: Query;
+	headers: Record<string, string>;
+	payloadHash: string;
+	service?: string;
+}
+
+interface Confirmation {
+	title: Child;
+	text: Child;
+	submit: string;
+	typed?: string;
+	danger?: boolean;
+	action: () => unknown;
+}
+
+interface PageHeading {
+	title: Child;
+	subtitle?: Child;
+	crumbs?: { label: Child; href?: string }[];
+	actions?: Child;
+}
+
+interface CardHeading {
+	title?: Child;
+	subtitle?: Child;
+	actions?: Child;
+}
+
+interface TableOptions<Row> {
+	caption: string;
+	columns: Column<Row>[];
+	rows: Row[];
+}
+
+type XmlContent =
+	| import('../Assets/lib/xml.js').Xml
+	| string
+	| number
+	| null
+	| undefined
+	| false
+	| XmlContent[];
+
+type Strings = Record<string, string>;
+
+/** Loads a view again. */
+type Reload = () => Promise<void>;
+
+type Task = () => Promise<unknown>;

@@ -23,3 +23,15 @@ interface Entry {
 	version?: string;
 	isLatest: boolean;
 }
+
+type UploadState = 'waiting' | 'running' | 'done' | 'failed' | 'conflict';
+
+interface Upload {
+	transfer: import('../Assets/pages/objects/upload/transfer.js').Transfer;
+	state: UploadState;
+	problem?: string;
+	control?: AbortController;
+}
+
+/** A path that ends with a slash is an empty folder. */
+type UploadSource = { path: string; file: Blob };

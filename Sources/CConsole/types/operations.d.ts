@@ -19,6 +19,7 @@ interface Census {
 interface FsckRange {
 	objects: number;
 	repairsLeft: number;
+	runningRequest?: number;
 	checkedObjects?: number;
 	last?: Census;
 }
@@ -44,4 +45,9 @@ interface Upgrade {
 	blockers: string[];
 	finalizeAtMilliseconds?: number;
 	binaries: { version: string; featureVersion: number; nodes: string[] }[];
+}
+
+interface BackupList {
+	backups: Backup[];
+	configuredTarget?: string;
 }

@@ -88,3 +88,13 @@ interface Summary {
 	lines: (string | false)[];
 	percent?: number;
 }
+
+interface Repair {
+	isFinished: boolean;
+	left: Work;
+	lastCopies: Work;
+	bytesPerSecond: number;
+	estimatedSeconds?: number;
+	blockers: string[];
+	unknown: string[];
+}

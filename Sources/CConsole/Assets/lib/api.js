@@ -37,8 +37,7 @@ function s3Path(bucket, key) {
 
 /**
  * Signs a request that the caller sends. A string body is signed and gets a CRC32; a Blob is not.
- * @param {S3Request} request
- * @returns {{url: string, headers: Record<string, string>}}
+ * @type {(request: S3Request) => SignedRequest}
  */
 export function sign({ method = 'GET', bucket, key, query = {}, headers = {}, body = '' }) {
 	const all = { ...headers };
@@ -63,7 +62,7 @@ export function sign({ method = 'GET', bucket, key, query = {}, headers = {}, bo
 
 /**
  * Sends a signed request, and ends the sign-in if the gateway no longer accepts its key.
- * @param {{url: string, headers: Record<string, string>}} signed
+ * @param {SignedRequest} signed
  * @param {Pick<S3Request, 'method' | 'body' | 'signal' | 'timeout'>} request
  * @returns {Promise<Response>}
  */

@@ -30,10 +30,7 @@ export function crc32(bytes, previous = 0) {
 	return ~crc >>> 0;
 }
 
-/**
- * @param {number} value
- * @returns {string} The checksum as S3's headers and documents carry it.
- */
+/** @type {(value: number) => string} The checksum as S3's headers and documents carry it. */
 export function crc32Base64(value) {
 	return btoa(String.fromCharCode(...[24, 16, 8, 0].map((shift) => (value >>> shift) & 0xff)));
 }

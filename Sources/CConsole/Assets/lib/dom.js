@@ -52,6 +52,22 @@ export function h(tag, props, ...children) {
 /** @type {(classes: string, ...children: Child[]) => HTMLDivElement} */
 export const div = (classes, ...children) => h('div', { class: classes }, children);
 
+/** @type {(classes: string, ...children: Child[]) => HTMLElement} */
+export const span = (classes, ...children) => h('span', { class: classes }, children);
+
+/** @type {(classes: string, name: string, ...children: Child[]) => HTMLElement} */
+export const group = (classes, name, ...children) =>
+	h('div', { class: classes, role: 'group', 'aria-label': name }, children);
+
+/** @type {(tag: 'p' | 'code' | 'strong') => (...children: Child[]) => HTMLElement} */
+const plain =
+	(tag) =>
+	(...children) =>
+		h(tag, null, children);
+export const p = plain('p');
+export const code = plain('code');
+export const strong = plain('strong');
+
 /** @type {(tag: 'p' | 'span', ...children: Child[]) => HTMLElement} */
 export const muted = (tag, ...children) => h(tag, { class: 'muted' }, children);
 
@@ -82,9 +98,8 @@ export function replace(parent, ...children) {
 }
 
 /**
- * @param {Element} parent
- * @param {Element} control
- * @returns {Element[]} The controls in `parent` that have the tag and the name of `control`.
+ * @type {(parent: Element, control: Element) => Element[]}
+ * @returns The controls in `parent` that have the tag and the name of `control`.
  */
 function namesakes(parent, control) {
 	/** @param {Element} element */
@@ -119,4 +134,14 @@ let lastId = 0;
 export function uniqueId() {
 	lastId += 1;
 	return `id-${lastId}`;
+}
+
+/**
+ * @param {string} text A message in which commands are between backticks.
+ * @returns {Child}
+ */
+export function withCommands(text) {
+	return visible(text)
+		.split(/`([^`]+)`/)
+		.map((part, i) => (i % 2 === 1 ? code(part) : part));
 }

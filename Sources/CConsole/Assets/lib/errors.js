@@ -4,7 +4,7 @@ import { childText, parseXml } from './xml.js';
 
 const RETRY = 'Try again. If it keeps failing, run "dstnode status" and read the gateway\'s log.';
 
-/** @type {Record<string, string>} */
+/** @type {Strings} */
 const REMEDIES = {
 	AccessDenied: 'Ask an administrator for the permission, or sign in with a key that has it.',
 	BadDigest: 'The data changed on its way to the gateway. Try again.',
@@ -93,28 +93,27 @@ export function errorFrom(status, text) {
 	return error;
 }
 
-/**
- * @param {unknown} error
- * @returns {boolean} Whether the work was cancelled, which needs no message.
- */
+/** @type {(error: unknown) => boolean} Whether the work was cancelled, which needs no message. */
 export function isAbort(error) {
 	return error instanceof DOMException && error.name === 'AbortError';
 }
 
-/**
- * @param {unknown} error
- * @returns {boolean} Whether the key is unknown, disabled or expired.
- */
+/** @type {(error: unknown) => boolean} Whether the key is unknown, disabled or expired. */
 export function isInvalidKey(error) {
 	return error instanceof ApiError && INVALID_KEY.includes(error.reason ?? error.code);
 }
 
-/**
- * @param {unknown} error
- * @returns {string} What happened, then the remedy.
- */
+/** @type {(error: unknown) => string} What happened, then the remedy. */
 export function describeError(error) {
-	const message = error instanceof Error ? error.message : String(error);
+	const message = messageOf(error);
 	if (!(error instanceof ApiError) || !error.remedy) return message;
 	return `${message}${/[.!?]$/.test(message) ? '' : '.'} ${error.remedy}`;
 }
+
+/** @type {(error: unknown, code: string) => error is ApiError} */
+export function hasCode(error, code) {
+	return error instanceof ApiError && error.code === code;
+}
+
+/** @param {unknown} error */
+export const messageOf = (error) => (error instanceof Error ? error.message : String(error));

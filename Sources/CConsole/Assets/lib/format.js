@@ -16,10 +16,7 @@ const DATE_TIME = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', time
 /** @type {(numbers: number[]) => number} */
 export const sum = (numbers) => numbers.reduce((total, number) => total + number, 0);
 
-/**
- * @param {number} size
- * @returns {string} Such as `1.5 GiB`.
- */
+/** @type {(size: number) => string} Such as `1.5 GiB`. */
 export function bytes(size) {
 	let value = size;
 	let unit = 0;
@@ -27,28 +24,17 @@ export function bytes(size) {
 	return `${Number(value.toFixed(unit === 0 || value >= 100 ? 0 : 1))} ${BYTE_UNITS[unit]}`;
 }
 
-/**
- * @param {number} number
- * @returns {string} Such as `1,200`.
- */
+/** @type {(number: number) => string} Such as `1,200`. */
 export function count(number) {
 	return COUNT.format(number);
 }
 
-/**
- * @param {number} number
- * @param {string} one
- * @param {string} [many]
- * @returns {string} Such as `1 node` or `2 nodes`.
- */
+/** @type {(number: number, one: string, many?: string) => string} Such as `1 node` or `2 nodes`. */
 export function plural(number, one, many = `${one}s`) {
 	return `${count(number)} ${number === 1 ? one : many}`;
 }
 
-/**
- * @param {number} seconds
- * @returns {string} The two largest units, such as `2 h 5 min`.
- */
+/** @type {(seconds: number) => string} The two largest units, such as `2 h 5 min`. */
 export function duration(seconds) {
 	const total = Math.max(0, Math.round(seconds));
 	const index = TIME_UNITS.findIndex(([, size]) => total >= size);

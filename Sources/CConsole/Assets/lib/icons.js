@@ -6,7 +6,7 @@ const CIRCLE = 'M12 3a9 9 0 1 0 0 18a9 9 0 0 0 0-18z';
 const SHEET = 'M14 3H7a2 2 0 0 0-2 2v14a2 2 0 0 0 2 2h10a2 2 0 0 0 2-2V8zM14 3v5h5';
 const TRAY = 'M4 16v2a2 2 0 0 0 2 2h12a2 2 0 0 0 2-2v-2';
 
-/** @type {Record<string, string>} */
+/** @type {Strings} */
 const PATHS = {
 	access: 'M12 3l7.5 3v5.5c0 4.5-3 8-7.5 9.5-4.5-1.5-7.5-5-7.5-9.5V6zM9 12l2 2 4-4',
 	alert:
@@ -50,7 +50,6 @@ const PATHS = {
 	server: 'M4 4h16v6.5H4zM4 13.5h16V20H4zM7.5 7.25v.01M7.5 16.75v.01',
 	'sign-out': 'M10 4H6a2 2 0 0 0-2 2v12a2 2 0 0 0 2 2h4M10 12h10M16 8l4 4-4 4',
 	sun: 'M12 8a4 4 0 1 0 0 8a4 4 0 0 0 0-8zM12 2.5v2M12 19.5v2M2.5 12h2M19.5 12h2M5.3 5.3l1.4 1.4M17.3 17.3l1.4 1.4M5.3 18.7l1.4-1.4M17.3 6.7l1.4-1.4',
-	tag: 'M4 4h7.5l9 9-7.5 7.5-9-9zM8.5 8.5v.01',
 	trash: 'M4 7h16M9 7V4h6v3M6 7l1 13h10l1-13M10 11v5M14 11v5',
 	upload: `${TRAY}M12 15V4M7.5 8.5L12 4l4.5 4.5`,
 	user: 'M12 4a4 4 0 1 0 0 8a4 4 0 0 0 0-8zM4.5 20.5c.8-3.3 3.7-5 7.5-5s6.7 1.7 7.5 5',

@@ -2,7 +2,7 @@
 
 import { div, h } from './dom.js';
 import { ApiError } from './errors.js';
-import { InputError } from './ui.js';
+import { InputError } from './ui/forms.js';
 import { childText } from './xml.js';
 
 const LITERAL = { autocomplete: 'off', autocapitalize: 'off', spellcheck: false };
@@ -23,7 +23,7 @@ export const numberInput = (value, min, max = 2 ** 31 - 1) =>
 	h('input', { type: 'number', value, min, max });
 
 /**
- * @param {Record<string, string>} labels By value.
+ * @param {Strings} labels By value.
  * @param {string} [value]
  * @returns {HTMLSelectElement}
  */
@@ -39,9 +39,7 @@ export function numberOf(input) {
 
 /**
  * Shows elements only while a control has certain values. Hidden controls are not validated.
- * @param {HTMLSelectElement} control
- * @param {string[]} values
- * @param {...Child} children
+ * @type {(control: HTMLSelectElement, values: string[], ...children: Child[]) => HTMLElement}
  */
 export function shownFor(control, values, ...children) {
 	const group = h('fieldset', null, children);
@@ -77,10 +75,7 @@ export function sizeInput(label, size) {
 
 /**
  * Sends a policy. If it is refused, selects the line that the gateway names.
- * @template T
- * @param {HTMLTextAreaElement} editor
- * @param {() => Promise<T>} send
- * @returns {Promise<T>}
+ * @type {<T>(editor: HTMLTextAreaElement, send: () => Promise<T>) => Promise<T>}
  */
 export async function submitPolicy(editor, send) {
 	try {

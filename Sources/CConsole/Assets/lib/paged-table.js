@@ -1,15 +1,16 @@
 // A table of a list that is loaded whole, with a filter and pages.
 
-import { div, h, replace } from './dom.js';
+import { div, h, replace, span } from './dom.js';
 import { count } from './format.js';
-import { button, emptyState, table } from './ui.js';
+import { button } from './ui/controls.js';
+import { table } from './ui/layout.js';
+import { emptyState } from './ui/states.js';
 
 const PAGE_ROWS = 50;
 
 /**
  * @template Row
- * @param {{caption: string, columns: Column<Row>[], rows: Row[],
- *   view: TableView, text: (row: Row) => string}} options The filter searches `text`.
+ * @param {TableOptions<Row> & {view: TableView, text: (row: Row) => string}} options The filter searches `text`.
  */
 export function pagedTable({ caption, columns, rows, view, text }) {
 	const body = div('stack');
@@ -36,8 +37,8 @@ export function pagedTable({ caption, columns, rows, view, text }) {
 			body,
 			shown.length > 0
 				? table({ caption, columns, rows: shown })
-				: emptyState({ icon: 'search', title: 'Nothing matches the filter' }),
-			last > 0 && div('row', h('span', { class: 'spacer' }), pages),
+				: emptyState('search', 'Nothing matches the filter'),
+			last > 0 && div('row', span('spacer'), pages),
 		);
 	};
 	const label = `Filter ${caption.toLowerCase()}`;
@@ -48,5 +49,5 @@ export function pagedTable({ caption, columns, rows, view, text }) {
 		draw();
 	});
 	draw();
-	return div('stack', div('table-filter', input, total), body);
+	return div('stack', div('line table-filter', input, total), body);
 }

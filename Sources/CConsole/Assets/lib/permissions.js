@@ -1,9 +1,10 @@
 // Asks the gateway what the signed-in key may do, so that pages can omit the rest.
 
-import { admin, ApiError } from './api.js';
+import { admin } from './api.js';
 import { div, replace } from './dom.js';
+import { ApiError } from './errors.js';
 import { session } from './session.js';
-import { button } from './ui.js';
+import { button } from './ui/controls.js';
 
 /** @typedef {{bucket: string, isNew?: boolean, signal: AbortSignal}} Scope */
 

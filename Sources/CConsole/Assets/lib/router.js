@@ -1,6 +1,6 @@
 // Routes live in the URL's fragment, which is never sent to the gateway.
 
-/** @typedef {Record<string, string | number | null | undefined> | URLSearchParams} RouteQuery */
+/** @typedef {Query | URLSearchParams} RouteQuery */
 
 /**
  * @param {string[]} parts
@@ -17,8 +17,7 @@ export function link(parts, query = {}) {
 
 /**
  * Opens a route. The current route is rendered again.
- * @param {string[]} parts
- * @param {RouteQuery} [query]
+ * @type {(parts: string[], query?: RouteQuery) => void}
  */
 export function navigate(parts, query) {
 	const before = location.hash;
@@ -26,10 +25,7 @@ export function navigate(parts, query) {
 	if (location.hash === before) window.dispatchEvent(new HashChangeEvent('hashchange'));
 }
 
-/**
- * @param {AbortSignal} signal
- * @returns {Route | null} Null if the fragment has a broken percent code.
- */
+/** @type {(signal: AbortSignal) => Route | null} Null if the fragment has a broken percent code. */
 export function currentRoute(signal) {
 	const [path, ...search] = location.hash.slice(1).split('?');
 	try {

@@ -11,9 +11,7 @@ let lifetime = new AbortController();
 
 /**
  * Where the browser blocks storage, the sign-in lasts until the page is reloaded.
- * @template T
- * @param {(storage: Storage) => T} use
- * @returns {T | null}
+ * @type {<T>(use: (storage: Storage) => T) => T | null}
  */
 export function withStorage(use) {
 	try {

@@ -17,19 +17,14 @@ export function uriEncode(text) {
 	);
 }
 
-/**
- * @param {number} milliseconds
- * @returns {string} Such as `20260131T120000Z`.
- */
+/** @type {(milliseconds: number) => string} Such as `20260131T120000Z`. */
 function timestamp(milliseconds) {
 	return new Date(milliseconds).toISOString().replace(/[-:]|\.\d+/g, '');
 }
 
 /**
- * @param {string} secret
- * @param {string} region
- * @param {number[]} times
- * @returns {Record<string, number[]>} The signing keys for the UTC date of each time.
+ * @type {(secret: string, region: string, times: number[]) => Record<string, number[]>}
+ * @returns The signing keys for the UTC date of each time.
  */
 export function deriveSigningKeys(secret, region, times) {
 	return Object.fromEntries(
@@ -73,13 +68,12 @@ function signer(session, service = 's3') {
 
 /**
  * @param {Session} session
- * @param {{method: string, path: string, query: Query, headers: Record<string, string>,
- *   payloadHash: string, service?: string}} request The path is encoded already.
- * @returns {{url: string, headers: Record<string, string>}}
+ * @param {UnsignedRequest} request The path is encoded already.
+ * @returns {SignedRequest}
  */
 export function signHeaders(session, { method, path, query, headers, payloadHash, service }) {
 	const { time, credential, signature } = signer(session, service);
-	/** @type {Record<string, string>} */
+	/** @type {Strings} */
 	const sent = { 'x-amz-content-sha256': payloadHash, 'x-amz-date': time };
 	for (const [name, value] of Object.entries(headers)) sent[name.toLowerCase()] = value;
 	if (session.token) sent['x-amz-security-token'] = session.token;
@@ -105,9 +99,8 @@ export function signHeaders(session, { method, path, query, headers, payloadHash
 }
 
 /**
- * @param {Session} session
- * @param {{path: string, query: Query, seconds: number}} request
- * @returns {string} A presigned URL for GET.
+ * @type {(session: Session, request: {path: string, query: Query, seconds: number}) => string}
+ * @returns A presigned URL for GET.
  */
 export function signUrl(session, { path, query, seconds }) {
 	const { time, credential, signature } = signer(session);

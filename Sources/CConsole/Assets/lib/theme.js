@@ -1,7 +1,7 @@
 // The colour theme: the only thing that the console keeps in persistent storage.
 
-import { h } from './dom.js';
-import { iconButton } from './ui.js';
+import { group } from './dom.js';
+import { iconButton } from './ui/controls.js';
 
 const STORAGE_KEY = 'dstorage.theme';
 const THEMES = [
@@ -41,5 +41,5 @@ export function themeButtons() {
 		return iconButton(label, icon, { small: true, onclick });
 	});
 	mark();
-	return h('div', { class: 'segmented', role: 'group', 'aria-label': 'Theme' }, buttons);
+	return group('segmented', 'Theme', buttons);
 }

@@ -11,10 +11,7 @@ const STAND_IN = 0xfdd0;
 /** @type {WeakSet<Document>} */
 const withStandIns = new WeakSet();
 
-/**
- * @param {string} text
- * @returns {Element} The root element.
- */
+/** @type {(text: string) => Element} The root element. */
 export function parseXml(text) {
 	const legal = text.replace(/&#(x[0-9a-f]+|\d+);/gi, (reference, digits) => {
 		const code = Number(`0${digits}`);
@@ -27,18 +24,16 @@ export function parseXml(text) {
 }
 
 /**
- * @param {Element | undefined} element
- * @param {string} name
- * @returns {Element[]} The direct children with that name.
+ * @type {(element: Element | undefined, name: string) => Element[]}
+ * @returns The direct children with that name.
  */
 export function children(element, name) {
 	return [...(element?.children ?? [])].filter((child) => child.localName === name);
 }
 
 /**
- * @param {Element | undefined} element
- * @param {string} name
- * @returns {string | undefined} The text of the first direct child with that name.
+ * @type {(element: Element | undefined, name: string) => string | undefined}
+ * @returns The text of the first direct child with that name.
  */
 export function childText(element, name) {
 	const [child] = children(element, name);
@@ -67,10 +62,7 @@ export class Xml {
 	}
 }
 
-/** @typedef {Xml | string | number | null | undefined | false | ContentList} Content */
-/** @typedef {Content[]} ContentList */
-
-/** @type {(content: Content) => string} */
+/** @type {(content: XmlContent) => string} */
 function serialize(content) {
 	if (Array.isArray(content)) return content.map(serialize).join('');
 	if (content instanceof Xml) return content.markup;
@@ -80,9 +72,7 @@ function serialize(content) {
 
 /**
  * An element. Strings are escaped; null and false are skipped. `String(…)` gives the document.
- * @param {string} name
- * @param {...Content} content
- * @returns {Xml}
+ * @type {(name: string, ...content: XmlContent[]) => Xml}
  */
 export function xml(name, ...content) {
 	return new Xml(`<${name}>${serialize(content)}</${name}>`);

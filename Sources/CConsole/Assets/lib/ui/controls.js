@@ -27,11 +27,7 @@ export async function whileBusy(control, work) {
 	}
 }
 
-/**
- * @param {string} label
- * @param {ButtonOptions} [options]
- * @returns {HTMLButtonElement}
- */
+/** @type {(label: string, options?: ButtonOptions) => HTMLButtonElement} */
 export function button(label, options = {}) {
 	const { kind, iconOnly, small, disabled, onclick, type = 'button' } = options;
 	const name = options.name ?? (iconOnly ? label : null);
@@ -86,8 +82,7 @@ export const toasts = h('div', { class: 'toasts', 'aria-live': 'polite' });
 
 /**
  * A short message in a corner. One of tone `danger` stays until it is dismissed.
- * @param {Child} text
- * @param {Tone} [tone]
+ * @type {(text: Child, tone?: Tone) => void}
  */
 export function toast(text, tone = 'ok') {
 	const element = h(

@@ -1,6 +1,7 @@
 // Modal dialogs. The browser traps the focus, closes them on Escape and restores the focus.
 
-import { div, h, uniqueId, userText } from '../dom.js';
+import { code, div, h, uniqueId, userText } from '../dom.js';
+import { textInput } from '../inputs.js';
 import { button, iconButton, reportError } from './controls.js';
 import { field, form, InputError } from './forms.js';
 import { asUserText } from './layout.js';
@@ -74,19 +75,18 @@ export function formDialog({ title, wide, onsubmit, ...options }, ...children) {
 
 /**
  * Asks before an action, and runs it.
- * @param {{title: Child, text: Child, submit: string, typed?: string, danger?: boolean,
- *   action: () => unknown}} options `typed` is a name that must be typed to confirm.
+ * @param {Confirmation} options `typed` is a name that must be typed to confirm.
  * @returns {Promise<boolean>} Whether the action succeeded.
  */
 export function confirmAction({ title, text, submit, typed, danger = true, action }) {
-	const input = h('input', { autocomplete: 'off', autocapitalize: 'off', spellcheck: false });
+	const input = textInput();
 	const onsubmit = async () => {
 		if (typed && input.value.trim() !== typed.trim()) {
 			throw new InputError(input, 'The text does not match. Type it exactly as shown.');
 		}
 		await action();
 	};
-	const label = typed && ['Type ', h('code', null, userText(typed)), ' to confirm'];
+	const label = typed && ['Type ', code(userText(typed)), ' to confirm'];
 	return formDialog(
 		{ title, submit, danger, onsubmit },
 		div('prose', text),

@@ -35,15 +35,14 @@ export function field(label, control, hint) {
 		h('label', { for: input.id }, label),
 		control,
 		h('div', { class: 'field-error', id: `${input.id}-error`, 'aria-live': 'assertive' }),
-		hint && h('div', { class: 'field-hint', id: `${input.id}-hint` }, hint),
+		hint && h('div', { class: 'hint', id: `${input.id}-hint` }, hint),
 	);
 }
 
 /**
  * Shows or clears the error of a control.
- * @param {Element} control
- * @param {string | null} message
- * @returns {boolean} False if the control is in no `field`, so that there is no place for it.
+ * @type {(control: Element, message: string | null) => boolean}
+ * @returns False if the control is in no `field`, so that there is no place for it.
  */
 export function fieldError(control, message) {
 	const place = control.closest('.field')?.querySelector('.field-error');
@@ -54,10 +53,7 @@ export function fieldError(control, message) {
 	return true;
 }
 
-/**
- * A checkbox or a radio button.
- * @type {(label: Child, control: HTMLInputElement, hint?: Child) => HTMLElement}
- */
+/** @type {(label: Child, control: HTMLInputElement, hint?: Child) => HTMLElement} */
 export function checkbox(label, control, hint) {
 	control.id ||= uniqueId();
 	if (hint) control.setAttribute('aria-describedby', `${control.id}-hint`);
@@ -65,7 +61,7 @@ export function checkbox(label, control, hint) {
 		'check',
 		control,
 		h('label', { for: control.id }, label),
-		hint && h('div', { class: 'field-hint', id: `${control.id}-hint` }, hint),
+		hint && h('div', { class: 'hint', id: `${control.id}-hint` }, hint),
 	);
 }
 
@@ -81,15 +77,11 @@ function validate(element) {
 	}
 }
 
-/**
- * @param {FormOptions} options
- * @param {...Child} children
- * @returns {HTMLFormElement}
- */
+/** @type {(options: FormOptions, ...children: Child[]) => HTMLFormElement} */
 export function form({ submit, onsubmit, errorAt, danger, readOnly, actions }, ...children) {
 	const failure = div('form-failure');
 	const submitButton = button(submit, { kind: danger ? 'danger' : 'primary', type: 'submit' });
-	const footer = div('form-actions', !readOnly && submitButton, actions);
+	const footer = div('row form-actions', !readOnly && submitButton, actions);
 	const element = h('form', { class: 'form', novalidate: true }, children, failure, footer);
 	for (const control of readOnly ? element.querySelectorAll(CONTROLS) : []) {
 		control.setAttribute(control.matches('textarea') ? 'readonly' : 'disabled', '');

@@ -1,6 +1,6 @@
 // Components that only display.
 
-import { div, h, userText, visible } from '../dom.js';
+import { div, group, h, span, strong, userText, visible } from '../dom.js';
 import { icon } from '../icons.js';
 
 /** @type {Record<Tone, string>} */
@@ -12,18 +12,14 @@ export const TONE_ICONS = {
 	neutral: 'info',
 };
 
-/**
- * @param {Child} content
- * @returns {Child} A string is treated as a user's text.
- */
+/** @type {(content: Child) => Child} A string is treated as a user's text. */
 export function asUserText(content) {
 	return typeof content === 'string' ? userText(content) : content;
 }
 
 /**
  * The page's heading. It also sets the tab's title.
- * @param {{title: Child, subtitle?: Child, crumbs?: {label: Child, href?: string}[],
- *   actions?: Child}} options
+ * @param {PageHeading} options
  */
 export function pageHeader({ title, subtitle, crumbs = [], actions }) {
 	const heading = h('h1', null, asUserText(title));
@@ -33,7 +29,7 @@ export function pageHeader({ title, subtitle, crumbs = [], actions }) {
 	);
 	return h(
 		'header',
-		{ class: 'page-header' },
+		{ class: 'row page-header' },
 		trail.length > 0 &&
 			h('nav', { class: 'crumbs', 'aria-label': 'Breadcrumb' }, h('ol', null, trail)),
 		div('page-title', heading, subtitle && div('subtitle', subtitle)),
@@ -43,31 +39,31 @@ export function pageHeader({ title, subtitle, crumbs = [], actions }) {
 
 /**
  * A panel. A table that is its only content reaches to its edges.
- * @param {{title?: Child, subtitle?: Child, actions?: Child}} options
+ * @param {CardHeading} options
  * @param {...Child} children
  */
 export function card({ title, subtitle, actions }, ...children) {
 	const header = h(
 		'header',
-		{ class: 'card-header' },
+		{ class: 'row card-header' },
 		h('div', null, title && h('h2', null, title), subtitle && div('subtitle', subtitle)),
 		actions && div('actions', actions),
 	);
-	const body = div('card-body', children);
+	const body = div('stack card-body', children);
 	return h('section', { class: 'card' }, (title || actions) && header, body);
 }
 
 /**
  * One headline figure. Put several into an element of class `stats`.
- * @type {(options: {label: string, value: Child, hint?: Child, tone?: Tone}) => HTMLElement}
+ * @type {(label: string, value: Child, hint?: Child, tone?: Tone) => HTMLElement}
  */
-export function stat({ label, value, hint, tone }) {
-	return h(
-		'div',
-		{ class: `stat${tone ? ` tone-${tone}` : ''}`, role: 'group', 'aria-label': label },
-		div('stat-label', label),
+export function stat(label, value, hint, tone) {
+	return group(
+		`stat${tone ? ` tone-${tone}` : ''}`,
+		label,
+		div('hint stat-label', label),
 		div('stat-value', value),
-		hint && div('stat-hint', hint),
+		hint && div('hint', hint),
 	);
 }
 
@@ -76,46 +72,34 @@ export function stat({ label, value, hint, tone }) {
  * @param {Tone} [tone]
  */
 export function badge(text, tone = 'neutral') {
-	return h('span', { class: `badge tone-${tone}` }, text);
+	return span(`badge tone-${tone}`, text);
 }
 
-/**
- * @param {Tone} tone
- * @param {Child} title
- * @param {...Child} children
- */
+/** @type {(tone: Tone, title: Child, ...children: Child[]) => HTMLElement} */
 export function notice(tone, title, ...children) {
 	return h(
 		'div',
 		{ class: `notice tone-${tone}`, role: tone === 'danger' ? 'alert' : null },
 		icon(TONE_ICONS[tone]),
-		div('notice-text', title && h('strong', null, title), h('div', null, children)),
+		div('notice-text', title && strong(title), h('div', null, children)),
 	);
 }
 
 /**
  * @template Row
- * @param {{caption: string, columns: Column<Row>[], rows: Row[]}} options The caption is for
+ * @param {TableOptions<Row>} options The caption is for
  *   screen readers.
  */
 export function table({ caption, columns, rows }) {
-	const classes = columns.map(({ label, numeric, secondary }) =>
-		[numeric && 'numeric', secondary && 'secondary', !label && 'row-actions']
-			.filter(Boolean)
-			.join(' '),
-	);
-	const headings = columns.map(({ label }, i) =>
-		h(
-			'th',
-			{ scope: 'col', class: classes[i] },
-			label || h('span', { class: 'sr-only' }, 'Actions'),
-		),
+	const classes = columns.map(([label, , kind = '']) => (label ? kind : `${kind} row-actions`));
+	const headings = columns.map(([label], i) =>
+		h('th', { scope: 'col', class: classes[i] }, label || span('sr-only', 'Actions')),
 	);
 	const lines = rows.map((row) =>
 		h(
 			'tr',
 			null,
-			columns.map((column, i) => h('td', { class: classes[i] }, column.cell(row))),
+			columns.map(([, cell], i) => h('td', { class: classes[i] }, cell(row))),
 		),
 	);
 	const frame = div(

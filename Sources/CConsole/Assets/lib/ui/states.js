@@ -1,7 +1,7 @@
 // The loading, empty and error states of a view.
 
-import { div, h, replace, visible } from '../dom.js';
-import { ApiError, isAbort } from '../errors.js';
+import { div, h, p, replace, span, visible } from '../dom.js';
+import { ApiError, isAbort, messageOf } from '../errors.js';
 import { icon } from '../icons.js';
 import { button, reportError } from './controls.js';
 
@@ -16,8 +16,8 @@ const HEADLINES = {
 	Timeout: ['clock', 'No response'],
 };
 
-/** @param {{icon?: string, title: Child, text?: Child, action?: Child}} options */
-export function emptyState({ icon: name = 'info', title, text, action }) {
+/** @type {(icon: string, title: Child, text?: Child, action?: Child) => HTMLElement} */
+export function emptyState(name, title, text, action) {
 	return div(
 		'state',
 		div('state-icon', icon(name)),
@@ -31,15 +31,12 @@ export function emptyState({ icon: name = 'info', title, text, action }) {
 export function errorState(error, retry) {
 	const known = error instanceof ApiError ? error : undefined;
 	const [name, title] = HEADLINES[known?.code ?? ''] ?? ['error', 'This could not be loaded'];
-	const element = emptyState({
-		icon: name,
+	const element = emptyState(
+		name,
 		title,
-		text: [
-			h('p', null, visible(error instanceof Error ? error.message : String(error))),
-			known?.remedy && h('p', null, known.remedy),
-		],
-		action: retry && button('Try again', { icon: 'refresh', onclick: () => retry() }),
-	});
+		[p(visible(messageOf(error))), known?.remedy && p(known.remedy)],
+		retry && button('Try again', { icon: 'refresh', onclick: () => retry() }),
+	);
 	element.classList.add('tone-danger');
 	element.setAttribute('role', 'alert');
 	return element;
@@ -48,12 +45,7 @@ export function errorState(error, retry) {
 /** @returns {HTMLElement} */
 export function loadingState() {
 	const bars = [1, 2, 3, 4].map(() => div('skeleton'));
-	return h(
-		'div',
-		{ class: 'loading', role: 'status' },
-		h('span', { class: 'sr-only' }, 'Loading'),
-		bars,
-	);
+	return h('div', { class: 'loading', role: 'status' }, span('sr-only', 'Loading'), bars);
 }
 
 /**
@@ -86,9 +78,7 @@ export function load(container, signal, produce) {
 /**
  * Runs `step` now, and again that long after each run, while the tab is visible. Of consecutive
  * errors, the first is reported.
- * @param {AbortSignal} signal
- * @param {number} milliseconds
- * @param {() => unknown} step
+ * @type {(signal: AbortSignal, milliseconds: number, step: () => unknown) => void}
  */
 export function poll(signal, milliseconds, step) {
 	let isFailing = false;

@@ -8,6 +8,7 @@ import {
 	field,
 	formDialog,
 	h,
+	hasCode,
 	InputError,
 	muted,
 	notice,
@@ -18,7 +19,6 @@ import {
 	uniqueId,
 } from '../../lib/index.js';
 import { bucketNameOf } from '../buckets/create.js';
-import { hasCode } from '../buckets/settings-api.js';
 import { BUILT_IN_USER } from '../buckets/usage.js';
 import { bucketKeyPolicy } from './key-policy.js';
 import { expiryField, labelField, showOnce } from './parts.js';

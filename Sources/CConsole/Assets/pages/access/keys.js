@@ -15,6 +15,7 @@ import {
 	h,
 	link,
 	muted,
+	p,
 	pagedTable,
 	rowAction,
 	toast,
@@ -22,7 +23,7 @@ import {
 } from '../../lib/index.js';
 import { BUILT_IN_USER } from '../buckets/usage.js';
 import { createKey } from './create-key.js';
-import { confirmChange, expiryField, labelled, policyText, when } from './parts.js';
+import { confirmChange, enableAction, expiryField, labelled, policyText, when } from './parts.js';
 
 /** @type {(key: Key) => string} */
 const pathOf = (key) => `/keys/${encodeURIComponent(key.id)}`;
@@ -48,7 +49,7 @@ async function showPolicy({ signal }, key) {
 		{ title: `Policy of ${key.id}`, wide: true },
 		muted('p', 'To change it, create a new key and delete this one.'),
 		policyText(policy),
-		div('form-actions', button('Copy', { icon: 'copy', onclick: () => copyText(policy) })),
+		div('row form-actions', button('Copy', { icon: 'copy', onclick: () => copyText(policy) })),
 	);
 }
 
@@ -66,11 +67,7 @@ async function changeExpiry(visit, key) {
 			: admin('DELETE', path);
 	};
 	const end = key.expiresMilliseconds;
-	const now = h(
-		'p',
-		null,
-		`Current expiry: ${end ? dateTime(end) : 'never'}. The new one counts from now.`,
-	);
+	const now = p(`Current expiry: ${end ? dateTime(end) : 'never'}. The new one counts from now.`);
 	if (
 		!(await formDialog(
 			{ title: `Expiry of ${key.id}`, submit: 'Save expiry', onsubmit },
@@ -83,34 +80,16 @@ async function changeExpiry(visit, key) {
 	await visit.reload();
 }
 
-/**
- * @param {Visit} visit
- * @param {Key} key
- */
+/** @type {(visit: Visit, key: Key) => Child[]} */
 function actions(visit, key) {
 	const { id, lastUsedMilliseconds: used } = key;
 	const text = [
 		labelled(id, key.label),
-		h(
-			'p',
-			null,
+		p(
 			'Its requests and shared links stop working at once. ',
 			used ? `It was last used ${ago(used)}.` : 'No use is recorded.',
 		),
 	];
-	const enable = async () => {
-		await admin('POST', `${pathOf(key)}/enable`);
-		toast(`Enabled ${id}.`);
-		await visit.reload();
-	};
-	const disable = () =>
-		confirmChange(visit, {
-			title: 'Disable this key?',
-			text,
-			submit: 'Disable key',
-			action: () => admin('POST', `${pathOf(key)}/disable`),
-			done: `Disabled ${id}.`,
-		});
 	const remove = () =>
 		confirmChange(visit, {
 			title: 'Delete this key permanently?',
@@ -121,9 +100,14 @@ function actions(visit, key) {
 		});
 	return [
 		can() && rowAction('Change expiry', 'clock', id, () => changeExpiry(visit, key)),
-		key.isEnabled
-			? can('admin:DisableAccess') && rowAction('Disable', 'ban', id, disable)
-			: can() && rowAction('Enable', 'play', id, enable),
+		enableAction(visit, {
+			name: id,
+			path: pathOf(key),
+			isEnabled: key.isEnabled,
+			title: 'Disable this key?',
+			text,
+			submit: 'Disable key',
+		}),
 		can() && rowAction('Delete', 'trash', id, remove),
 	];
 }
@@ -137,17 +121,10 @@ async function list(visit) {
 	rows.sort((a, b) => b.createdMilliseconds - a.createdMilliseconds);
 	const scope =
 		user &&
-		h(
-			'p',
-			null,
-			'Keys of ',
-			userText(user),
-			' · ',
-			h('a', { href: link(['access', 'keys']) }, 'Show all'),
-		);
+		p('Keys of ', userText(user), ' · ', h('a', { href: link(['access', 'keys']) }, 'Show all'));
 	if (rows.length === 0) {
 		const text = 'Give each application its own key. The root key is not listed here.';
-		return [scope, emptyState({ icon: 'key', title: 'No access keys', text })];
+		return [scope, emptyState('key', 'No access keys', text)];
 	}
 	/** @param {Key} key */
 	const permissions = (key) => {
@@ -171,13 +148,13 @@ async function list(visit) {
 		view: visit.view,
 		text: (key) => `${key.id} ${key.label} ${userOf(key)} ${key.iamUser ?? ''}`,
 		columns: [
-			{ label: 'Key', cell: keyCell },
-			{ label: 'Account', secondary: true, cell: (key) => userText(userOf(key)) },
-			{ label: 'State', secondary: true, cell: state },
-			{ label: 'Permissions', secondary: true, cell: permissions },
-			{ label: 'Last used', secondary: true, cell: (key) => when(key.lastUsedMilliseconds) },
-			{ label: 'Expires', secondary: true, cell: (key) => when(key.expiresMilliseconds) },
-			{ label: '', cell: (key) => actions(visit, key) },
+			['Key', keyCell],
+			['Account', (key) => userText(userOf(key)), 'secondary'],
+			['State', state, 'secondary'],
+			['Permissions', permissions, 'secondary'],
+			['Last used', (key) => when(key.lastUsedMilliseconds), 'secondary'],
+			['Expires', (key) => when(key.expiresMilliseconds), 'secondary'],
+			['', (key) => actions(visit, key)],
 		],
 	});
 	return [scope, table];

@@ -1,8 +1,10 @@
 // What the sections of the Access and IAM areas share.
 
 import {
+	admin,
 	ago,
 	button,
+	can,
 	confirmAction,
 	dateTime,
 	dialog,
@@ -13,8 +15,11 @@ import {
 	muted,
 	notice,
 	numberInput,
+	rowAction,
 	select,
 	shownFor,
+	span,
+	strong,
 	textInput,
 	toast,
 	userText,
@@ -31,11 +36,7 @@ export const when = (milliseconds) =>
 
 /** @type {(id: string, label: string) => HTMLElement} */
 export const labelled = (id, label) =>
-	div(
-		'lines',
-		label && h('strong', null, userText(label)),
-		h('span', { class: 'mono identifier' }, id),
-	);
+	div('lines', label && strong(userText(label)), span('mono identifier', id));
 
 /** @param {string} text */
 export const policyText = (text) =>
@@ -48,7 +49,7 @@ export const policyText = (text) =>
 /**
  * Asks, runs an action and reloads the list.
  * @param {Visit} visit
- * @param {Parameters<typeof confirmAction>[0] & {done: string}} options
+ * @param {Confirmation & {done: string}} options
  */
 export async function confirmChange(visit, options) {
 	if (!(await confirmAction(options))) return;
@@ -68,10 +69,7 @@ export function labelField() {
 		}
 		return label;
 	};
-	return {
-		field: field('Label', input, 'Optional. Says what it is for.'),
-		read,
-	};
+	return { field: field('Label', input, 'Optional. Says what it is for.'), read };
 }
 
 /**
@@ -91,10 +89,7 @@ export function expiryField({ initial, amount, yearsMax, mayLast }) {
 		return seconds;
 	};
 	const amountField = shownFor(unit, Object.keys(UNITS), field('How many', input));
-	return {
-		field: div('field-pair', field('Expires', unit), amountField),
-		read,
-	};
+	return { field: div('field-pair', field('Expires', unit), amountField), read };
 }
 
 /**
@@ -112,8 +107,22 @@ export function showOnce(title, ...children) {
 			'It is shown only once. If it is lost, create a new one.',
 		),
 		children,
-		div('form-actions', done),
+		div('row form-actions', done),
 	);
 	// A stray Escape would discard the secret. Browsers let a second one through.
 	opened.element.addEventListener('cancel', (event) => event.preventDefault());
+}
+
+/** @type {(visit: Visit, subject: Switchable) => Child} */
+export function enableAction(visit, { name, path, isEnabled, ...question }) {
+	const enable = async () => {
+		await admin('POST', `${path}/enable`);
+		toast(`Enabled ${name}.`);
+		await visit.reload();
+	};
+	const action = () => admin('POST', `${path}/disable`);
+	const disable = () => confirmChange(visit, { ...question, action, done: `Disabled ${name}.` });
+	return isEnabled
+		? can('admin:DisableAccess') && rowAction('Disable', 'ban', name, disable)
+		: can() && rowAction('Enable', 'play', name, enable);
 }

@@ -25,8 +25,11 @@ export function renderSections(main, route, title, all, tools) {
 	const body = div('stack');
 	/** @type {Visit} */
 	const visit = { ...route, view: { filter: '', page: 0 }, reload: () => reload() };
-	const missing = { icon: 'search', title: 'Page not found', text: 'Choose a section.' };
-	const reload = load(body, route.signal, async () => section?.list(visit) ?? emptyState(missing));
+	const reload = load(
+		body,
+		route.signal,
+		async () => section?.list(visit) ?? emptyState('search', 'Page not found', 'Choose a section.'),
+	);
 	const { subtitle, create, createLabel = '', mayCreate } = section ?? {};
 	const actions = [
 		tools,

@@ -4,21 +4,22 @@ import {
 	admin,
 	badge,
 	can,
+	code,
 	copyField,
 	dateTime,
 	emptyState,
 	field,
 	formDialog,
-	h,
+	p,
 	pagedTable,
 	rowAction,
 	select,
 } from '../../lib/index.js';
 import { confirmChange, expiryField, labelField, labelled, showOnce, when } from './parts.js';
 
-/** @type {Record<string, string>} */
+/** @type {Strings} */
 const ROLES = { storage: 'Storage nodes', gateway: 'Gateways' };
-/** @type {Record<string, string>} */
+/** @type {Strings} */
 const STATES = { valid: 'Valid', expired: 'Expired', revoked: 'Revoked' };
 
 /** @param {Visit} visit */
@@ -43,11 +44,9 @@ async function create(visit) {
 	showOnce(
 		'Join token created',
 		copyField('Join token', created.token),
-		h(
-			'p',
-			null,
+		p(
 			'Put it in a file that ',
-			h('code', null, 'JOIN_TOKEN_FILE'),
+			code('JOIN_TOKEN_FILE'),
 			` names on the new node. It expires on ${end}.`,
 		),
 	);
@@ -60,16 +59,13 @@ async function list(visit) {
 	const { tokens: rows } = await admin('GET', '/tokens', { signal: visit.signal });
 	if (rows.length === 0) {
 		const text = 'Create one to add a storage node or a gateway.';
-		return emptyState({ icon: 'server', title: 'No join tokens', text });
+		return emptyState('server', 'No join tokens', text);
 	}
 	/** @param {Token} token */
 	const revoke = ({ id, label }) =>
 		confirmChange(visit, {
 			title: 'Revoke this token?',
-			text: [
-				labelled(id, label),
-				h('p', null, 'It admits no more nodes. Those that have joined stay.'),
-			],
+			text: [labelled(id, label), p('It admits no more nodes. Those that have joined stay.')],
 			submit: 'Revoke token',
 			action: () => admin('DELETE', `/tokens/${encodeURIComponent(id)}`),
 			done: `Revoked ${id}.`,
@@ -80,21 +76,18 @@ async function list(visit) {
 		view: visit.view,
 		text: (token) => `${token.id} ${token.label} ${token.role} ${token.state}`,
 		columns: [
-			{ label: 'Token', cell: (token) => labelled(token.id, token.label) },
-			{ label: 'Admits', secondary: true, cell: ({ role }) => ROLES[role] ?? role },
-			{
-				label: 'State',
-				cell: ({ state }) => badge(STATES[state] ?? state, state === 'valid' ? 'ok' : 'neutral'),
-			},
-			{ label: 'Created', secondary: true, cell: (token) => when(token.createdMilliseconds) },
-			{ label: 'Expires', secondary: true, cell: (token) => when(token.expiresMilliseconds) },
-			{
-				label: '',
-				cell: (token) =>
+			['Token', (token) => labelled(token.id, token.label)],
+			['Admits', ({ role }) => ROLES[role] ?? role, 'secondary'],
+			['State', ({ state }) => badge(STATES[state] ?? state, state === 'valid' ? 'ok' : 'neutral')],
+			['Created', (token) => when(token.createdMilliseconds), 'secondary'],
+			['Expires', (token) => when(token.expiresMilliseconds), 'secondary'],
+			[
+				'',
+				(token) =>
 					token.state === 'valid' &&
 					can('admin:RevokeJoinToken') &&
 					rowAction('Revoke', 'ban', token.id, () => revoke(token)),
-			},
+			],
 		],
 	});
 }

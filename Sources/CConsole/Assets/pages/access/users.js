@@ -4,6 +4,7 @@ import {
 	admin,
 	ApiError,
 	badge,
+	bytes,
 	can,
 	checkbox,
 	checkInput,
@@ -16,17 +17,20 @@ import {
 	InputError,
 	link,
 	muted,
+	numberInput,
+	numberOf,
 	pagedTable,
 	plural,
 	rowAction,
+	sizeInput,
+	strong,
 	textInput,
 	toast,
 	userText,
 } from '../../lib/index.js';
 import { BUILT_IN_USER } from '../buckets/usage.js';
 import { createKey } from './create-key.js';
-import { editLimits } from './limits.js';
-import { confirmChange } from './parts.js';
+import { confirmChange, enableAction } from './parts.js';
 
 /** @param {Visit} visit */
 async function create(visit) {
@@ -73,10 +77,7 @@ async function create(visit) {
 	if (isCreated) await visit.reload();
 }
 
-/**
- * @param {Visit} visit
- * @param {User} user
- */
+/** @type {(visit: Visit, user: User) => Child[]} */
 function actions(visit, { name, isEnabled, keyCount, bucketCount, limits }) {
 	const path = `/users/${encodeURIComponent(name)}`;
 	const newKey = rowAction('Create a key for', 'key', name, () => createKey(visit, name));
@@ -88,19 +89,6 @@ function actions(visit, { name, isEnabled, keyCount, bucketCount, limits }) {
 		can() && newKey,
 	];
 	if (name === BUILT_IN_USER) return common;
-	const enable = async () => {
-		await admin('POST', `${path}/enable`);
-		toast(`Enabled ${name}.`);
-		await visit.reload();
-	};
-	const disable = () =>
-		confirmChange(visit, {
-			title: `Disable ${name}?`,
-			text: 'All its keys and shared links stop working at once. What it has granted to others or made public stays accessible.',
-			submit: 'Disable account',
-			action: () => admin('POST', `${path}/disable`),
-			done: `Disabled ${name}.`,
-		});
 	const remove = () => {
 		if (bucketCount > 0)
 			throw new Error(
@@ -116,9 +104,14 @@ function actions(visit, { name, isEnabled, keyCount, bucketCount, limits }) {
 		});
 	};
 	return [
-		isEnabled
-			? can('admin:DisableAccess') && rowAction('Disable', 'ban', name, disable)
-			: can() && rowAction('Enable', 'play', name, enable),
+		enableAction(visit, {
+			name,
+			path,
+			isEnabled,
+			title: `Disable ${name}?`,
+			text: 'All its keys and shared links stop working at once. What it has granted to others or made public stays accessible.',
+			submit: 'Disable account',
+		}),
 		can() && rowAction('Delete', 'trash', name, remove),
 		common,
 	];
@@ -134,7 +127,7 @@ async function list(visit) {
 	/** @param {User} user */
 	const nameCell = ({ name, email }) => {
 		const note = name === BUILT_IN_USER ? 'Built in; has the root key' : email;
-		return div('lines', h('strong', null, userText(name)), note && muted('span', userText(note)));
+		return div('lines', strong(userText(name)), note && muted('span', userText(note)));
 	};
 	return pagedTable({
 		caption: 'Accounts',
@@ -142,37 +135,31 @@ async function list(visit) {
 		view: visit.view,
 		text: (user) => `${user.name} ${user.email ?? ''}`,
 		columns: [
-			{ label: 'Account', cell: nameCell },
-			{ label: 'ID', secondary: true, cell: (user) => user.accountId },
-			{
-				label: 'State',
-				cell: (user) =>
+			['Account', nameCell],
+			['ID', (user) => user.accountId, 'secondary'],
+			[
+				'State',
+				(user) =>
 					div(
 						'row',
 						user.isEnabled ? badge('Active', 'ok') : badge('Disabled'),
 						Object.keys(user.limits ?? {}).length > 0 && badge('Limited', 'info'),
 					),
-			},
-			{
-				label: 'Keys',
-				numeric: true,
-				secondary: true,
-				cell: (user) =>
+			],
+			[
+				'Keys',
+				(user) =>
 					counted(user.keyCount, 'key', user, link(['access', 'keys'], { user: user.name })),
-			},
-			{
-				label: 'Buckets',
-				numeric: true,
-				secondary: true,
-				cell: (user) =>
+				'numeric secondary',
+			],
+			[
+				'Buckets',
+				(user) =>
 					counted(user.bucketCount, 'bucket', user, link(['buckets'], { owner: user.name })),
-			},
-			{
-				label: 'Created',
-				secondary: true,
-				cell: (user) => dateTime(user.createdMilliseconds ?? NaN),
-			},
-			{ label: '', cell: (user) => actions(visit, user) },
+				'numeric secondary',
+			],
+			['Created', (user) => dateTime(user.createdMilliseconds ?? NaN), 'secondary'],
+			['', (user) => actions(visit, user)],
 		],
 	});
 }
@@ -186,3 +173,25 @@ export const users = {
 	create,
 	list,
 };
+
+/** @type {(visit: Visit, name: string) => Promise<void>} */
+async function editLimits({ signal, reload }, name) {
+	const path = `/users/${encodeURIComponent(name)}/limits`;
+	const { limits, storedBytes } = await admin('GET', path, { signal });
+	const size = sizeInput('Stored size', limits.bytes);
+	const requests = numberInput(limits.requestsPerSecond, 1);
+	const rate = sizeInput('Transfer per second', limits.bytesPerSecond);
+	const onsubmit = () => {
+		const rates = { requestsPerSecond: numberOf(requests), bytesPerSecond: rate.read() };
+		return admin('PUT', path, { body: { ...limits, ...rates, bytes: size.read() } });
+	};
+	const readOnly = !can('admin:SetAccountLimits');
+	await formDialog(
+		{ title: `Limits of ${name}`, submit: 'Save limits', onsubmit, readOnly },
+		muted('p', 'An empty field means no limit.'),
+		field('Stored size', size.control, storedBytes >= 0 && `${bytes(storedBytes)} used.`),
+		field('Requests per second', requests),
+		field('Transfer per second', rate.control),
+	);
+	await reload();
+}

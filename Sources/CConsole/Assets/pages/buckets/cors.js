@@ -92,7 +92,7 @@ function editor(rule) {
 			'fieldset',
 			{ class: 'field' },
 			h('legend', null, 'Allowed methods'),
-			div('check-row', boxes),
+			div('row check-row', boxes),
 			h('div', { class: 'field-error', 'aria-live': 'assertive' }),
 		),
 		div(
@@ -128,11 +128,7 @@ export const corsRules = {
 		title: 'CORS rules',
 		subtitle: 'The first rule that matches applies. Rules grant no access.',
 	},
-	empty: {
-		icon: 'globe',
-		title: 'No CORS rules',
-		text: 'Web pages on other origins cannot call this bucket.',
-	},
+	empty: ['globe', 'No CORS rules', 'Web pages on other origins cannot call this bucket.'],
 	resource: 'cors',
 	root: 'CORSConfiguration',
 	rule: 'CORSRule',

@@ -7,6 +7,7 @@ import {
 	describeError,
 	field,
 	formDialog,
+	hasCode,
 	InputError,
 	navigate,
 	s3,
@@ -54,12 +55,12 @@ export function createBucket(may) {
 		// Creating one's own bucket again succeeds, and the options would then change it.
 		if (await exists(bucket))
 			throw new InputError(name, 'This bucket already exists. Choose another name.');
-		/** @type {Record<string, string>} */
+		/** @type {Strings} */
 		const headers = lock.checked ? { 'x-amz-bucket-object-lock-enabled': 'true' } : {};
 		try {
 			await s3({ method: 'PUT', bucket, headers });
 		} catch (error) {
-			if (!(error instanceof ApiError) || error.code !== 'InvalidBucketName') throw error;
+			if (!hasCode(error, 'InvalidBucketName')) throw error;
 			throw new InputError(
 				name,
 				'A name cannot be an IP address, contain "..", or have a prefix or suffix that S3 reserves.',

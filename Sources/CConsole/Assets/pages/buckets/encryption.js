@@ -12,12 +12,11 @@ import {
 	shownFor,
 	textInput,
 	toast,
-	Xml,
 	xml,
+	Xml,
 } from '../../lib/index.js';
 import { markup } from './markup.js';
-import { settingCard } from './setting-card.js';
-import { changedElsewhere } from './settings-api.js';
+import { changedElsewhere, settingCard } from './settings-api.js';
 
 const DEFAULT = 'ApplyServerSideEncryptionByDefault';
 const METHODS = { AES256: "The cluster's key (SSE-S3)", 'aws:kms': 'A key in Vault (SSE-KMS)' };

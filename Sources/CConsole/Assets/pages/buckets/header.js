@@ -1,6 +1,6 @@
 // The heading that a bucket's objects and settings share.
 
-import { div, h, link, pageHeader, replace, tabs } from '../../lib/index.js';
+import { div, link, pageHeader, replace, span, tabs } from '../../lib/index.js';
 import { publicMark } from './public-mark.js';
 import { hasSettings } from './sections.js';
 
@@ -16,7 +16,7 @@ export function bucketHeader(name, current, signal, actions) {
 		crumbs: [{ label: 'Buckets', href: link(['buckets']) }],
 		actions,
 	});
-	const mark = h('span', { class: 'bucket-mark' });
+	const mark = span('bucket-mark');
 	header.querySelector('h1')?.append(mark);
 	void publicMark({ bucket: name, signal }, true).then((result) => replace(mark, result));
 	const items = [
@@ -33,5 +33,5 @@ export function bucketHeader(name, current, signal, actions) {
 		settings.remove();
 		void hasSettings({ bucket: name, signal }).then((isShown) => isShown && bar.append(settings));
 	}
-	return div('bucket-header', header, bar);
+	return div('stack bucket-header', header, bar);
 }

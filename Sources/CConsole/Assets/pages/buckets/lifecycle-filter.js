@@ -5,6 +5,7 @@ import {
 	bytes,
 	children,
 	childText,
+	code,
 	div,
 	field,
 	h,
@@ -45,8 +46,8 @@ function readFilter(rule) {
 export function describeFilter(rule) {
 	const { prefix, tags, above, below } = readFilter(rule);
 	const conditions = [
-		prefix && ['with the prefix ', h('code', null, userText(prefix))],
-		...tags.map((tag) => ['tagged ', h('code', null, userText(tag.join('=')))]),
+		prefix && ['with the prefix ', code(userText(prefix))],
+		...tags.map((tag) => ['tagged ', code(userText(tag.join('=')))]),
 		above !== undefined && `larger than ${bytes(above)}`,
 		below !== undefined && `smaller than ${bytes(below)}`,
 	].filter(Boolean);

@@ -80,7 +80,7 @@ function actionsEditor(rule) {
 	const oldDays = numberInput(stored.oldDays, 1);
 	const kept = numberInput(stored.kept, 1, 100);
 	const abortDays = numberInput(stored.abortDays, 1);
-	/** @type {(name: string, input: HTMLInputElement) => import('../../lib/xml.js').Content} */
+	/** @type {(name: string, input: HTMLInputElement) => XmlContent} */
 	const optional = (name, input) => input.value && xml(name, numberOf(input));
 	/** @param {boolean} isNarrowed */
 	const expiration = (isNarrowed) => {
@@ -169,11 +169,11 @@ export const lifecycleRules = {
 		title: 'Lifecycle rules',
 		subtitle: 'They run daily, and within seconds of a change.',
 	},
-	empty: {
-		icon: 'clock',
-		title: 'No lifecycle rules',
-		text: 'A rule deletes objects, old versions or unfinished uploads as they age.',
-	},
+	empty: [
+		'clock',
+		'No lifecycle rules',
+		'A rule deletes objects, old versions or unfinished uploads as they age.',
+	],
 	resource: 'lifecycle',
 	root: 'LifecycleConfiguration',
 	rule: 'Rule',

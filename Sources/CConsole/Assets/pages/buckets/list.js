@@ -14,6 +14,7 @@ import {
 	div,
 	emptyState,
 	h,
+	hasCode,
 	icon,
 	link,
 	load,
@@ -24,12 +25,12 @@ import {
 	permittedActions,
 	replace,
 	s3Xml,
+	span,
 	userText,
 } from '../../lib/index.js';
 import { createBucket, openBucket } from './create.js';
 import { publicMark } from './public-mark.js';
 import { hasSettings } from './sections.js';
-import { hasCode } from './settings-api.js';
 import { BUILT_IN_USER, quotaShare } from './usage.js';
 
 /** @typedef {{name: string, created: number, usage?: Usage}} Bucket */
@@ -113,7 +114,7 @@ function nameCell({ name, usage }) {
 	const href = link(['buckets', name, section]);
 	return div(
 		'row',
-		h('span', { class: 'bucket-name' }, icon('bucket'), h('a', { href }, userText(name))),
+		span('bucket-name', icon('bucket'), h('a', { href }, userText(name))),
 		usage?.versioning === 'enabled' && badge(usage.hasObjectLock ? 'Object lock' : 'Versioned'),
 		usage && quotaShare(usage) >= 1 && badge('Quota reached', 'warn'),
 	);
@@ -136,14 +137,9 @@ function bucketTable(rows, signal) {
 	const more = ({ usage }) => (usage?.isCounting ? '+' : '');
 	/** @type {Column<Bucket>[]} */
 	const usageColumns = [
-		{ label: 'Owner', secondary: true, cell: (row) => userText(row.usage?.owner ?? '') },
-		{
-			label: 'Objects',
-			numeric: true,
-			secondary: true,
-			cell: (row) => count(row.usage?.objects ?? 0) + more(row),
-		},
-		{ label: 'Size', numeric: true, cell: (row) => bytes(row.usage?.bytes ?? 0) + more(row) },
+		['Owner', (row) => userText(row.usage?.owner ?? ''), 'secondary'],
+		['Objects', (row) => count(row.usage?.objects ?? 0) + more(row), 'numeric secondary'],
+		['Size', (row) => bytes(row.usage?.bytes ?? 0) + more(row), 'numeric'],
 	];
 	return pagedTable({
 		caption: 'Buckets',
@@ -151,23 +147,16 @@ function bucketTable(rows, signal) {
 		view: { filter: '', page: 0 },
 		text: (row) => `${row.name} ${row.usage?.owner ?? ''}`,
 		columns: [
-			{ label: 'Name', cell: nameCell },
-			{
-				label: 'Access',
-				cell: lazyCells('Checking…', (bucket) => publicMark({ bucket, signal }, false)),
-			},
+			['Name', nameCell],
+			['Access', lazyCells('Checking…', (bucket) => publicMark({ bucket, signal }, false))],
 			...(rows[0].usage ? usageColumns : []),
-			{ label: 'Created', secondary: true, cell: (row) => dateTime(row.created) },
-			{ label: '', cell: lazyCells('', (name) => settingsLink(name, signal)) },
+			['Created', (row) => dateTime(row.created), 'secondary'],
+			['', lazyCells('', (name) => settingsLink(name, signal))],
 		],
 	});
 }
 
-/**
- * @param {HTMLElement} main
- * @param {URLSearchParams} query
- * @param {AbortSignal} signal
- */
+/** @type {(main: HTMLElement, query: URLSearchParams, signal: AbortSignal) => Promise<void>} */
 export async function renderList(main, query, signal) {
 	const owner = can('admin:ListBuckets') ? query.get('owner') : null;
 	const may = await permittedActions({ bucket: ANY_NAME, isNew: true, signal }, CREATION);
@@ -191,18 +180,18 @@ export async function renderList(main, query, signal) {
 			const { buckets, next } = await readBuckets(owner, signal);
 			if (buckets.length === 0) {
 				const text = 'A bucket holds objects, with its own access rules and versioning.';
-				return emptyState({ icon: 'bucket', title: 'No buckets yet', text });
+				return emptyState('bucket', 'No buckets yet', text);
 			}
 			const cut = `Only the first ${count(buckets.length)} buckets are listed.`;
 			return [next && notice('info', null, cut), bucketTable(buckets, signal)];
 		} catch (error) {
 			if (!hasCode(error, 'AccessDenied') || can('admin:ListBuckets')) throw error;
-			return emptyState({
-				icon: 'lock',
-				title: 'This key cannot list buckets',
-				text: 'Open a bucket by its name. The administrator who issued the key knows which one.',
-				action: button('Open a bucket', { kind: 'primary', onclick: openBucket }),
-			});
+			return emptyState(
+				'lock',
+				'This key cannot list buckets',
+				'Open a bucket by its name. The administrator who issued the key knows which one.',
+				button('Open a bucket', { kind: 'primary', onclick: openBucket }),
+			);
 		}
 	});
 }

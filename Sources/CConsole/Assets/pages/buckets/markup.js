@@ -5,11 +5,7 @@ import { parseXml, textOf, xml, Xml } from '../../lib/index.js';
 /** @type {(text: string) => string} */
 const escaped = (text) => String(xml('_', text)).slice(3, -4);
 
-/**
- * @param {Element} element
- * @param {string} content
- * @returns {Xml} The element's tags around other content.
- */
+/** @type {(element: Element, content: string) => Xml} The element's tags around other content. */
 export function withContent(element, content) {
 	const attributes = [...element.attributes].map(
 		({ name, value }) => ` ${name}="${escaped(value).replaceAll('"', '&quot;')}"`,

@@ -8,13 +8,13 @@ import {
 	fieldError,
 	form,
 	formDialog,
-	h,
 	InputError,
 	muted,
 	readText,
 	s3,
 	select,
 	shownFor,
+	span,
 	submitPolicy,
 	textInput,
 	toast,
@@ -28,10 +28,7 @@ const GRANTS = {
 	public: 'Anyone can download, without signing in',
 };
 
-/**
- * @param {Scope} scope
- * @returns {Promise<string>} Empty if there is none.
- */
+/** @type {(scope: Scope) => Promise<string>} Empty if there is none. */
 async function readPolicy({ bucket, signal }) {
 	const response = await unlessUnset(s3({ bucket, query: { policy: '' }, signal }));
 	return response ? readText(response) : '';
@@ -103,7 +100,7 @@ async function addGrant(bucket, editor) {
 	);
 }
 
-/** @type {(scope: Scope, onchange: () => Promise<unknown>) => Promise<HTMLElement>} */
+/** @type {(scope: Scope, onchange: Task) => Promise<HTMLElement>} */
 export async function policyForm(scope, onchange) {
 	const stored = await readPolicy(scope);
 	if (!stored && !scope.may.PutBucketPolicy) return muted('p', 'No policy.');
@@ -138,7 +135,7 @@ export async function policyForm(scope, onchange) {
 			button('Add a grant', { icon: 'plus', onclick: () => addGrant(scope.bucket, editor) }),
 		stored &&
 			scope.may.DeleteBucketPolicy && [
-				h('span', { class: 'spacer' }),
+				span('spacer'),
 				button('Delete policy', { kind: 'ghost', icon: 'trash', onclick: remove }),
 			],
 	];

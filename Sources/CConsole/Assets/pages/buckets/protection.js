@@ -10,6 +10,7 @@ import {
 	field,
 	form,
 	h,
+	hasCode,
 	notice,
 	numberInput,
 	numberOf,
@@ -20,10 +21,9 @@ import {
 	xml,
 } from '../../lib/index.js';
 import { isSame, markup, withContent } from './markup.js';
-import { settingCard } from './setting-card.js';
-import { changedElsewhere, hasCode, readSetting } from './settings-api.js';
+import { changedElsewhere, readSetting, settingCard } from './settings-api.js';
 
-/** @type {Record<string, string>} */
+/** @type {Strings} */
 const VERSIONING = {
 	Off: 'An overwrite or a delete cannot be undone.',
 	Enabled: 'Old versions use space until you or a lifecycle rule delete them.',
@@ -47,11 +47,11 @@ export function setVersioning(bucket, status) {
 
 /** @type {(state: Child, text: string, action?: Child) => HTMLElement} */
 const stateRow = (state, text, action) =>
-	div('setting-state', state, h('span', null, text), action);
+	div('row setting-state', state, h('span', null, text), action);
 
 /**
  * @param {Scope} scope
- * @param {() => Promise<unknown>} reload
+ * @param {Task} reload
  */
 async function versioningState(scope, reload) {
 	const status = childText(await readSetting(scope, 'versioning'), 'Status') ?? 'Off';
@@ -85,7 +85,7 @@ async function versioningState(scope, reload) {
 /**
  * @param {Scope} scope
  * @param {Element} stored
- * @param {() => Promise<unknown>} reload
+ * @param {Task} reload
  */
 function retentionForm(scope, stored, reload) {
 	const { bucket } = scope;
@@ -153,7 +153,7 @@ function retentionForm(scope, stored, reload) {
 
 /**
  * @param {Scope} scope
- * @param {() => Promise<unknown>} reload
+ * @param {Task} reload
  */
 async function lockState(scope, reload) {
 	const { bucket } = scope;

@@ -9,20 +9,20 @@ import {
 	confirmAction,
 	div,
 	form,
-	h,
+	hasCode,
 	muted,
 	notice,
+	p,
 	s3,
 	s3Xml,
 	toast,
-	Xml,
 	xml,
+	Xml,
 } from '../../lib/index.js';
 import { markup, withContent } from './markup.js';
 import { policyForm } from './policy.js';
 import { clusterBlocksPublicAccess, readExposure } from './public-mark.js';
-import { settingCard } from './setting-card.js';
-import { changedElsewhere, hasCode, readSetting } from './settings-api.js';
+import { changedElsewhere, readSetting, settingCard } from './settings-api.js';
 
 const BLOCKS = [
 	['BlockPublicPolicy', 'Refuse a new public policy', 'A stored policy still applies.'],
@@ -59,9 +59,8 @@ const isPublicGrant = (grant) =>
 	/\/(All|Authenticated)Users$/.test(childText(children(grant, 'Grantee')[0], 'URI') ?? '');
 
 /**
- * @param {Scope} scope
- * @param {() => Promise<unknown>} onchange
- * @returns {Promise<Child>} The ACL's public grants, if it has any.
+ * @type {(scope: Scope, onchange: Task) => Promise<Child>}
+ * @returns The ACL's public grants, if it has any.
  */
 async function publicGrants({ bucket, signal, may }, onchange) {
 	const request = { bucket, query: { acl: '' } };
@@ -89,7 +88,7 @@ async function publicGrants({ bucket, signal, may }, onchange) {
 	);
 	return (
 		grants.length > 0 && [
-			h('p', null, `The bucket's ACL has public grants: ${permissions}.`),
+			p(`The bucket's ACL has public grants: ${permissions}.`),
 			may.PutBucketAcl && button(submit, { onclick }),
 		]
 	);
@@ -97,7 +96,7 @@ async function publicGrants({ bucket, signal, may }, onchange) {
 
 /**
  * @param {Scope} scope
- * @param {() => Promise<unknown>} onchange
+ * @param {Task} onchange
  */
 async function blockForm(scope, onchange) {
 	const stored = await readSetting(scope, 'publicAccessBlock');

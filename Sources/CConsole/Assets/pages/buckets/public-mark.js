@@ -6,12 +6,13 @@ import {
 	can,
 	childText,
 	describeError,
-	h,
+	hasCode,
 	icon,
 	isAbort,
+	span,
 	visible,
 } from '../../lib/index.js';
-import { hasCode, readSetting } from './settings-api.js';
+import { readSetting } from './settings-api.js';
 
 /**
  * @param {AbortSignal} signal
@@ -51,7 +52,7 @@ export async function publicMark(scope, isQuiet) {
 		const exposure = await readExposure(scope);
 		if (exposure === 'public') return badge([icon('globe'), 'Public'], 'danger');
 		if (exposure === 'blocked') return badge([icon('globe'), 'Public, blocked'], 'warn');
-		return isQuiet ? null : h('span', { class: 'muted nowrap' }, 'Not public');
+		return isQuiet ? null : span('muted nowrap', 'Not public');
 	} catch (error) {
 		const isExpected = hasCode(error, 'AccessDenied') || hasCode(error, 'NoSuchBucket');
 		if (isAbort(error) || (isQuiet && isExpected)) return null;

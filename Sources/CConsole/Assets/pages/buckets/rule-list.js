@@ -19,15 +19,15 @@ import {
 	parseXml,
 	rowAction,
 	s3,
+	strong,
 	table,
 	toast,
 	userText,
-	Xml,
 	xml,
+	Xml,
 } from '../../lib/index.js';
 import { isSame, markup, withContent } from './markup.js';
-import { settingCard } from './setting-card.js';
-import { changedElsewhere, readSetting } from './settings-api.js';
+import { changedElsewhere, readSetting, settingCard } from './settings-api.js';
 
 const UNFILTERED_RULES_MAX = 10;
 
@@ -65,18 +65,12 @@ function xmlEditor(kind, rule) {
 		return new Xml(markup(root));
 	};
 	const text = 'This rule has parts that the form would lose, so it is shown as XML.';
-	return {
-		fields: [notice('info', null, text), field('Rule XML', input)],
-		write,
-		errorAt: input,
-	};
+	return { fields: [notice('info', null, text), field('Rule XML', input)], write, errorAt: input };
 }
 
 /**
- * @param {RuleKind} kind
- * @param {Element | undefined} rule
- * @param {Element[]} rules
- * @returns {RuleEditor} The kind's form, unless it cannot reproduce the rule.
+ * @type {(kind: RuleKind, rule: Element | undefined, rules: Element[]) => RuleEditor}
+ * @returns The kind's form, unless it cannot reproduce the rule.
  */
 function editorFor(kind, rule, rules) {
 	const otherIds = rules
@@ -91,18 +85,14 @@ function editorFor(kind, rule, rules) {
 	return xmlEditor(kind, rule);
 }
 
-/**
- * @param {RuleKind} kind
- * @param {Element} rule
- * @param {string} name
- */
+/** @type {(kind: RuleKind, rule: Element, name: string) => HTMLElement} */
 function summary(kind, rule, name) {
 	const names = new Set([...rule.querySelectorAll('*')].map((element) => element.tagName));
 	const unknown = [...names].filter((each) => !kind.known.includes(each));
 	const isDisabled = childText(rule, 'Status') === 'Disabled';
 	return div(
 		'lines',
-		div('row', h('strong', null, userText(name)), isDisabled && badge('Disabled')),
+		div('row', strong(userText(name)), isDisabled && badge('Disabled')),
 		kind.describe(rule).map((line) => line && h('div', null, line)),
 		unknown.length > 0 && div('muted', `Also has: ${unknown.join(', ')}`),
 	);
@@ -139,17 +129,11 @@ export function ruleList(scope, kind, isEditable) {
 			rowAction(label, icon, nameOf(rule), () => act(rule));
 		const add =
 			isEditable && button('Add rule', { kind: 'primary', icon: 'plus', onclick: () => edit() });
-		if (rules.length === 0) return emptyState({ ...kind.empty, action: add });
+		if (rules.length === 0) return emptyState(...kind.empty, add);
 		/** @type {Column<Element>[]} */
 		const columns = [
-			{ label: 'Rule', cell: (rule) => summary(kind, rule, nameOf(rule)) },
-			{
-				label: '',
-				cell: (rule) => [
-					action('Edit', 'edit', rule, edit),
-					action('Delete', 'trash', rule, remove),
-				],
-			},
+			['Rule', (rule) => summary(kind, rule, nameOf(rule))],
+			['', (rule) => [action('Edit', 'edit', rule, edit), action('Delete', 'trash', rule, remove)]],
 		];
 		if (!isEditable) columns.pop();
 		const list = { caption: 'Rules', columns, rows: rules };

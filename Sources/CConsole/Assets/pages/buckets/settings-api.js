@@ -1,6 +1,6 @@
-// Reads a bucket's settings, any of which may be unset.
+// Reads a bucket's settings. Any may be unset, and a key may be allowed to read only some.
 
-import { ApiError, s3Xml } from '../../lib/index.js';
+import { ApiError, card, div, hasCode, load, notice, s3Xml } from '../../lib/index.js';
 
 const UNSET = new Set([
 	'NoSuchBucketPolicy',
@@ -11,18 +11,8 @@ const UNSET = new Set([
 ]);
 
 /**
- * @param {unknown} error
- * @param {string} code
- * @returns {error is ApiError}
- */
-export function hasCode(error, code) {
-	return error instanceof ApiError && error.code === code;
-}
-
-/**
- * @template T
- * @param {Promise<T>} request
- * @returns {Promise<T | undefined>} Undefined if the bucket does not have the setting.
+ * @type {<T>(request: Promise<T>) => Promise<T | undefined>}
+ * @returns Undefined if the bucket does not have the setting.
  */
 export async function unlessUnset(request) {
 	try {
@@ -47,4 +37,28 @@ export function changedElsewhere() {
 	return new Error(
 		'This setting was changed elsewhere, so nothing was saved. Reload the page and repeat your change.',
 	);
+}
+
+/**
+ * @param {AbortSignal} signal
+ * @param {boolean} isReadable Otherwise there is no card.
+ * @param {CardHeading} heading
+ * @param {(reload: Reload) => Promise<Child>} produce
+ * @returns {{element?: HTMLElement, reload: Reload}}
+ */
+export function settingCard(signal, isReadable, heading, produce) {
+	if (!isReadable) return { reload: async () => {} };
+	const body = div('stack');
+	/** @type {Reload} */
+	const reload = load(body, signal, async () => {
+		try {
+			return await produce(() => reload());
+		} catch (error) {
+			if (!hasCode(error, 'AccessDenied')) throw error;
+			const remedy =
+				"Sign in with an unrestricted key of the bucket's owner, or have the owner grant it.";
+			return notice('neutral', 'This key may not read this setting', remedy);
+		}
+	});
+	return { element: card(heading, body), reload };
 }

@@ -59,7 +59,7 @@ function meter(usage, kind) {
 
 /**
  * @param {Usage} usage
- * @param {() => Promise<void>} reload
+ * @param {Reload} reload
  */
 function quotaCard(usage, reload) {
 	const size = sizeInput('Size limit', usage.quota.bytes);
@@ -97,24 +97,16 @@ function quotaCard(usage, reload) {
 /** @type {(scope: Scope) => HTMLElement} */
 export function usageSection({ bucket, signal }) {
 	const section = div('stack');
-	/** @type {() => Promise<void>} */
+	/** @type {Reload} */
 	const reload = load(section, signal, async () => {
 		/** @type {Usage} */
 		const usage = await admin('GET', `/buckets/${encodeURIComponent(bucket)}`, { signal });
 		const old = `${bytes(usage.noncurrentBytes)}, ${plural(usage.deleteMarkers, 'delete marker')}`;
 		const stats = [
-			stat({ label: 'Size', value: bytes(usage.bytes), hint: plural(usage.objects, 'object') }),
-			stat({ label: 'Old versions', value: count(usage.noncurrentVersions), hint: old }),
-			stat({
-				label: 'Unfinished uploads',
-				value: count(usage.uploads),
-				hint: bytes(usage.uploadBytes),
-			}),
-			stat({
-				label: 'Owner',
-				value: userText(usage.owner),
-				hint: `Since ${dateTime(usage.createdMilliseconds)}`,
-			}),
+			stat('Size', bytes(usage.bytes), plural(usage.objects, 'object')),
+			stat('Old versions', count(usage.noncurrentVersions), old),
+			stat('Unfinished uploads', count(usage.uploads), bytes(usage.uploadBytes)),
+			stat('Owner', userText(usage.owner), `Since ${dateTime(usage.createdMilliseconds)}`),
 		];
 		return [
 			usage.isCounting &&

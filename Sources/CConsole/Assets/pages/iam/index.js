@@ -107,7 +107,7 @@ async function entityPage(visit, { type, noun, cards }, entity) {
 	];
 	return [
 		card({ title: userText(name), actions }, copyField('ARN', Arn)),
-		div('entity-cards', await cards({ visit, type, entity, mayChange, call })),
+		div('grid wide', await cards({ visit, type, entity, mayChange, call })),
 	];
 }
 
@@ -124,16 +124,14 @@ function section(kind) {
 		const id = visit.parts[2];
 		const entity = rows.find((row) => row.id === id);
 		if (entity) return entityPage(visit, kind, entity);
-		if (id || rows.length === 0)
-			return emptyState({ title: id ? `No such ${noun}` : `No ${path}` });
+		if (id || rows.length === 0) return emptyState('info', id ? `No such ${noun}` : `No ${path}`);
 		/** @type {Column<Entity>[]} */
 		const columns = [
-			{
-				label: 'Name',
-				cell: (row) =>
-					h('a', { href: link(['iam', path, row.id], visit.query) }, userText(row.name)),
-			},
-			{ label: 'ARN', secondary: true, cell: (row) => muted('span', userText(row.Arn)) },
+			[
+				'Name',
+				(row) => h('a', { href: link(['iam', path, row.id], visit.query) }, userText(row.name)),
+			],
+			['ARN', (row) => muted('span', userText(row.Arn)), 'secondary'],
 		];
 		return pagedTable({ caption: label, rows, columns, view: visit.view, text: (row) => row.Arn });
 	};
@@ -145,7 +143,7 @@ function section(kind) {
 /** @type {(main: HTMLElement, route: Route) => void} */
 export function render(main, route) {
 	const { parts, query, signal } = route;
-	const chooser = h('label', { class: 'account-chooser' });
+	const chooser = h('label', { class: 'line' });
 	if (can('admin:ListIdentities')) {
 		if (!query.get('account')) query.set('account', BUILT_IN_USER);
 		admin('GET', '/users', { signal }).then((/** @type {{users: User[]}} */ { users }) => {

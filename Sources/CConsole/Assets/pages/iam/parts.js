@@ -7,9 +7,9 @@ import {
 	div,
 	field,
 	formDialog,
-	h,
 	muted,
 	rowAction,
+	strong,
 	submitPolicy,
 	table,
 	textInput,
@@ -76,18 +76,15 @@ export function collection({ visit, mayChange }, { title, noun, rows = [], name,
 		});
 	/** @type {Column<unknown>[]} */
 	const columns = [
-		{
-			label: 'Name',
-			cell: (row) => div('lines', h('strong', null, userText(name(row))), does.detail?.(row)),
-		},
-		{
-			label: '',
-			cell: (row) =>
+		['Name', (row) => div('lines', strong(userText(name(row))), does.detail?.(row))],
+		[
+			'',
+			(row) =>
 				mayChange && [
 					does.actions?.(row),
 					rowAction('Remove', 'trash', name(row), () => remove(row)),
 				],
-		},
+		],
 	];
 	const label = `Add ${noun}`;
 	const actions = mayChange && button(label, { icon: 'plus', onclick: () => does.add(label) });

@@ -10,10 +10,7 @@ const PART_BYTES = 256 * 1024 ** 2;
 const STORED_HEADERS =
 	/^(cache-control|content-(disposition|encoding|language|type)|expires|x-amz-website-redirect-location)$/;
 
-/**
- * @param {Headers} head
- * @returns {Record<string, string>} The headers that were stored with the object.
- */
+/** @type {(head: Headers) => Strings} The headers that were stored with the object. */
 export function attributesOf(head) {
 	return Object.fromEntries(
 		[...head].filter(([name]) => STORED_HEADERS.test(name) || name.startsWith(METADATA_PREFIX)),
@@ -27,17 +24,14 @@ export const copySource = ({ bucket, key, version }) =>
 /**
  * @param {Address} source
  * @param {Headers} head The source's. The copy fails if the source has changed since.
- * @param {Record<string, string>} [replacement] Attributes instead of the source's.
+ * @param {Strings} [replacement] Attributes instead of the source's.
  */
 export async function copyOntoKey(source, head, replacement) {
 	const { bucket, key } = source;
 	const etag = head.get('etag') ?? '';
-	const from = {
-		'x-amz-copy-source': copySource(source),
-		'x-amz-copy-source-if-match': etag,
-	};
+	const from = { 'x-amz-copy-source': copySource(source), 'x-amz-copy-source-if-match': etag };
 	// A change of metadata must not undo an upload that commits during the copy.
-	/** @type {Record<string, string>} */
+	/** @type {Strings} */
 	const conditions = replacement ? { 'if-match': etag } : {};
 	// Otherwise the copy would get the bucket's default encryption.
 	const kmsKey = head.get(KMS_KEY);

@@ -4,9 +4,11 @@ import {
 	ApiError,
 	children,
 	childText,
+	code,
 	confirmAction,
 	count,
 	h,
+	p,
 	plural,
 	s3Xml,
 	toast,
@@ -28,9 +30,8 @@ const CONSEQUENCES = {
 
 /**
  * Uses DeleteObjects also for one key, since a browser cannot put every key into a URL.
- * @param {string} bucket
- * @param {{key: string, version?: string}[]} objects
- * @returns {Promise<Element[]>} The errors of the objects that remain.
+ * @type {(bucket: string, objects: {key: string, version?: string}[]) => Promise<Element[]>}
+ * @returns The errors of the objects that remain.
  */
 async function deleteBatch(bucket, objects) {
 	if (objects.length === 0) return [];
@@ -99,9 +100,7 @@ export function confirmDelete(bucket, entries, versioning) {
 	if (entries.length > NAMES_SHOWN)
 		names.push(h('li', null, `and ${count(entries.length - NAMES_SHOWN)} more`));
 	const text = [
-		h(
-			'p',
-			null,
+		p(
 			folders.length > 0 && 'Everything inside a folder is deleted with it. ',
 			CONSEQUENCES[versioning],
 		),
@@ -132,10 +131,8 @@ export function confirmDeleteVersion(bucket, entry) {
 	};
 	const isMarker = entry.kind === 'marker';
 	const text = [
-		h('p', null, h('code', null, entry.version), ' of ', userText(entry.key)),
-		h(
-			'p',
-			null,
+		p(code(entry.version), ' of ', userText(entry.key)),
+		p(
 			!isMarker && 'This cannot be undone. ',
 			entry.isLatest && 'The version before it, if any, becomes current.',
 		),

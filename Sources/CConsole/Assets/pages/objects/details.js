@@ -19,6 +19,8 @@ import {
 	plural,
 	replace,
 	s3Xml,
+	span,
+	textInput,
 	toast,
 	userText,
 } from '../../lib/index.js';
@@ -30,9 +32,8 @@ const EDITED_HEADERS = { 'content-type': 'Content type', 'cache-control': 'Cache
 const METADATA_MAX = 100;
 
 /**
- * @param {Address} address
- * @param {AbortSignal} signal
- * @returns {Promise<Child>} Whom the object's own ACL lets in.
+ * @type {(address: Address, signal: AbortSignal) => Promise<Child>}
+ * @returns Whom the object's own ACL lets in.
  */
 async function describeAcl({ bucket, key, version }, signal) {
 	try {
@@ -62,7 +63,7 @@ async function describeAcl({ bucket, key, version }, signal) {
 export function detailsCard(address, head, signal) {
 	const size = Number(head.get('content-length'));
 	/** @type {(label: string, name: string, show?: (value: string) => Child) => [string, Child] | null} */
-	const fact = (label, name, show = (value) => h('span', { class: 'mono' }, userText(value))) => {
+	const fact = (label, name, show = (value) => span('mono', userText(value))) => {
 		const value = head.get(name);
 		return value ? [label, show(value)] : null;
 	};
@@ -103,7 +104,7 @@ function editMetadata(address, head) {
 	const inputs = Object.entries(EDITED_HEADERS).map(([name, label]) => ({
 		name,
 		label,
-		control: h('input', { value: head.get(name) ?? '', pattern: '[ -~]*', spellcheck: false }),
+		control: textInput({ value: head.get(name) ?? '', pattern: '[ -~]*' }),
 	}));
 	/** @type {(name: string) => string | null} */
 	const checkName = (name) =>

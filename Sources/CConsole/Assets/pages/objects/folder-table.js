@@ -69,7 +69,7 @@ function rowActions(folder, entry, remove) {
 
 /**
  * @param {{folder: Folder, entries: Row[], selected: Set<string>, pages: HTMLElement | null,
- *   versioning: Promise<Versioning>, reload: () => Promise<void>}} options
+ *   versioning: Promise<Versioning>, reload: Reload}} options
  *   `selected` outlives the table, so that a refresh keeps the selection.
  * @returns {HTMLElement[]}
  */
@@ -119,16 +119,15 @@ export function folderTable({ folder, entries, selected, pages, versioning, relo
 
 	/** @type {Column<Row>[]} */
 	const columns = [
-		{ label: all, cell: (entry) => boxes.get(entry) },
-		{ label: 'Name', cell: (entry) => nameCell(folder, entry) },
-		{ label: 'Size', numeric: true, cell: ({ kind, size }) => kind === 'object' && bytes(size) },
-		{
-			label: 'Modified',
-			numeric: true,
-			secondary: true,
-			cell: ({ kind, modified }) => kind !== 'folder' && dateTime(modified),
-		},
-		{ label: '', secondary: true, cell: (entry) => rowActions(folder, entry, remove) },
+		[all, (entry) => boxes.get(entry)],
+		['Name', (entry) => nameCell(folder, entry)],
+		['Size', ({ kind, size }) => kind === 'object' && bytes(size), 'numeric'],
+		[
+			'Modified',
+			({ kind, modified }) => kind !== 'folder' && dateTime(modified),
+			'numeric secondary',
+		],
+		['', (entry) => rowActions(folder, entry, remove), 'secondary'],
 	];
 	if (selectable.length === 0) columns.shift();
 	return [table({ caption: 'Objects', columns, rows: entries }), footer];

@@ -4,17 +4,20 @@ import {
 	ApiError,
 	button,
 	checkbox,
+	checkInput,
 	div,
 	emptyState,
 	errorState,
 	field,
 	formDialog,
 	h,
+	hasCode,
 	icon,
 	InputError,
 	load,
 	permitted,
 	s3,
+	textInput,
 	userText,
 } from '../../lib/index.js';
 import { bucketHeader } from '../buckets/header.js';
@@ -34,7 +37,7 @@ const REFRESH_MILLISECONDS = 1000;
 
 /** @param {Folder} folder */
 function createFolder({ bucket, prefix }) {
-	const name = h('input', { required: true, autocomplete: 'off', spellcheck: false });
+	const name = textInput({ required: true });
 	const onsubmit = async () => {
 		const path = name.value.trim().replace(/\/$/, '');
 		if (path.split('/').some((part) => /^\.{0,2}$/.test(part))) {
@@ -52,24 +55,22 @@ function createFolder({ bucket, prefix }) {
 
 /** @type {(view: View, mayUpload: boolean) => HTMLElement} */
 function emptyFolder({ search, cursors }, mayUpload) {
-	if (cursors.length > 0) return emptyState({ icon: 'folder', title: 'Nothing on this page' });
+	if (cursors.length > 0) return emptyState('folder', 'Nothing on this page');
 	if (search) {
 		const text = [
 			'No name here begins with “',
 			userText(search),
 			'”. Upper and lower case differ.',
 		];
-		return emptyState({ icon: 'search', title: 'No matches', text });
+		return emptyState('search', 'No matches', text);
 	}
 	const text = mayUpload && 'Drop files or folders here to upload them.';
-	return emptyState({ icon: mayUpload ? 'upload' : 'folder', title: 'This folder is empty', text });
+	return emptyState(mayUpload ? 'upload' : 'folder', 'This folder is empty', text);
 }
 
 /**
- * @param {Folder} folder
- * @param {View} view
- * @param {AbortSignal} signal
- * @returns {Promise<Page>} Folders first, without the folder's own object.
+ * @type {(folder: Folder, view: View, signal: AbortSignal) => Promise<Page>}
+ * @returns Folders first, without the folder's own object.
  */
 async function readPage({ bucket, prefix }, { search, cursors, withDeleted }, signal) {
 	const listing = {
@@ -106,14 +107,7 @@ function deniedState({ status, code, message, remedy }, { withDeleted }) {
  */
 function searchBox({ bucket, prefix }, value, onsearch, signal) {
 	const label = 'Search by prefix';
-	const input = h('input', {
-		type: 'search',
-		value,
-		placeholder: label,
-		'aria-label': label,
-		autocapitalize: 'off',
-		spellcheck: false,
-	});
+	const input = textInput({ type: 'search', value, placeholder: label, 'aria-label': label });
 	let timer = 0;
 	const search = () => signal.aborted || onsearch(input.value);
 	input.addEventListener('input', () => {
@@ -137,7 +131,7 @@ function searchBox({ bucket, prefix }, value, onsearch, signal) {
 
 /**
  * @param {Folder} folder
- * @param {() => Promise<void>} reload Called soon after uploads into the folder, never concurrently.
+ * @param {Reload} reload Called soon after uploads into the folder, never concurrently.
  * @param {AbortSignal} signal
  */
 function followUploads({ bucket, prefix }, reload, signal) {
@@ -192,13 +186,12 @@ export async function renderFolder(main, folder, search, signal) {
 			const rows = entries.map((entry, i) => ({ ...entry, may: rights[i] }));
 			return folderTable({ folder, entries: rows, selected, pages, versioning, reload });
 		} catch (error) {
-			if (error instanceof ApiError && error.code === 'AccessDenied')
-				return deniedState(error, shown);
+			if (hasCode(error, 'AccessDenied')) return deniedState(error, shown);
 			throw error;
 		}
 	});
 
-	const toggle = h('input', { type: 'checkbox', checked: view.withDeleted });
+	const toggle = checkInput(view.withDeleted);
 	toggle.addEventListener('change', () => show({ withDeleted: toggle.checked }));
 	const deleted = h('div', { hidden: !view.withDeleted }, checkbox('Show deleted', toggle));
 	const versioning = readVersioning(bucket, signal);

@@ -43,7 +43,7 @@ export async function headObject({ bucket, key, version }, signal) {
  * @param {string} value A header's value. S3 returns one that is not ASCII as RFC 2047 words.
  * @returns {string}
  */
-export function decodeWords(value) {
+function decodeWords(value) {
 	const word = /^=\?UTF-8\?B\?((?:[a-z\d+/]{4})*(?:[a-z\d+/]{2}==|[a-z\d+/]{3}=)?)\?=$/i;
 	const words = value.split(' ').map((part) => word.exec(part)?.[1]);
 	if (words.includes(undefined)) return value;
@@ -51,10 +51,7 @@ export function decodeWords(value) {
 	return new TextDecoder().decode(Uint8Array.from(binary, (byte) => byte.charCodeAt(0)));
 }
 
-/**
- * @param {string} text
- * @returns {string} A value that a header can carry.
- */
+/** @type {(text: string) => string} A value that a header can carry. */
 export function encodeWords(text) {
 	if (/^[ -~]*$/.test(text)) return text;
 	return `=?UTF-8?B?${btoa(String.fromCharCode(...new TextEncoder().encode(text)))}?=`;

@@ -2,6 +2,7 @@
 
 import {
 	checkbox,
+	checkInput,
 	copyField,
 	dateTime,
 	dialog,
@@ -56,7 +57,7 @@ export async function download(address) {
 export async function share(address) {
 	await headObject(address);
 	const lifetime = select(LIFETIMES, '3600');
-	const attachment = h('input', { type: 'checkbox' });
+	const attachment = checkInput(false);
 	const result = div('stack');
 	const update = () => {
 		const seconds = Number(lifetime.value);

@@ -76,9 +76,8 @@ export async function listVersions(listing) {
 }
 
 /**
- * @param {string} bucket
- * @param {AbortSignal} signal
- * @returns {Promise<Versioning>} `Unknown` if the request fails, as it does for most restricted keys.
+ * @type {(bucket: string, signal: AbortSignal) => Promise<Versioning>}
+ * @returns `Unknown` if the request fails, as it does for most restricted keys.
  */
 export async function readVersioning(bucket, signal) {
 	try {

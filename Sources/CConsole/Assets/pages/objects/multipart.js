@@ -2,8 +2,6 @@
 
 import { ApiError, childText, s3, s3Xml, xml } from '../../lib/index.js';
 
-/** @typedef {{bucket: string, key: string}} Target */
-
 const PARTS_MAX = 10_000;
 
 /**
@@ -20,8 +18,8 @@ export function partRanges(size, preferred) {
 }
 
 /**
- * @param {Target} target
- * @param {Record<string, string>} attributes The new object's headers.
+ * @param {Address} target
+ * @param {Strings} attributes The new object's headers.
  * @returns {Promise<string>} The id of an upload whose object gets the CRC32 of its whole content.
  */
 export async function createUpload({ bucket, key }, attributes) {
@@ -35,10 +33,10 @@ export async function createUpload({ bucket, key }, attributes) {
 }
 
 /**
- * @param {Target} target
+ * @param {Address} target
  * @param {string} uploadId
  * @param {Part[]} parts
- * @param {Record<string, string>} headers Conditions.
+ * @param {Strings} headers Conditions.
  */
 export async function completeUpload({ bucket, key }, uploadId, parts, headers) {
 	const items = parts.map(({ etag, checksum }, index) =>
@@ -49,7 +47,7 @@ export async function completeUpload({ bucket, key }, uploadId, parts, headers) 
 }
 
 /**
- * @param {Target} target
+ * @param {Address} target
  * @param {string} uploadId
  */
 export async function abortUpload({ bucket, key }, uploadId) {

@@ -26,9 +26,8 @@ import { tagsCard } from './tags.js';
 import { PAGE_SIZE, versionsCard } from './versions.js';
 
 /**
- * @param {Address} address
- * @param {AbortSignal} signal
- * @returns {Promise<Headers | ApiError>} An object that cannot be read may still have versions.
+ * @type {(address: Address, signal: AbortSignal) => Promise<Headers | ApiError>}
+ * @returns An object that cannot be read may still have versions.
  */
 async function headOrRefusal(address, signal) {
 	try {
@@ -39,11 +38,7 @@ async function headOrRefusal(address, signal) {
 	}
 }
 
-/**
- * @param {HTMLElement} main
- * @param {Address} address
- * @param {AbortSignal} signal
- */
+/** @type {(main: HTMLElement, address: Address, signal: AbortSignal) => void} */
 export function renderObject(main, address, signal) {
 	const { bucket, key, version } = address;
 	const actions = div('actions');

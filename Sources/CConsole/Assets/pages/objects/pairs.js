@@ -1,6 +1,15 @@
 // Shows and edits lists of names with values: tags and user metadata.
 
-import { button, div, h, iconButton, InputError, muted, userText } from '../../lib/index.js';
+import {
+	button,
+	div,
+	h,
+	iconButton,
+	InputError,
+	muted,
+	textInput,
+	userText,
+} from '../../lib/index.js';
 
 /**
  * @param {Pair[]} pairs
@@ -26,13 +35,7 @@ export function pairEditor({ noun, pairs, max, checkName }) {
 	const list = div('pair-rows');
 	/** @type {(label: string, value: string) => HTMLInputElement} */
 	const input = (label, value) =>
-		h('input', {
-			value,
-			placeholder: label,
-			'aria-label': `${label} of ${noun}`,
-			autocapitalize: 'off',
-			spellcheck: false,
-		});
+		textInput({ value, placeholder: label, 'aria-label': `${label} of ${noun}` });
 	/** @param {Pair} pair */
 	const addRow = ([text, initial]) => {
 		const [name, value] = [input('Name', text), input('Value', initial)];

@@ -7,7 +7,7 @@ const TEXT_BYTES_MAX = 128 * 1024;
 const SVG = 'image/svg+xml';
 
 /** @type {(text: string) => HTMLElement} */
-const noPreview = (text) => emptyState({ icon: 'file', title: 'No preview', text });
+const noPreview = (text) => emptyState('file', 'No preview', text);
 
 /**
  * @param {Address} address
@@ -18,7 +18,7 @@ const noPreview = (text) => emptyState({ icon: 'file', title: 'No preview', text
  */
 async function readStart({ bucket, key, version }, head, limit, signal) {
 	// A range of a compressed object cannot be decompressed.
-	/** @type {Record<string, string>} */
+	/** @type {Strings} */
 	const headers = head.has('content-encoding') ? {} : { range: `bytes=0-${limit}` };
 	const response = await s3({ bucket, key, query: { versionId: version }, headers, signal });
 	const reader = response.body?.getReader();
@@ -35,9 +35,8 @@ async function readStart({ bucket, key, version }, head, limit, signal) {
 }
 
 /**
- * @param {string} key
- * @param {string} contentType
- * @returns {string | undefined} One of a fixed set of image types.
+ * @type {(key: string, contentType: string) => string | undefined}
+ * @returns One of a fixed set of image types.
  */
 function imageType(key, contentType) {
 	const declared = /^image\/(avif|bmp|gif|jpeg|png|svg|webp)\b/i.exec(contentType);

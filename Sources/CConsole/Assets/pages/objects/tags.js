@@ -1,7 +1,6 @@
 // An object's tags.
 
 import {
-	ApiError,
 	button,
 	card,
 	children,
@@ -9,6 +8,7 @@ import {
 	describeError,
 	formDialog,
 	h,
+	hasCode,
 	load,
 	muted,
 	s3,
@@ -57,7 +57,7 @@ export function tagsCard(address, isEditable, signal) {
 		try {
 			return pairList(await readTags(address, signal), 'No tags.');
 		} catch (error) {
-			if (!(error instanceof ApiError) || error.code !== 'AccessDenied') throw error;
+			if (!hasCode(error, 'AccessDenied')) throw error;
 			edit.hidden = true;
 			return muted('p', visible(describeError(error)));
 		}

@@ -1,7 +1,6 @@
 // The versions of an object.
 
 import {
-	ApiError,
 	badge,
 	bytes,
 	card,
@@ -9,8 +8,10 @@ import {
 	dateTime,
 	div,
 	h,
+	hasCode,
 	load,
 	muted,
+	p,
 	permitted,
 	rowAction,
 	table,
@@ -39,16 +40,12 @@ function confirmRestore(bucket, { key, version, modified }, versioning) {
 	};
 	const isSafe = versioning === 'Enabled';
 	const text = [
-		h(
-			'p',
-			null,
+		p(
 			`A copy of the version from ${dateTime(modified)} becomes the current `,
 			userText(key),
 			'. It keeps the metadata and tags, but not the ACL or lock.',
 		),
-		h(
-			'p',
-			null,
+		p(
 			isSafe
 				? 'The other versions stay.'
 				: 'While versioning is suspended, this permanently replaces the version “null”.',
@@ -104,19 +101,14 @@ function versionTable({ bucket, key, version: shown }, rows, versioning, onchang
 	};
 	/** @type {Column<Row>[]} */
 	const columns = [
-		{ label: 'Written', cell: when },
-		{
-			label: 'ID',
-			secondary: true,
-			cell: ({ version = '' }) => h('span', { class: 'mono', title: version }, version.slice(-8)),
-		},
-		{
-			label: 'Size',
-			numeric: true,
-			secondary: true,
-			cell: ({ kind, size }) => kind === 'object' && bytes(size),
-		},
-		{ label: '', cell: actions },
+		['Written', when],
+		[
+			'ID',
+			({ version = '' }) => h('span', { class: 'mono', title: version }, version.slice(-8)),
+			'secondary',
+		],
+		['Size', ({ kind, size }) => kind === 'object' && bytes(size), 'numeric secondary'],
+		['', actions],
 	];
 	return table({ caption: 'Versions', columns, rows });
 }
@@ -136,7 +128,7 @@ export function versionsCard(address, versioning, onchange, signal) {
 		cursors = target;
 		return reload();
 	};
-	/** @type {() => Promise<void>} */
+	/** @type {Reload} */
 	const reload = load(content, signal, async () => {
 		const listing = {
 			bucket: address.bucket,
@@ -156,7 +148,7 @@ export function versionsCard(address, versioning, onchange, signal) {
 					: muted('p', 'No versions.');
 			return [list, pager(cursors, next, go)];
 		} catch (error) {
-			if (!(error instanceof ApiError) || error.code !== 'AccessDenied') throw error;
+			if (!hasCode(error, 'AccessDenied')) throw error;
 			return muted('p', `This key may not list versions. ${error.remedy}`);
 		}
 	});

@@ -7,10 +7,10 @@ import {
 	bytes,
 	can,
 	card,
+	code,
 	dateTime,
 	div,
 	emptyState,
-	h,
 	muted,
 	notice,
 	table,
@@ -38,18 +38,18 @@ export function backupsCard(signal) {
 	return card({ title: 'Backups', subtitle, actions: can('admin:StartBackup') && start }, element);
 }
 
-/** @type {(list: {backups: Backup[], configuredTarget?: string}) => Child} */
+/** @type {(list: BackupList) => Child} */
 function view({ backups, configuredTarget }) {
 	const target = configuredTarget
-		? muted('p', 'New backups go to ', h('code', null, userText(configuredTarget)))
+		? muted('p', 'New backups go to ', code(userText(configuredTarget)))
 		: notice(
 				'info',
 				'This gateway has no backup target',
-				['Set ', h('code', null, 'BACKUP_TARGET'), ' on the gateways, or run '],
-				[h('code', null, 'dstnode backup create --to LOCATION'), '.'],
+				['Set ', code('BACKUP_TARGET'), ' on the gateways, or run '],
+				[code('dstnode backup create --to LOCATION'), '.'],
 			);
 	if (backups.length === 0) {
-		return [target, configuredTarget && emptyState({ icon: 'archive', title: 'No backups yet' })];
+		return [target, configuredTarget && emptyState('archive', 'No backups yet')];
 	}
 	return [
 		target,
@@ -57,23 +57,15 @@ function view({ backups, configuredTarget }) {
 			caption: 'Backups, newest first',
 			rows: backups.slice(-ROWS_MAX).reverse(),
 			columns: [
-				{ label: 'Started', cell: (backup) => dateTime(backup.createdMilliseconds) },
-				{ label: 'State', cell: state },
-				{
-					label: 'Kind',
-					cell: (backup) => (backup.isScheduled ? 'scheduled' : 'manual'),
-					secondary: true,
-				},
-				{ label: 'Target', cell: (backup) => userText(backup.target), secondary: true },
-				{
-					label: 'Size',
-					cell: (backup) => (backup.bytes > 0 ? bytes(backup.bytes) : '—'),
-					numeric: true,
-				},
+				['Started', (backup) => dateTime(backup.createdMilliseconds)],
+				['State', state],
+				['Kind', (backup) => (backup.isScheduled ? 'scheduled' : 'manual'), 'secondary'],
+				['Target', (backup) => userText(backup.target), 'secondary'],
+				['Size', (backup) => (backup.bytes > 0 ? bytes(backup.bytes) : '—'), 'numeric'],
 			],
 		}),
 		backups.length > ROWS_MAX &&
-			muted('p', h('code', null, 'dstnode backup list'), ` shows all ${backups.length}.`),
+			muted('p', code('dstnode backup list'), ` shows all ${backups.length}.`),
 	];
 }
 

@@ -8,8 +8,8 @@ import {
 	count,
 	emptyState,
 	facts,
-	h,
 	notice,
+	p,
 	plural,
 	progress,
 	sum,
@@ -42,7 +42,7 @@ function view({ request, ranges: byName, comparisons }) {
 	if (waiting.length > 0) return running(ranges, waiting);
 	const results = ranges.flatMap(({ last }) => last ?? []);
 	if (results.length === 0 || results.length < ranges.length) {
-		return emptyState({ icon: 'search', title: 'No fsck has finished yet' });
+		return emptyState('search', 'No fsck has finished yet');
 	}
 	const copies = results.flatMap(({ nodes }) => Object.values(nodes));
 	const missing = sum(copies.map((node) => node.missing));
@@ -70,7 +70,7 @@ function running(ranges, waiting) {
 	);
 	return [
 		progress({ label: 'Fsck', value: max - left, max }),
-		h('p', null, `Running: ${count(max - left)} of ${plural(max, 'object')} checked.`),
+		p(`Running: ${count(max - left)} of ${plural(max, 'object')} checked.`),
 	];
 }
 

@@ -7,10 +7,7 @@ import { nodesCard } from './nodes.js';
 import { scrubCard } from './scrub.js';
 import { upgradeCard } from './upgrade.js';
 
-/**
- * @param {HTMLElement} main
- * @param {Route} route
- */
+/** @type {(main: HTMLElement, route: Route) => void} */
 export function render(main, { signal }) {
 	replace(
 		main,
@@ -19,7 +16,7 @@ export function render(main, { signal }) {
 			subtitle: 'Retire nodes, verify data, back up and upgrade.',
 		}),
 		nodesCard(signal),
-		div('operations-pair', scrubCard(signal), fsckCard(signal)),
+		div('grid wide', scrubCard(signal), fsckCard(signal)),
 		can('admin:ListBackups') && backupsCard(signal),
 		upgradeCard(signal),
 	);

@@ -19,7 +19,7 @@ const POLL_MILLISECONDS = 3000;
  * @param {AbortSignal} signal
  * @param {string} path
  * @param {(response: any) => Child} view
- * @returns {{element: HTMLElement, refresh: () => Promise<void>}}
+ * @returns {{element: HTMLElement, refresh: Reload}}
  */
 export function live(signal, path, view) {
 	const element = div('operations-live', loadingState());

@@ -9,24 +9,20 @@ import {
 	confirmAction,
 	count,
 	div,
-	h,
 	notice,
+	strong,
 	table,
 	toast,
 	userText,
 } from '../../lib/index.js';
+import { STATE_TONES } from '../overview/nodes.js';
 import { live } from './live.js';
-
-/** @typedef {() => Promise<void>} Refresh */
-
-/** @type {Record<string, Tone>} */
-const TONES = { up: 'ok', suspect: 'warn', down: 'danger' };
 
 /** @type {(signal: AbortSignal) => HTMLElement} */
 export function nodesCard(signal) {
 	const { element, refresh } = live(signal, '/status', view);
 
-	/** @type {(status: {nodes: ClusterNode[], isStale?: boolean}) => Child} */
+	/** @type {(status: Status) => Child} */
 	function view({ nodes, isStale }) {
 		if (isStale) {
 			const text = 'Nodes cannot be changed without a quorum. The overview says how to restore it.';
@@ -36,17 +32,16 @@ export function nodesCard(signal) {
 			caption: 'Nodes',
 			rows: nodes.filter((node) => node.membership !== 'left'),
 			columns: [
-				{ label: 'Node', cell: (node) => h('strong', null, userText(node.label)) },
-				{ label: 'Role', cell: (node) => node.role, secondary: true },
-				{ label: 'Zone', cell: (node) => userText(node.zone), secondary: true },
-				{ label: 'State', cell: state },
-				{
-					label: 'Partitions',
-					cell: (node) => (node.role === 'storage' ? count(node.partitions) : '—'),
-					numeric: true,
-					secondary: true,
-				},
-				{ label: '', cell: (node) => actions(node, refresh) },
+				['Node', (node) => strong(userText(node.label))],
+				['Role', (node) => node.role, 'secondary'],
+				['Zone', (node) => userText(node.zone), 'secondary'],
+				['State', state],
+				[
+					'Partitions',
+					(node) => (node.role === 'storage' ? count(node.partitions) : '—'),
+					'numeric secondary',
+				],
+				['', (node) => actions(node, refresh)],
 			],
 		});
 	}
@@ -61,14 +56,14 @@ function state({ state, membership, partitions }) {
 	const drain =
 		partitions > 0 ? badge(`draining, ${count(partitions)} left`, 'info') : badge('drained');
 	return div(
-		'operations-badges',
-		badge(state, TONES[state]),
+		'row',
+		badge(state, STATE_TONES[state]),
 		membership === 'draining' && drain,
 		membership === 'lost' && badge('lost', 'danger'),
 	);
 }
 
-/** @type {(node: ClusterNode, refresh: Refresh) => HTMLElement} */
+/** @type {(node: ClusterNode, refresh: Reload) => HTMLElement} */
 function actions(node, refresh) {
 	/** @type {(label: string, run: (node: ClusterNode) => Promise<unknown>) => Child} */
 	const action = (label, run) =>
@@ -79,7 +74,7 @@ function actions(node, refresh) {
 			onclick: () => run(node).then(refresh),
 		});
 	return div(
-		'operations-actions',
+		'actions',
 		node.role === 'storage' && node.membership === 'member' && action('Drain', drain),
 		node.membership === 'draining' && action('Undrain', undrain),
 		(node.state === 'down' || node.state === 'stopped') && action('Remove', remove),

@@ -45,9 +45,9 @@ function view({ nodes }) {
 		caption: 'Scrub by node',
 		rows: nodes,
 		columns: [
-			{ label: 'Node', cell: ({ label }) => userText(label) },
-			{ label: 'Scrub', cell: state },
-			{ label: 'Corrupt copies', cell: corrupt, numeric: true },
+			['Node', ({ label }) => userText(label)],
+			['Scrub', state],
+			['Corrupt copies', corrupt, 'numeric'],
 		],
 	});
 }
@@ -58,7 +58,7 @@ function state({ label, state, percent = 0, last }) {
 	if (state === 'unsupported') return badge('needs an upgrade', 'warn');
 	if (state === 'idle') return last ? `Finished ${ago(last.finishedMilliseconds)}` : 'Not run yet';
 	const bar = progress({ label: `Scrub of ${label}`, value: percent });
-	return div('operations-progress', bar, `${percent} %`);
+	return div('line operations-progress', bar, `${percent} %`);
 }
 
 /** @type {(scrub: Scrub) => Child} */

@@ -37,13 +37,9 @@ export function upgradeCard(signal) {
 				caption: 'Versions',
 				rows: upgrade.binaries,
 				columns: [
-					{ label: 'Version', cell: ({ version }) => userText(version) },
-					{
-						label: 'Feature version',
-						cell: ({ featureVersion }) => `${featureVersion}`,
-						secondary: true,
-					},
-					{ label: 'Nodes', cell: ({ nodes }) => userText(nodes.join(', ')) },
+					['Version', ({ version }) => userText(version)],
+					['Feature version', ({ featureVersion }) => `${featureVersion}`, 'secondary'],
+					['Nodes', ({ nodes }) => userText(nodes.join(', '))],
 				],
 			}),
 		];

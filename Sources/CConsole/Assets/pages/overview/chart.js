@@ -1,6 +1,6 @@
 // A small line chart. Its legend has the newest values, or those under the pointer.
 
-import { div, duration, h, replace, svg } from '../../lib/index.js';
+import { div, duration, group, h, replace, svg } from '../../lib/index.js';
 
 const SPAN_MIN_MILLISECONDS = 30_000;
 // Longer pauses between samples, as while the tab was hidden, are drawn as gaps.
@@ -15,9 +15,8 @@ function scaleTop(peak, base) {
 }
 
 /**
- * @param {Sample[]} samples
- * @param {string} name
- * @returns {{time: number, value: number}[][]} The uninterrupted stretches of a series.
+ * @type {(samples: Sample[], name: string) => {time: number, value: number}[][]}
+ * @returns The uninterrupted stretches of a series.
  */
 function stretches(samples, name) {
 	/** @type {{time: number, value: number}[][]} */
@@ -49,7 +48,7 @@ export function chart({ title, series, format, base }) {
 		lines,
 		cursor,
 	);
-	const [top, left, right] = [h('span', { class: 'chart-top' }), h('span'), h('span')];
+	const [top, left, right] = [div('chart-top'), h('span'), h('span')];
 	/** @type {Sample[]} */
 	let samples = [];
 	let [end, span] = [0, SPAN_MIN_MILLISECONDS];
@@ -108,9 +107,9 @@ export function chart({ title, series, format, base }) {
 		left.textContent = `${duration(span / 1000)} ago`;
 		showValues();
 	};
-	const element = h(
-		'div',
-		{ class: 'chart', role: 'group', 'aria-label': title },
+	const element = group(
+		'chart',
+		title,
 		h('h3', null, title),
 		legend,
 		h(

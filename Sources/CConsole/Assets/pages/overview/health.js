@@ -1,38 +1,39 @@
 // The cluster's verdict and headline figures. The gateway decides what is a problem.
 
-import { bytes, count, duration, h, icon, muted, plural, stat, visible } from '../../lib/index.js';
+import {
+	bytes,
+	count,
+	duration,
+	h,
+	icon,
+	muted,
+	plural,
+	stat,
+	TONE_ICONS,
+	withCommands,
+} from '../../lib/index.js';
 
-/**
- * @param {string} text A message in which commands are between backticks.
- * @returns {Child}
- */
-export function withCommands(text) {
-	return visible(text)
-		.split(/`([^`]+)`/)
-		.map((part, i) => (i % 2 === 1 ? h('code', null, part) : part));
-}
-
-/** @type {(status: Status) => {tone: string, symbol: string, title: string, text: string}} */
+/** @type {(status: Status) => [tone: Tone, title: string, text: string]} */
 function verdict({ health, isStale, failuresTolerated: spare }) {
 	if (health.isHealthy) {
 		const text = 'Every range has a leader, and every partition is complete.';
-		return { tone: 'ok', symbol: 'ok', title: 'The cluster is healthy', text };
+		return ['ok', 'The cluster is healthy', text];
 	}
 	if (isStale || (spare?.coordinators ?? 0) < 0) {
 		const text = 'Requests fail until this gateway reaches a majority of the coordinators.';
-		return { tone: 'danger', symbol: 'error', title: 'The cluster has no quorum', text };
+		return ['danger', 'The cluster has no quorum', text];
 	}
 	if ((spare?.storageNodes ?? 0) < 0) {
 		const text = 'Too many storage nodes are down. Start them again, with their disks.';
-		return { tone: 'danger', symbol: 'error', title: 'Some objects cannot be read', text };
+		return ['danger', 'Some objects cannot be read', text];
 	}
 	const title = `${plural(health.problems.length, 'problem needs', 'problems need')} attention`;
-	return { tone: 'warn', symbol: 'alert', title, text: '' };
+	return ['warn', title, ''];
 }
 
 /** @type {(status: Status) => HTMLElement} */
 export function healthPanel(status) {
-	const { tone, symbol, title, text } = verdict(status);
+	const [tone, title, text] = verdict(status);
 	const problems = status.health.problems.map((problem) =>
 		h(
 			'li',
@@ -44,7 +45,7 @@ export function healthPanel(status) {
 	return h(
 		'section',
 		{ class: `card health tone-${tone}`, 'aria-label': 'Health' },
-		h('header', null, icon(symbol), h('h2', null, title), text && muted('p', text)),
+		h('header', null, icon(TONE_ICONS[tone]), h('h2', null, title), text && muted('p', text)),
 		problems.length > 0 && h('ul', null, problems),
 	);
 }
@@ -55,41 +56,40 @@ export function healthPanel(status) {
  * @param {string} consequence What the next failure beyond that number brings.
  */
 function tolerance(label, spare, consequence) {
-	if (spare === undefined) return stat({ label, value: '—', hint: 'Not known now' });
-	if (spare < 0)
-		return stat({ label, value: 'Exceeded', hint: 'Too many are down', tone: 'danger' });
+	if (spare === undefined) return stat(label, '—', 'Not known now');
+	if (spare < 0) return stat(label, 'Exceeded', 'Too many are down', 'danger');
 	const value = spare === 0 ? 'None can fail' : `${count(spare)} can fail`;
-	return stat({ label, value, hint: `without ${consequence}`, tone: spare ? undefined : 'warn' });
+	return stat(label, value, `without ${consequence}`, spare ? undefined : 'warn');
 }
 
 /** @type {(backup: Status['backup']) => HTMLElement} */
 function lastBackup(backup) {
 	const label = 'Last backup';
-	if (!backup) return stat({ label, value: '—', hint: 'Not known now' });
+	if (!backup) return stat(label, '—', 'Not known now');
 	const tone = backup.problems.length > 0 ? 'warn' : undefined;
 	if (backup.ageSeconds === undefined) {
-		return stat({ label, value: 'Never', hint: 'Start one in Operations', tone });
+		return stat(label, 'Never', 'Start one in Operations', tone);
 	}
 	// Whole minutes, so that the figure does not change with every poll.
 	const minutes = Math.floor(backup.ageSeconds / 60);
 	const value = minutes === 0 ? 'Just now' : `${duration(minutes * 60)} ago`;
 	const size = backup.lastGood?.bytes;
-	return stat({ label, value, hint: size ? `${bytes(size)} of metadata` : 'Metadata only', tone });
+	return stat(label, value, size ? `${bytes(size)} of metadata` : 'Metadata only', tone);
 }
 
 /** @type {(status: Status) => HTMLElement[]} */
 export function figures({ usage, space, failuresTolerated, backup }) {
 	return [
-		stat({
-			label: 'Stored',
-			value: usage ? bytes(usage.bytes) : '—',
-			hint: usage ? `in ${plural(usage.objects, 'object')}` : 'Not known now',
-		}),
-		stat({
-			label: 'Space for objects',
-			value: space ? bytes(space.usableBytes) : '—',
-			hint: space ? `${bytes(space.freeBytes)} free on disks` : 'Not known now',
-		}),
+		stat(
+			'Stored',
+			usage ? bytes(usage.bytes) : '—',
+			usage ? `in ${plural(usage.objects, 'object')}` : 'Not known now',
+		),
+		stat(
+			'Space for objects',
+			space ? bytes(space.usableBytes) : '—',
+			space ? `${bytes(space.freeBytes)} free on disks` : 'Not known now',
+		),
 		tolerance('Storage nodes', failuresTolerated?.storageNodes, 'losing data'),
 		tolerance('Coordinators', failuresTolerated?.coordinators, 'losing the quorum'),
 		lastBackup(backup),

@@ -30,10 +30,7 @@ async function fetchStatus(signal) {
 	throw new ApiError(200, 'OldGateway', message, 'Finish the upgrade, or run "dstnode status".');
 }
 
-/**
- * @param {HTMLElement} main
- * @param {Route} route
- */
+/** @type {(main: HTMLElement, route: Route) => void} */
 export function render(main, { signal }) {
 	const subtitle = h('span', null, 'Cluster status');
 	const health = h('div', { 'aria-live': 'polite' }, loadingState());

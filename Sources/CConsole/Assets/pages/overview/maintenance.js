@@ -9,24 +9,22 @@ import {
 	count,
 	div,
 	duration,
+	group,
 	h,
 	link,
+	messageOf,
 	muted,
 	plural,
 	poll,
 	progress,
 	sum,
+	withCommands,
 } from '../../lib/index.js';
-import { withCommands } from './health.js';
 import { redraw, TIMEOUT_MILLISECONDS } from './refresh.js';
 
 const POLL_MILLISECONDS = 5000;
 
-/**
- * @param {{isFinished: boolean, left: Work, lastCopies: Work, bytesPerSecond: number,
- *   estimatedSeconds?: number, blockers: string[], unknown: string[]}} report
- * @returns {Summary}
- */
+/** @type {(report: Repair) => Summary} */
 function repairSummary({ isFinished, left, lastCopies, bytesPerSecond, ...report }) {
 	if (isFinished) return { state: 'idle', tone: 'neutral', lines: ['Nothing is left to copy.'] };
 	const isCopying = bytesPerSecond > 0;
@@ -47,11 +45,7 @@ function repairSummary({ isFinished, left, lastCopies, bytesPerSecond, ...report
 	};
 }
 
-/**
- * @param {{nodes: {label: string, state: string, percent?: number, corruptChunks?: number,
- *   last?: {finishedMilliseconds?: number}}[]}} report
- * @returns {Summary}
- */
+/** @type {(report: {nodes: Scrub[]}) => Summary} */
 function scrubSummary({ nodes }) {
 	const running = nodes.filter((node) => node.state === 'running');
 	const reporting = nodes.filter((node) => node.state === 'running' || node.state === 'idle');
@@ -75,11 +69,7 @@ function scrubSummary({ nodes }) {
 	return { state, tone: corrupt > 0 ? 'warn' : 'neutral', lines: [line, ...findings] };
 }
 
-/**
- * @param {{request: number, ranges: Record<string, {objects: number, runningRequest?: number,
- *   checkedObjects?: number, repairsLeft: number, last?: {request: number, objects: number}}>}} report
- * @returns {Summary}
- */
+/** @type {(report: Fsck) => Summary} */
 function fsckSummary(report) {
 	const ranges = Object.values(report.ranges);
 	const pending = ranges.filter(
@@ -105,7 +95,7 @@ function fsckSummary(report) {
 
 /** @type {(title: string, summary: Summary) => Child} */
 export const taskView = (title, { state, tone, lines, percent }) => [
-	div('task-title', h('h3', null, title), badge(state, tone)),
+	div('line task-title', h('h3', null, title), badge(state, tone)),
 	percent !== undefined && progress({ label: `${title} progress`, value: percent }),
 	lines.map((line) => line && muted('p', withCommands(line))),
 ];
@@ -118,7 +108,7 @@ export const taskView = (title, { state, tone, lines, percent }) => [
  * @param {AbortSignal} signal
  */
 function task(title, path, summarize, signal) {
-	const element = h('div', { class: 'task', role: 'group', 'aria-label': title });
+	const element = group('task', title);
 	/** @param {Summary} summary */
 	const show = (summary) => redraw(element, taskView(title, summary));
 	show({ state: 'loading', tone: 'neutral', lines: [] });
@@ -126,7 +116,7 @@ function task(title, path, summarize, signal) {
 		try {
 			show(summarize(await admin('GET', path, { signal, timeout: TIMEOUT_MILLISECONDS })));
 		} catch (error) {
-			const line = error instanceof Error ? error.message : String(error);
+			const line = messageOf(error);
 			show({ state: 'unknown', tone: 'warn', lines: [line] });
 		}
 	});

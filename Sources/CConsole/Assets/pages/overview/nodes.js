@@ -5,17 +5,19 @@ import {
 	bytes,
 	card,
 	div,
+	group,
 	h,
 	muted,
 	plural,
 	progress,
+	strong,
 	userText,
 	visible,
 } from '../../lib/index.js';
 
 const ROLES = ['coordinator', 'storage', 'gateway'];
 /** @type {Record<string, Tone>} */
-const STATE_TONES = { up: 'ok', suspect: 'warn', down: 'danger' };
+export const STATE_TONES = { up: 'ok', suspect: 'warn', down: 'danger' };
 const NEARLY_FULL = 0.85;
 const byName = new Intl.Collator('en', { numeric: true }).compare;
 
@@ -38,16 +40,16 @@ function freeSpace({ label, state, capacityBytes, freeBytes }) {
 function nodeRow(node, isLeader) {
 	return h(
 		'li',
-		{ class: 'node', 'aria-label': visible(node.label) },
+		{ class: 'row node', 'aria-label': visible(node.label) },
 		h(
 			'div',
 			{ class: 'node-name', title: visible(`${node.address}, version ${node.version}`) },
-			h('strong', null, userText(node.label)),
+			strong(userText(node.label)),
 			muted('span', node.role, isLeader && ', leader'),
 			node.disk && muted('span', userText(node.disk)),
 		),
 		div(
-			'node-marks',
+			'row node-marks',
 			node.problems.length > 0 && badge(plural(node.problems.length, 'problem'), 'warn'),
 			node.isLowOnSpace && badge('low on space', 'warn'),
 			node.membership !== 'member' &&
@@ -67,9 +69,9 @@ export function nodesCard(nodes, { ranges, isStale }) {
 	);
 	const zones = [...new Set(nodes.map((node) => node.zone))].sort(byName).map((zone) => {
 		const members = sorted.filter((node) => node.zone === zone);
-		return h(
-			'div',
-			{ class: 'zone', role: 'group', 'aria-label': visible(zone) || 'No zone' },
+		return group(
+			'zone',
+			visible(zone) || 'No zone',
 			h('h3', null, zone ? userText(zone) : 'No zone'),
 			[...new Set(members.map((node) => node.machine ?? ''))].sort(byName).map((machine) => {
 				const own = members.filter((node) => (node.machine ?? '') === machine);

@@ -1,5 +1,7 @@
 // Turns two readings of the gateways' counters into rates and percentiles.
 
+import { sum } from '../../lib/index.js';
+
 const COUNTERS = /** @type {const} */ ([
 	'requests',
 	'clientErrors',
@@ -10,13 +12,11 @@ const COUNTERS = /** @type {const} */ ([
 
 /**
  * Interpolates within a bucket, as Prometheus's `histogram_quantile` does.
- * @param {number} quantile
- * @param {number[]} counts
- * @param {number[]} bounds
- * @returns {number | undefined} Undefined without requests.
+ * @type {(quantile: number, counts: number[], bounds: number[]) => number | undefined}
+ * @returns Undefined without requests.
  */
 function percentile(quantile, counts, bounds) {
-	let rank = quantile * counts.reduce((total, number) => total + number, 0);
+	let rank = quantile * sum(counts);
 	if (rank === 0) return undefined;
 	for (const [i, upper] of bounds.entries()) {
 		const lower = bounds[i - 1] ?? 0;
@@ -28,10 +28,9 @@ function percentile(quantile, counts, bounds) {
 
 /**
  * A gateway counts only if it is in both readings and has not restarted between them.
- * @param {Traffic} before
- * @param {Traffic} after
- * @returns {Rates} Each counter per second, and `p50` and `p99` in milliseconds. Empty if no gateway
- *   counts.
+ * @type {(before: Traffic, after: Traffic) => Rates}
+ * @returns Each counter per second, and `p50` and `p99` in milliseconds. Empty if no gateway
+ * counts.
  */
 export function ratesBetween(before, after) {
 	const bounds = after.latencyBoundsMilliseconds;

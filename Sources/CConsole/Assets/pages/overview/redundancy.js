@@ -1,15 +1,11 @@
 // What may fail, the erasure profile and the progress of conversion.
 
-import { bytes, card, h, plural } from '../../lib/index.js';
+import { bytes, card, group, plural } from '../../lib/index.js';
 import { taskView } from './maintenance.js';
 
 /** @type {(title: string, state: string, warns: boolean, ...lines: (string | false)[]) => Child} */
 const part = (title, state, warns, ...lines) =>
-	h(
-		'div',
-		{ class: 'task', role: 'group', 'aria-label': title },
-		taskView(title, { state, tone: warns ? 'warn' : 'neutral', lines }),
-	);
+	group('task', title, taskView(title, { state, tone: warns ? 'warn' : 'neutral', lines }));
 
 /** @param {FailureDomains} spare */
 const domains = ({ disks, machines, zones }) =>

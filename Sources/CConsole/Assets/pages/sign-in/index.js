@@ -10,6 +10,8 @@ import {
 	InputError,
 	isInvalidKey,
 	notice,
+	span,
+	textInput,
 	themeButtons,
 } from '../../lib/index.js';
 import { authenticate } from './authenticate.js';
@@ -44,11 +46,10 @@ const WRONG_SECRET =
  */
 export function signInScreen(ending, onSignIn) {
 	document.title = 'Sign in · dstorage';
-	const verbatim = { required: true, autocapitalize: 'off', spellcheck: false };
 	// The inputs have no name, so no submission can put them into a URL.
-	const key = h('input', { ...verbatim, autocomplete: 'username' });
-	const secret = h('input', { ...verbatim, type: 'password', autocomplete: 'current-password' });
-	const token = h('input', { autocomplete: 'off', spellcheck: false, pattern: '[ -~]*' });
+	const key = textInput({ required: true, autocomplete: 'username' });
+	const secret = textInput({ required: true, type: 'password', autocomplete: 'current-password' });
+	const token = textInput({ pattern: '[ -~]*' });
 	const onsubmit = async () => {
 		const accessKey = key.value.trim();
 		if (!/^[!-~]+$/.test(accessKey) || accessKey.includes(','))
@@ -74,7 +75,7 @@ export function signInScreen(ending, onSignIn) {
 	return h(
 		'main',
 		{ class: 'sign-in' },
-		div('brand', h('span', { class: 'logo' }, icon('logo')), 'dstorage'),
+		div('line brand', span('logo', icon('logo')), 'dstorage'),
 		div(
 			'sign-in-panel',
 			h(
@@ -100,7 +101,7 @@ export function signInScreen(ending, onSignIn) {
 		),
 		h(
 			'p',
-			{ class: 'sign-in-note' },
+			{ class: 'hint sign-in-note' },
 			'The secret is neither sent nor stored. A sign-in lasts 8 hours, in this tab only.',
 		),
 		themeButtons(),

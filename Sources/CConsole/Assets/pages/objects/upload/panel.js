@@ -19,13 +19,11 @@ import {
 import { baseName } from '../paths.js';
 import { adoptUploads, queueEvents, remove, start, uploads } from './queue.js';
 
-/** @typedef {import('./queue.js').Upload} Upload */
-/** @typedef {import('./queue.js').State} State */
-/** @typedef {{state: State, element: HTMLElement, update: () => void}} Row */
+/** @typedef {{state: UploadState, element: HTMLElement, update: () => void}} Row */
 
 const ROWS_MAX = 50;
 const DRAW_MILLISECONDS = 200;
-/** @type {Record<State, [string, string]>} The icon and tone, in the order of the list. */
+/** @type {Record<UploadState, [string, string]>} The icon and tone, in the order of the list. */
 const LOOKS = {
 	failed: ['error', 'danger'],
 	conflict: ['alert', 'warn'],
@@ -46,15 +44,12 @@ function statusOf({ state, problem, transfer: { file, sent, retrying } }) {
 	return `${bytes(sent)} of ${bytes(file.size)}${retrying > 0 ? ', interrupted; trying again' : ''}`;
 }
 
-/**
- * @param {Upload} upload
- * @returns {Row} Valid while the upload stays in its state.
- */
+/** @type {(upload: Upload) => Row} Valid while the upload stays in its state. */
 function createRow(upload) {
 	const { state, transfer } = upload;
 	const name = baseName(transfer.key);
 	const [symbol, tone] = LOOKS[state];
-	const status = div('upload-status');
+	const status = div('hint upload-status');
 	const bar =
 		state === 'running' && progress({ label: visible(name), value: 0, max: transfer.file.size });
 	const again = state === 'failed' ? 'Retry' : state === 'conflict' && 'Replace';

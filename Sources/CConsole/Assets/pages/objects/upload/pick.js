@@ -1,9 +1,7 @@
 // Takes files and folders from the file chooser and from drag and drop.
 
-import { button, h, icon, reportError, userText } from '../../../lib/index.js';
+import { button, h, icon, p, reportError, strong, userText } from '../../../lib/index.js';
 import { enqueue, FILES_MAX, tooManyFiles } from './queue.js';
-
-/** @typedef {import('./queue.js').Source} Source */
 
 /** @type {(folder: Folder) => HTMLElement[]} */
 export function uploadButtons(folder) {
@@ -38,7 +36,7 @@ export function uploadButtons(folder) {
 /**
  * @param {FileSystemEntry} entry
  * @param {string} parent
- * @param {Source[]} sources Receives the entry's files.
+ * @param {UploadSource[]} sources Receives the entry's files.
  */
 async function collect(entry, parent, sources) {
 	if (sources.length >= FILES_MAX) throw tooManyFiles();
@@ -77,7 +75,7 @@ async function uploadDropped(folder, data) {
 		entry: item.webkitGetAsEntry(),
 		file: item.getAsFile(),
 	}));
-	/** @type {Source[]} */
+	/** @type {UploadSource[]} */
 	const sources = [];
 	for (const { entry, file } of items) {
 		if (entry?.isDirectory) await collect(entry, '', sources);
@@ -88,17 +86,16 @@ async function uploadDropped(folder, data) {
 
 /**
  * Lets the whole window take drops.
- * @param {Folder} folder
- * @param {AbortSignal} signal
- * @returns {HTMLElement} The overlay that is shown during a drag.
+ * @type {(folder: Folder, signal: AbortSignal) => HTMLElement}
+ * @returns The overlay that is shown during a drag.
  */
 export function dropZone(folder, signal) {
-	const target = h('strong', null, userText(`${folder.bucket}/${folder.prefix}`));
+	const target = strong(userText(`${folder.bucket}/${folder.prefix}`));
 	const overlay = h(
 		'div',
 		{ class: 'drop-zone', hidden: true },
 		icon('upload'),
-		h('p', null, 'Drop to upload to ', target),
+		p('Drop to upload to ', target),
 	);
 	// Each element under the pointer reports its own enter and leave.
 	let depth = 0;

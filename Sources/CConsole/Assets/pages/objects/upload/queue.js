@@ -3,10 +3,6 @@
 import { count, describeError, reportError, session, sessionSignal } from '../../../lib/index.js';
 import { isConflict, REQUESTS_MAX, Transfer } from './transfer.js';
 
-/** @typedef {'waiting' | 'running' | 'done' | 'failed' | 'conflict'} State */
-/** @typedef {{transfer: Transfer, state: State, problem?: string, control?: AbortController}} Upload */
-/** @typedef {{path: string, file: Blob}} Source A path that ends with a slash is an empty folder. */
-
 export const FILES_MAX = 10_000;
 
 /** @type {Set<Upload>} */
@@ -81,10 +77,7 @@ export function adoptUploads() {
 	sessionSignal().addEventListener('abort', interrupt);
 }
 
-/**
- * @param {Folder} folder
- * @param {Source[]} sources
- */
+/** @type {(folder: Folder, sources: UploadSource[]) => void} */
 export function enqueue({ bucket, prefix }, sources) {
 	const finished = [...uploads].filter(({ state }) => state === 'done');
 	if (uploads.size - finished.length + sources.length > FILES_MAX) throw tooManyFiles();

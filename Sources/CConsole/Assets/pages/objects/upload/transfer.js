@@ -1,6 +1,6 @@
 // Uploads one file, in parts if it is large. A second run sends only the parts that are missing.
 
-import { ApiError } from '../../../lib/index.js';
+import { ApiError, hasCode, sum } from '../../../lib/index.js';
 import { headObject } from '../head.js';
 import { abortUpload, completeUpload, createUpload, partRanges } from '../multipart.js';
 import { checksumOf, put } from './put.js';
@@ -20,11 +20,7 @@ let requestCount = 0;
 /** @type {(() => void)[]} At most `REQUESTS_MAX` for each running transfer. */
 const waiters = [];
 
-/**
- * @template T
- * @param {() => Promise<T>} work
- * @returns {Promise<T>}
- */
+/** @type {<T>(work: () => Promise<T>) => Promise<T>} */
 async function withConnection(work) {
 	if (requestCount < REQUESTS_MAX) requestCount += 1;
 	else await new Promise((resolve) => waiters.push(() => resolve(null)));
@@ -63,7 +59,7 @@ export class Transfer {
 	}
 
 	get sent() {
-		return this.#sent.reduce((sum, bytes) => sum + bytes, 0);
+		return sum(this.#sent);
 	}
 
 	/**
@@ -72,7 +68,7 @@ export class Transfer {
 	 */
 	async run(signal) {
 		const attributes = { 'content-type': this.file.type || 'application/octet-stream' };
-		/** @type {Record<string, string>} */
+		/** @type {Strings} */
 		const conditions = this.replaces ? {} : { 'if-none-match': '*' };
 		if (this.file.size <= PART_BYTES) {
 			await this.#runWhole({ ...attributes, ...conditions }, signal);
@@ -92,7 +88,7 @@ export class Transfer {
 			);
 			this.#uploadId = '';
 		} catch (error) {
-			if (error instanceof ApiError && error.code === 'NoSuchUpload') this.#forgetParts();
+			if (hasCode(error, 'NoSuchUpload')) this.#forgetParts();
 			throw error;
 		}
 	}
@@ -124,7 +120,7 @@ export class Transfer {
 	}
 
 	/**
-	 * @param {Record<string, string>} headers
+	 * @param {Strings} headers
 	 * @param {AbortSignal} signal
 	 */
 	async #runWhole(headers, signal) {
@@ -176,7 +172,7 @@ export class Transfer {
 
 	/**
 	 * @param {number} index
-	 * @param {{body: Blob, checksum: string, signal: AbortSignal, headers?: Record<string, string>,
+	 * @param {{body: Blob, checksum: string, signal: AbortSignal, headers?: Strings,
 	 *   query?: Query}} request
 	 * @returns {Promise<string>} The ETag.
 	 */
@@ -198,12 +194,7 @@ export class Transfer {
 		}
 	}
 
-	/**
-	 * @template T
-	 * @param {() => Promise<T>} attempt
-	 * @param {AbortSignal} signal
-	 * @returns {Promise<T>}
-	 */
+	/** @type {<T>(attempt: () => Promise<T>, signal: AbortSignal) => Promise<T>} */
 	async #retried(attempt, signal) {
 		for (const pause of RETRY_MILLISECONDS) {
 			signal.throwIfAborted();
