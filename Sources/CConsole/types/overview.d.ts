@@ -1,100 +1,96 @@
 // The shared types of Assets/pages/overview. Only the type checker reads this file.
 
-type Sample = { time: number; values: Rates };
+type Sample = {time: number; values: Rates}
 
 interface ChartOptions {
-	title: string;
+	title: string
 	/** `name` is a key of the values. */
-	series: { name: string; label: string; tone: string }[];
-	format: (value: number) => string;
+	series: {name: string; label: string; tone: string}[]
+	format: (value: number) => string
 	/** The scale's top is a round multiple of a power of this: 10 or 1024. */
-	base: number;
+	base: number
 }
 
-type Work = { chunks: number; bytes: number };
+type Work = {chunks: number; bytes: number}
 
 /** Totals since a gateway's process started. */
 interface Counters {
-	id: string;
-	startedMilliseconds: number;
-	uptimeMilliseconds: number;
-	requests: number;
-	clientErrors: number;
-	serverErrors: number;
-	receivedBytes: number;
-	sentBytes: number;
+	id: string
+	startedMilliseconds: number
+	uptimeMilliseconds: number
+	requests: number
+	clientErrors: number
+	serverErrors: number
+	receivedBytes: number
+	sentBytes: number
 	/** One for each bound, then one for slower requests. */
-	latencyCounts: number[];
+	latencyCounts: number[]
 }
 
-type Traffic = { latencyBoundsMilliseconds: number[]; gateways: Counters[]; missing: string[] };
+type Traffic = {latencyBoundsMilliseconds: number[]; gateways: Counters[]; missing: string[]}
 
-type Rates = Record<string, number | undefined>;
+type Rates = Record<string, number | undefined>
 
 /** The response of `GET /status`, as far as it is shown. */
 interface Status {
-	name: string;
-	replicationFactor: number;
-	health: { isHealthy: boolean; problems: { text: string; remedy?: string }[] };
-	nodes: ClusterNode[];
-	ranges: { name: string; leader?: string }[];
-	usage?: { objects: number; bytes: number };
-	space?: { usedBytes: number; freeBytes: number; usableBytes: number };
-	failuresTolerated?: { coordinators?: number; storageNodes?: number };
-	mayFail?: { chunks: FailureDomains; overall: FailureDomains };
-	erasure?: {
-		profile: string;
-		bucketOverrides: Record<string, number>;
-		fallbackProfiles: string[];
-	};
+	name: string
+	replicationFactor: number
+	health: {isHealthy: boolean; problems: {text: string; remedy?: string}[]}
+	nodes: ClusterNode[]
+	ranges: {name: string; leader?: string}[]
+	usage?: {objects: number; bytes: number}
+	space?: {usedBytes: number; freeBytes: number; usableBytes: number}
+	failuresTolerated?: {coordinators?: number; storageNodes?: number}
+	mayFail?: {chunks: FailureDomains; overall: FailureDomains}
+	erasure?: {profile: string; bucketOverrides: Record<string, number>; fallbackProfiles: string[]}
 	conversion?: {
-		state: string;
-		reason?: string;
-		remainingBytes: number;
-		convertedBytes: number;
-		skippedObjects: number;
-	};
-	backup?: { ageSeconds?: number; lastGood?: { bytes: number }; problems: string[] };
-	isStale?: boolean;
+		state: string
+		reason?: string
+		remainingBytes: number
+		convertedBytes: number
+		skippedObjects: number
+	}
+	backup?: {ageSeconds?: number; lastGood?: {bytes: number}; problems: string[]}
+	isStale?: boolean
 }
 
 interface FailureDomains {
-	disks: number;
-	machines: number;
-	zones: number;
+	disks: number
+	machines: number
+	zones: number
 }
 
 interface ClusterNode {
-	id: string;
-	label: string;
-	role: string;
-	address: string;
-	zone: string;
-	machine?: string;
-	disk?: string;
-	version: string;
-	state: string;
-	membership: string;
-	capacityBytes: number;
-	freeBytes: number;
-	partitions: number;
-	problems: string[];
-	isLowOnSpace?: boolean;
+	id: string
+	label: string
+	role: string
+	address: string
+	zone: string
+	machine?: string
+	disk?: string
+	version: string
+	state: string
+	membership: string
+	capacityBytes: number
+	freeBytes: number
+	partitions: number
+	problems: string[]
+	isLowOnSpace?: boolean
 }
 
 interface Summary {
-	state: string;
-	tone: Tone;
-	lines: (string | false)[];
-	percent?: number;
+	state: string
+	tone: Tone
+	lines: (string | false)[]
+	percent?: number
 }
 
 interface Repair {
-	isFinished: boolean;
-	left: Work;
-	lastCopies: Work;
-	bytesPerSecond: number;
-	estimatedSeconds?: number;
-	blockers: string[];
-	unknown: string[];
+	isFinished: boolean
+	left: Work
+	lastCopies: Work
+	bytesPerSecond: number
+	estimatedSeconds?: number
+	blockers: string[]
+	unknown: string[]
 }

@@ -2,18 +2,18 @@
 
 /** @typedef {Record<string, any> | null} Props */
 
-const PROPERTIES = new Set(['value', 'checked', 'indeterminate', 'selected']);
+const PROPERTIES = new Set(['value', 'checked', 'indeterminate', 'selected'])
 // Controls, line separators, and characters that are invisible or reorder text.
-const INVISIBLE = /[\p{Cc}\p{Bidi_Control}\u200b\u2028\u2029\u2060\ufeff]/gu;
-const FOCUSABLE = 'a[href], button, input, select, textarea, summary, [tabindex]';
+const INVISIBLE = /[\p{Cc}\p{Bidi_Control}\u200b\u2028\u2029\u2060\ufeff]/gu
+const FOCUSABLE = 'a[href], button, input, select, textarea, summary, [tabindex]'
 
 /** @type {(children: ChildList) => (Node | string)[]} */
 function flatten(children) {
-	return children.flatMap((child) => {
-		if (Array.isArray(child)) return flatten(child);
-		if (child === null || child === undefined || child === false) return [];
-		return [child instanceof Node ? child : String(child)];
-	});
+	return children.flatMap(child => {
+		if (Array.isArray(child)) return flatten(child)
+		if (child === null || child === undefined || child === false) return []
+		return [child instanceof Node ? child : String(child)]
+	})
 }
 
 /**
@@ -25,15 +25,15 @@ function flatten(children) {
  */
 function fill(element, props, children) {
 	// Children first: the value of a select needs its options.
-	element.append(...flatten(children));
+	element.append(...flatten(children))
 	for (const [name, value] of Object.entries(props ?? {})) {
-		if (value === null || value === undefined) continue;
-		if (name.startsWith('on')) element.addEventListener(name.slice(2), value);
-		else if (PROPERTIES.has(name)) Reflect.set(element, name, value);
-		else if (name.startsWith('aria-') || name === 'spellcheck') element.setAttribute(name, value);
-		else if (value !== false) element.setAttribute(name, value === true ? '' : value);
+		if (value === null || value === undefined) continue
+		if (name.startsWith('on')) element.addEventListener(name.slice(2), value)
+		else if (PROPERTIES.has(name)) Reflect.set(element, name, value)
+		else if (name.startsWith('aria-') || name === 'spellcheck') element.setAttribute(name, value)
+		else if (value !== false) element.setAttribute(name, value === true ? '' : value)
 	}
-	return element;
+	return element
 }
 
 /**
@@ -46,30 +46,30 @@ function fill(element, props, children) {
  * @returns {HTMLElementTagNameMap[K]}
  */
 export function h(tag, props, ...children) {
-	return fill(document.createElement(tag), props, children);
+	return fill(document.createElement(tag), props, children)
 }
 
 /** @type {(classes: string, ...children: Child[]) => HTMLDivElement} */
-export const div = (classes, ...children) => h('div', { class: classes }, children);
+export const div = (classes, ...children) => h('div', {class: classes}, children)
 
 /** @type {(classes: string, ...children: Child[]) => HTMLElement} */
-export const span = (classes, ...children) => h('span', { class: classes }, children);
+export const span = (classes, ...children) => h('span', {class: classes}, children)
 
 /** @type {(classes: string, name: string, ...children: Child[]) => HTMLElement} */
 export const group = (classes, name, ...children) =>
-	h('div', { class: classes, role: 'group', 'aria-label': name }, children);
+	h('div', {class: classes, role: 'group', 'aria-label': name}, children)
 
 /** @type {(tag: 'p' | 'code' | 'strong') => (...children: Child[]) => HTMLElement} */
 const plain =
-	(tag) =>
+	tag =>
 	(...children) =>
-		h(tag, null, children);
-export const p = plain('p');
-export const code = plain('code');
-export const strong = plain('strong');
+		h(tag, null, children)
+export const p = plain('p')
+export const code = plain('code')
+export const strong = plain('strong')
 
 /** @type {(tag: 'p' | 'span', ...children: Child[]) => HTMLElement} */
-export const muted = (tag, ...children) => h(tag, { class: 'muted' }, children);
+export const muted = (tag, ...children) => h(tag, {class: 'muted'}, children)
 
 /**
  * @template {keyof SVGElementTagNameMap} K
@@ -79,7 +79,7 @@ export const muted = (tag, ...children) => h(tag, { class: 'muted' }, children);
  * @returns {SVGElementTagNameMap[K]}
  */
 export function svg(tag, props, ...children) {
-	return fill(document.createElementNS('http://www.w3.org/2000/svg', tag), props, children);
+	return fill(document.createElementNS('http://www.w3.org/2000/svg', tag), props, children)
 }
 
 /**
@@ -88,13 +88,13 @@ export function svg(tag, props, ...children) {
  * @param {...Child} children
  */
 export function replace(parent, ...children) {
-	const focused = document.activeElement;
-	const isInside = focused !== null && focused !== parent && parent.contains(focused);
-	const position = isInside ? namesakes(parent, focused).indexOf(focused) : -1;
-	parent.replaceChildren(...flatten(children));
-	if (!focused || position < 0) return;
-	const successor = focused.isConnected ? focused : namesakes(parent, focused)[position];
-	if (successor instanceof HTMLElement) successor.focus({ preventScroll: true });
+	const focused = document.activeElement
+	const isInside = focused !== null && focused !== parent && parent.contains(focused)
+	const position = isInside ? namesakes(parent, focused).indexOf(focused) : -1
+	parent.replaceChildren(...flatten(children))
+	if (!focused || position < 0) return
+	const successor = focused.isConnected ? focused : namesakes(parent, focused)[position]
+	if (successor instanceof HTMLElement) successor.focus({preventScroll: true})
 }
 
 /**
@@ -103,10 +103,10 @@ export function replace(parent, ...children) {
  */
 function namesakes(parent, control) {
 	/** @param {Element} element */
-	const name = (element) => element.getAttribute('aria-label') ?? element.textContent;
+	const name = element => element.getAttribute('aria-label') ?? element.textContent
 	return [...parent.querySelectorAll(FOCUSABLE)].filter(
-		(other) => other.tagName === control.tagName && name(other) === name(control),
-	);
+		other => other.tagName === control.tagName && name(other) === name(control)
+	)
 }
 
 /**
@@ -114,10 +114,10 @@ function namesakes(parent, control) {
  * @type {(text: string) => string}
  */
 export function visible(text) {
-	return text.replace(INVISIBLE, (character) => {
-		const code = character.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0');
-		return `⟨U+${code}⟩`;
-	});
+	return text.replace(INVISIBLE, character => {
+		const code = character.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')
+		return `⟨U+${code}⟩`
+	})
 }
 
 /**
@@ -125,15 +125,15 @@ export function visible(text) {
  * @type {(text: string) => HTMLElement}
  */
 export function userText(text) {
-	return h('bdi', { class: 'user-text' }, visible(text));
+	return h('bdi', {class: 'user-text'}, visible(text))
 }
 
-let lastId = 0;
+let lastId = 0
 
 /** @returns {string} An element id that is not in use. */
 export function uniqueId() {
-	lastId += 1;
-	return `id-${lastId}`;
+	lastId += 1
+	return `id-${lastId}`
 }
 
 /**
@@ -143,5 +143,5 @@ export function uniqueId() {
 export function withCommands(text) {
 	return visible(text)
 		.split(/`([^`]+)`/)
-		.map((part, i) => (i % 2 === 1 ? code(part) : part));
+		.map((part, i) => (i % 2 === 1 ? code(part) : part))
 }

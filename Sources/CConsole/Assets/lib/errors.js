@@ -1,8 +1,8 @@
 // Failed requests, with what happened and what to do about it.
 
-import { childText, parseXml } from './xml.js';
+import {childText, parseXml} from './xml.js'
 
-const RETRY = 'Try again. If it keeps failing, run "dstnode status" and read the gateway\'s log.';
+const RETRY = 'Try again. If it keeps failing, run "dstnode status" and read the gateway\'s log.'
 
 /** @type {Strings} */
 const REMEDIES = {
@@ -24,8 +24,8 @@ const REMEDIES = {
 		'Sign in again. A proxy in front of the gateway must pass the Host header and the path on ' +
 		'unchanged.',
 	SlowDown: 'Wait a moment, then try again.',
-	Timeout: 'A change may still have been applied. Check the result, then try again.',
-};
+	Timeout: 'A change may still have been applied. Check the result, then try again.'
+}
 
 const INVALID_KEY = [
 	'AccessKeyDisabled',
@@ -34,8 +34,8 @@ const INVALID_KEY = [
 	'InvalidAccessKeyId',
 	'InvalidToken',
 	'SessionRevoked',
-	'UserDisabled',
-];
+	'UserDisabled'
+]
 
 export class ApiError extends Error {
 	/**
@@ -45,18 +45,18 @@ export class ApiError extends Error {
 	 * @param {string} [remedy]
 	 */
 	constructor(status, code, message, remedy) {
-		super(message);
-		this.name = 'ApiError';
-		this.status = status;
-		this.code = code;
-		this.remedy = remedy ?? REMEDIES[code] ?? (status >= 500 ? RETRY : '');
+		super(message)
+		this.name = 'ApiError'
+		this.status = status
+		this.code = code
+		this.remedy = remedy ?? REMEDIES[code] ?? (status >= 500 ? RETRY : '')
 		/** @type {Element | undefined} The error document, for its further fields. */
-		this.document = undefined;
+		this.document = undefined
 	}
 
 	/** Tells apart errors that share a code. Release 0.2.0 sends none. */
 	get reason() {
-		return childText(this.document, 'Reason');
+		return childText(this.document, 'Reason')
 	}
 }
 
@@ -65,8 +65,8 @@ const BY_STATUS = {
 	0: ['NetworkError', 'The gateway cannot be reached.'],
 	403: ['AccessDenied', 'This key is not allowed to do that.'],
 	404: ['NotFound', 'The bucket or object does not exist.'],
-	503: ['ServiceUnavailable', 'The gateway cannot serve the request now.'],
-};
+	503: ['ServiceUnavailable', 'The gateway cannot serve the request now.']
+}
 
 /**
  * @param {number} status 0 if the connection failed.
@@ -74,46 +74,46 @@ const BY_STATUS = {
  * @returns {ApiError}
  */
 export function errorFrom(status, text) {
-	const [code, message] = BY_STATUS[status] ?? ['HttpError', `The request failed: HTTP ${status}.`];
-	let root;
+	const [code, message] = BY_STATUS[status] ?? ['HttpError', `The request failed: HTTP ${status}.`]
+	let root
 	try {
-		root = text.includes('<Error') ? parseXml(text) : undefined;
+		root = text.includes('<Error') ? parseXml(text) : undefined
 		// IAM wraps it.
-		root = root?.querySelector('Error') ?? root;
+		root = root?.querySelector('Error') ?? root
 	} catch {
 		// A proxy's page or a truncated document: only the status is known.
-		return new ApiError(status, code, message);
+		return new ApiError(status, code, message)
 	}
 	const error = new ApiError(
 		status,
 		childText(root, 'Code') ?? code,
-		childText(root, 'Message') || message,
-	);
-	error.document = root;
-	return error;
+		childText(root, 'Message') || message
+	)
+	error.document = root
+	return error
 }
 
 /** @type {(error: unknown) => boolean} Whether the work was cancelled, which needs no message. */
 export function isAbort(error) {
-	return error instanceof DOMException && error.name === 'AbortError';
+	return error instanceof DOMException && error.name === 'AbortError'
 }
 
 /** @type {(error: unknown) => boolean} Whether the key is unknown, disabled or expired. */
 export function isInvalidKey(error) {
-	return error instanceof ApiError && INVALID_KEY.includes(error.reason ?? error.code);
+	return error instanceof ApiError && INVALID_KEY.includes(error.reason ?? error.code)
 }
 
 /** @type {(error: unknown) => string} What happened, then the remedy. */
 export function describeError(error) {
-	const message = messageOf(error);
-	if (!(error instanceof ApiError) || !error.remedy) return message;
-	return `${message}${/[.!?]$/.test(message) ? '' : '.'} ${error.remedy}`;
+	const message = messageOf(error)
+	if (!(error instanceof ApiError) || !error.remedy) return message
+	return `${message}${/[.!?]$/.test(message) ? '' : '.'} ${error.remedy}`
 }
 
 /** @type {(error: unknown, code: string) => error is ApiError} */
 export function hasCode(error, code) {
-	return error instanceof ApiError && error.code === code;
+	return error instanceof ApiError && error.code === code
 }
 
 /** @param {unknown} error */
-export const messageOf = (error) => (error instanceof Error ? error.message : String(error));
+export const messageOf = error => (error instanceof Error ? error.message : String(error))

@@ -1,10 +1,10 @@
 // Line icons on a 24 × 24 grid, one path each.
 
-import { svg } from './dom.js';
+import {svg} from './dom.js'
 
-const CIRCLE = 'M12 3a9 9 0 1 0 0 18a9 9 0 0 0 0-18z';
-const SHEET = 'M14 3H7a2 2 0 0 0-2 2v14a2 2 0 0 0 2 2h10a2 2 0 0 0 2-2V8zM14 3v5h5';
-const TRAY = 'M4 16v2a2 2 0 0 0 2 2h12a2 2 0 0 0 2-2v-2';
+const CIRCLE = 'M12 3a9 9 0 1 0 0 18a9 9 0 0 0 0-18z'
+const SHEET = 'M14 3H7a2 2 0 0 0-2 2v14a2 2 0 0 0 2 2h10a2 2 0 0 0 2-2V8zM14 3v5h5'
+const TRAY = 'M4 16v2a2 2 0 0 0 2 2h12a2 2 0 0 0 2-2v-2'
 
 /** @type {Strings} */
 const PATHS = {
@@ -52,19 +52,15 @@ const PATHS = {
 	sun: 'M12 8a4 4 0 1 0 0 8a4 4 0 0 0 0-8zM12 2.5v2M12 19.5v2M2.5 12h2M19.5 12h2M5.3 5.3l1.4 1.4M17.3 17.3l1.4 1.4M5.3 18.7l1.4-1.4M17.3 6.7l1.4-1.4',
 	trash: 'M4 7h16M9 7V4h6v3M6 7l1 13h10l1-13M10 11v5M14 11v5',
 	upload: `${TRAY}M12 15V4M7.5 8.5L12 4l4.5 4.5`,
-	user: 'M12 4a4 4 0 1 0 0 8a4 4 0 0 0 0-8zM4.5 20.5c.8-3.3 3.7-5 7.5-5s6.7 1.7 7.5 5',
-};
+	user: 'M12 4a4 4 0 1 0 0 8a4 4 0 0 0 0-8zM4.5 20.5c.8-3.3 3.7-5 7.5-5s6.7 1.7 7.5 5'
+}
 
 /**
  * A decorative icon: the text beside it carries the meaning.
  * @type {(name: string) => SVGSVGElement}
  */
 export function icon(name) {
-	const d = PATHS[name];
-	if (!d) throw new Error(`There is no icon named ${name}.`);
-	return svg(
-		'svg',
-		{ class: 'icon', viewBox: '0 0 24 24', 'aria-hidden': true },
-		svg('path', { d }),
-	);
+	const d = PATHS[name]
+	if (!d) throw new Error(`There is no icon named ${name}.`)
+	return svg('svg', {class: 'icon', viewBox: '0 0 24 24', 'aria-hidden': true}, svg('path', {d}))
 }

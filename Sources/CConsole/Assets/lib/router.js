@@ -11,8 +11,8 @@ export function link(parts, query = {}) {
 	const search = (query instanceof URLSearchParams ? [...query] : Object.entries(query))
 		.filter(([, value]) => (value ?? '') !== '')
 		.map(([name, value]) => `${name}=${encodeURIComponent(value ?? '').replaceAll('%2F', '/')}`)
-		.join('&');
-	return `#/${parts.map(encodeURIComponent).join('/')}${search ? `?${search}` : ''}`;
+		.join('&')
+	return `#/${parts.map(encodeURIComponent).join('/')}${search ? `?${search}` : ''}`
 }
 
 /**
@@ -20,19 +20,19 @@ export function link(parts, query = {}) {
  * @type {(parts: string[], query?: RouteQuery) => void}
  */
 export function navigate(parts, query) {
-	const before = location.hash;
-	location.hash = link(parts, query);
-	if (location.hash === before) window.dispatchEvent(new HashChangeEvent('hashchange'));
+	const before = location.hash
+	location.hash = link(parts, query)
+	if (location.hash === before) window.dispatchEvent(new HashChangeEvent('hashchange'))
 }
 
 /** @type {(signal: AbortSignal) => Route | null} Null if the fragment has a broken percent code. */
 export function currentRoute(signal) {
-	const [path, ...search] = location.hash.slice(1).split('?');
+	const [path, ...search] = location.hash.slice(1).split('?')
 	try {
-		const parts = path.split('/').filter(Boolean).map(decodeURIComponent);
-		return { parts, query: new URLSearchParams(search.join('?')), signal };
+		const parts = path.split('/').filter(Boolean).map(decodeURIComponent)
+		return {parts, query: new URLSearchParams(search.join('?')), signal}
 	} catch (error) {
-		if (error instanceof URIError) return null;
-		throw error;
+		if (error instanceof URIError) return null
+		throw error
 	}
 }

@@ -1,40 +1,34 @@
 // Components that only display.
 
-import { div, group, h, span, strong, userText, visible } from '../dom.js';
-import { icon } from '../icons.js';
+import {div, group, h, span, strong, userText, visible} from '../dom.js'
+import {icon} from '../icons.js'
 
 /** @type {Record<Tone, string>} */
-export const TONE_ICONS = {
-	ok: 'ok',
-	warn: 'alert',
-	danger: 'error',
-	info: 'info',
-	neutral: 'info',
-};
+export const TONE_ICONS = {ok: 'ok', warn: 'alert', danger: 'error', info: 'info', neutral: 'info'}
 
 /** @type {(content: Child) => Child} A string is treated as a user's text. */
 export function asUserText(content) {
-	return typeof content === 'string' ? userText(content) : content;
+	return typeof content === 'string' ? userText(content) : content
 }
 
 /**
  * The page's heading. It also sets the tab's title.
  * @param {PageHeading} options
  */
-export function pageHeader({ title, subtitle, crumbs = [], actions }) {
-	const heading = h('h1', null, asUserText(title));
-	document.title = `${visible(heading.textContent ?? '')} · dstorage`;
-	const trail = crumbs.map(({ label, href }) =>
-		h('li', null, href ? h('a', { href }, asUserText(label)) : asUserText(label)),
-	);
+export function pageHeader({title, subtitle, crumbs = [], actions}) {
+	const heading = h('h1', null, asUserText(title))
+	document.title = `${visible(heading.textContent ?? '')} · dstorage`
+	const trail = crumbs.map(({label, href}) =>
+		h('li', null, href ? h('a', {href}, asUserText(label)) : asUserText(label))
+	)
 	return h(
 		'header',
-		{ class: 'row page-header' },
+		{class: 'row page-header'},
 		trail.length > 0 &&
-			h('nav', { class: 'crumbs', 'aria-label': 'Breadcrumb' }, h('ol', null, trail)),
+			h('nav', {class: 'crumbs', 'aria-label': 'Breadcrumb'}, h('ol', null, trail)),
 		div('page-title', heading, subtitle && div('subtitle', subtitle)),
-		actions && div('actions', actions),
-	);
+		actions && div('actions', actions)
+	)
 }
 
 /**
@@ -42,15 +36,15 @@ export function pageHeader({ title, subtitle, crumbs = [], actions }) {
  * @param {CardHeading} options
  * @param {...Child} children
  */
-export function card({ title, subtitle, actions }, ...children) {
+export function card({title, subtitle, actions}, ...children) {
 	const header = h(
 		'header',
-		{ class: 'row card-header' },
+		{class: 'row card-header'},
 		h('div', null, title && h('h2', null, title), subtitle && div('subtitle', subtitle)),
-		actions && div('actions', actions),
-	);
-	const body = div('stack card-body', children);
-	return h('section', { class: 'card' }, (title || actions) && header, body);
+		actions && div('actions', actions)
+	)
+	const body = div('stack card-body', children)
+	return h('section', {class: 'card'}, (title || actions) && header, body)
 }
 
 /**
@@ -63,8 +57,8 @@ export function stat(label, value, hint, tone) {
 		label,
 		div('hint stat-label', label),
 		div('stat-value', value),
-		hint && div('hint', hint),
-	);
+		hint && div('hint', hint)
+	)
 }
 
 /**
@@ -72,17 +66,17 @@ export function stat(label, value, hint, tone) {
  * @param {Tone} [tone]
  */
 export function badge(text, tone = 'neutral') {
-	return span(`badge tone-${tone}`, text);
+	return span(`badge tone-${tone}`, text)
 }
 
 /** @type {(tone: Tone, title: Child, ...children: Child[]) => HTMLElement} */
 export function notice(tone, title, ...children) {
 	return h(
 		'div',
-		{ class: `notice tone-${tone}`, role: tone === 'danger' ? 'alert' : null },
+		{class: `notice tone-${tone}`, role: tone === 'danger' ? 'alert' : null},
 		icon(TONE_ICONS[tone]),
-		div('notice-text', title && strong(title), h('div', null, children)),
-	);
+		div('notice-text', title && strong(title), h('div', null, children))
+	)
 }
 
 /**
@@ -90,35 +84,35 @@ export function notice(tone, title, ...children) {
  * @param {TableOptions<Row>} options The caption is for
  *   screen readers.
  */
-export function table({ caption, columns, rows }) {
-	const classes = columns.map(([label, , kind = '']) => (label ? kind : `${kind} row-actions`));
+export function table({caption, columns, rows}) {
+	const classes = columns.map(([label, , kind = '']) => (label ? kind : `${kind} row-actions`))
 	const headings = columns.map(([label], i) =>
-		h('th', { scope: 'col', class: classes[i] }, label || span('sr-only', 'Actions')),
-	);
-	const lines = rows.map((row) =>
+		h('th', {scope: 'col', class: classes[i]}, label || span('sr-only', 'Actions'))
+	)
+	const lines = rows.map(row =>
 		h(
 			'tr',
 			null,
-			columns.map(([, cell], i) => h('td', { class: classes[i] }, cell(row))),
-		),
-	);
+			columns.map(([, cell], i) => h('td', {class: classes[i]}, cell(row)))
+		)
+	)
 	const frame = div(
 		'table-frame',
 		h(
 			'table',
 			null,
-			h('caption', { class: 'sr-only' }, caption),
+			h('caption', {class: 'sr-only'}, caption),
 			h('thead', null, h('tr', null, headings)),
-			h('tbody', null, lines),
-		),
-	);
+			h('tbody', null, lines)
+		)
+	)
 	// A table that is too wide must be scrollable by keyboard.
 	const observer = new ResizeObserver(() => {
-		if (frame.scrollWidth > frame.clientWidth) frame.tabIndex = 0;
-		else frame.removeAttribute('tabindex');
-	});
-	observer.observe(frame);
-	return frame;
+		if (frame.scrollWidth > frame.clientWidth) frame.tabIndex = 0
+		else frame.removeAttribute('tabindex')
+	})
+	observer.observe(frame)
+	return frame
 }
 
 /**
@@ -126,8 +120,8 @@ export function table({ caption, columns, rows }) {
  * @type {(entries: ([string, Child] | null | undefined | false)[]) => HTMLElement}
  */
 export function facts(entries) {
-	const pairs = entries.map((entry) => entry && [h('dt', null, entry[0]), h('dd', null, entry[1])]);
-	return h('dl', { class: 'facts' }, pairs);
+	const pairs = entries.map(entry => entry && [h('dt', null, entry[0]), h('dd', null, entry[1])])
+	return h('dl', {class: 'facts'}, pairs)
 }
 
 /**
@@ -135,10 +129,10 @@ export function facts(entries) {
  * @param {string} [name] Tells several sets of tabs on a page apart.
  */
 export function tabs(items, name = 'Sections') {
-	const links = items.map(({ label, href, current }) =>
-		h('a', { href, 'aria-current': current ? 'page' : null }, label),
-	);
-	return h('nav', { class: 'tabs', 'aria-label': name }, links);
+	const links = items.map(({label, href, current}) =>
+		h('a', {href, 'aria-current': current ? 'page' : null}, label)
+	)
+	return h('nav', {class: 'tabs', 'aria-label': name}, links)
 }
 
 /**
@@ -147,6 +141,6 @@ export function tabs(items, name = 'Sections') {
  *   bar is indeterminate.
  * @returns {HTMLProgressElement}
  */
-export function progress({ label, value, max = 100, tone = 'info' }) {
-	return h('progress', { class: `tone-${tone}`, 'aria-label': label, max: max || 1, value });
+export function progress({label, value, max = 100, tone = 'info'}) {
+	return h('progress', {class: `tone-${tone}`, 'aria-label': label, max: max || 1, value})
 }

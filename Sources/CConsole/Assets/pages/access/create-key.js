@@ -16,19 +16,19 @@ import {
 	shownFor,
 	submitPolicy,
 	textInput,
-	uniqueId,
-} from '../../lib/index.js';
-import { bucketNameOf } from '../buckets/create.js';
-import { BUILT_IN_USER } from '../buckets/usage.js';
-import { bucketKeyPolicy } from './key-policy.js';
-import { expiryField, labelField, showOnce } from './parts.js';
+	uniqueId
+} from '../../lib/index.js'
+import {bucketNameOf} from '../buckets/create.js'
+import {BUILT_IN_USER} from '../buckets/usage.js'
+import {bucketKeyPolicy} from './key-policy.js'
+import {expiryField, labelField, showOnce} from './parts.js'
 
 const SCOPES = {
 	full: 'Everything that the account may do',
 	write: 'Read and write in one bucket',
 	read: 'Read only in one bucket',
-	custom: 'What a policy allows',
-};
+	custom: 'What a policy allows'
+}
 
 /**
  * A key only narrows its user's rights, so one for another user's bucket may do nothing.
@@ -36,43 +36,43 @@ const SCOPES = {
  */
 async function ownerWarning(bucket, user) {
 	try {
-		const { owner } = await admin('GET', `/buckets/${bucket}`);
-		if (owner === user) return undefined;
-		return `${bucket} belongs to ${owner}. The key works once the bucket's policy grants access to ${user}.`;
+		const {owner} = await admin('GET', `/buckets/${bucket}`)
+		if (owner === user) return undefined
+		return `${bucket} belongs to ${owner}. The key works once the bucket's policy grants access to ${user}.`
 	} catch (error) {
-		if (!hasCode(error, 'NoSuchBucket')) throw error;
-		return `There is no bucket ${bucket} yet, and this key cannot create it.`;
+		if (!hasCode(error, 'NoSuchBucket')) throw error
+		return `There is no bucket ${bucket} yet, and this key cannot create it.`
 	}
 }
 
 function permissionFields() {
-	const scope = select(SCOPES);
-	const bucket = textInput();
-	const prefix = textInput();
-	const editor = codeInput('', 10, '{"Version": "2012-10-17", "Statement": [...]}');
+	const scope = select(SCOPES)
+	const bucket = textInput()
+	const prefix = textInput()
+	const editor = codeInput('', 10, '{"Version": "2012-10-17", "Statement": [...]}')
 	const fields = [
 		field('Permissions', scope, 'They cannot be changed later.'),
 		shownFor(
 			scope,
 			['read', 'write'],
 			field('Bucket', bucket),
-			field('Prefix', prefix, 'Optional. End it with / to mean a folder.'),
+			field('Prefix', prefix, 'Optional. End it with / to mean a folder.')
 		),
-		shownFor(scope, ['custom'], field('Policy JSON', editor, 'Without Principal.')),
-	];
+		shownFor(scope, ['custom'], field('Policy JSON', editor, 'Without Principal.'))
+	]
 	/** @returns {{policy?: string, bucket?: string}} */
 	const read = () => {
-		if (scope.value === 'full') return {};
+		if (scope.value === 'full') return {}
 		if (scope.value === 'custom') {
-			if (!editor.value.trim()) throw new InputError(editor, 'Enter a policy.');
-			return { policy: editor.value };
+			if (!editor.value.trim()) throw new InputError(editor, 'Enter a policy.')
+			return {policy: editor.value}
 		}
-		const name = bucketNameOf(bucket);
+		const name = bucketNameOf(bucket)
 		if (new TextEncoder().encode(prefix.value).length > 1024)
-			throw new InputError(prefix, 'Use at most 1,024 bytes.');
-		return { policy: bucketKeyPolicy(name, prefix.value, scope.value === 'read'), bucket: name };
-	};
-	return { fields, read, editor };
+			throw new InputError(prefix, 'Use at most 1,024 bytes.')
+		return {policy: bucketKeyPolicy(name, prefix.value, scope.value === 'read'), bucket: name}
+	}
+	return {fields, read, editor}
 }
 
 /**
@@ -81,47 +81,47 @@ function permissionFields() {
  */
 export async function createKey(visit, preset = visit.query.get('user') ?? BUILT_IN_USER) {
 	/** @type {{users: User[]}} */
-	const { users } = await admin('GET', '/users', { signal: visit.signal });
+	const {users} = await admin('GET', '/users', {signal: visit.signal})
 	const names = h(
 		'datalist',
-		{ id: uniqueId() },
-		users.map(({ name }) => h('option', { value: name })),
-	);
-	const userInput = textInput({ value: preset, list: names.id });
-	const label = labelField();
-	const expiry = expiryField({ initial: 'never', amount: 90, yearsMax: 100, mayLast: true });
-	const permissions = permissionFields();
+		{id: uniqueId()},
+		users.map(({name}) => h('option', {value: name}))
+	)
+	const userInput = textInput({value: preset, list: names.id})
+	const label = labelField()
+	const expiry = expiryField({initial: 'never', amount: 90, yearsMax: 100, mayLast: true})
+	const permissions = permissionFields()
 	/** @type {Child} */
-	let result;
+	let result
 	const onsubmit = async () => {
-		const user = users.find(({ name }) => name === userInput.value.trim());
+		const user = users.find(({name}) => name === userInput.value.trim())
 		if (!user)
-			throw new InputError(userInput, 'There is no such account. Create it under Accounts first.');
-		const { policy, bucket } = permissions.read();
-		const body = { label: label.read(), expiresSeconds: expiry.read(), policy };
-		const warning = bucket && (await ownerWarning(bucket, user.name));
+			throw new InputError(userInput, 'There is no such account. Create it under Accounts first.')
+		const {policy, bucket} = permissions.read()
+		const body = {label: label.read(), expiresSeconds: expiry.read(), policy}
+		const warning = bucket && (await ownerWarning(bucket, user.name))
 		// Only this route works before an upgrade is finalized, and only the other takes a policy.
-		const isPlain = user.name === BUILT_IN_USER && policy === undefined;
+		const isPlain = user.name === BUILT_IN_USER && policy === undefined
 		const send = () =>
-			admin('POST', isPlain ? '/keys' : `/users/${encodeURIComponent(user.name)}/keys`, { body });
-		const key = await (policy && !bucket ? submitPolicy(permissions.editor, send) : send());
+			admin('POST', isPlain ? '/keys' : `/users/${encodeURIComponent(user.name)}/keys`, {body})
+		const key = await (policy && !bucket ? submitPolicy(permissions.editor, send) : send())
 		result = [
 			copyField('Access key ID', key.id),
 			copyField('Secret key', key.secret),
 			key.expiresMilliseconds && muted('p', `It expires on ${dateTime(key.expiresMilliseconds)}.`),
 			warning && notice('info', null, warning),
-			!user.isEnabled && notice('info', null, 'The key works once its account is enabled.'),
-		];
-	};
+			!user.isEnabled && notice('info', null, 'The key works once its account is enabled.')
+		]
+	}
 	const isCreated = await formDialog(
-		{ title: 'Create access key', submit: 'Create', onsubmit },
+		{title: 'Create access key', submit: 'Create', onsubmit},
 		label.field,
 		field('Account', userInput),
 		names,
 		permissions.fields,
-		expiry.field,
-	);
-	if (!isCreated) return;
-	showOnce('Access key created', result);
-	await visit.reload();
+		expiry.field
+	)
+	if (!isCreated) return
+	showOnce('Access key created', result)
+	await visit.reload()
 }

@@ -12,19 +12,19 @@ import {
 	navigate,
 	s3,
 	textInput,
-	toast,
-} from '../../lib/index.js';
-import { setVersioning } from './protection.js';
+	toast
+} from '../../lib/index.js'
+import {setVersioning} from './protection.js'
 
 const NAME_RULE =
-	'3 to 63 lowercase letters, digits, dots and hyphens, with a letter or digit at each end.';
+	'3 to 63 lowercase letters, digits, dots and hyphens, with a letter or digit at each end.'
 
 /** @type {(input: HTMLInputElement) => string} */
 export function bucketNameOf(input) {
-	const name = input.value.trim();
+	const name = input.value.trim()
 	if (!/^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/.test(name))
-		throw new InputError(input, `Use ${NAME_RULE}`);
-	return name;
+		throw new InputError(input, `Use ${NAME_RULE}`)
+	return name
 }
 
 /**
@@ -33,52 +33,49 @@ export function bucketNameOf(input) {
  */
 async function exists(bucket) {
 	try {
-		await s3({ method: 'HEAD', bucket });
-		return true;
+		await s3({method: 'HEAD', bucket})
+		return true
 	} catch (error) {
-		if (error instanceof ApiError && [403, 404].includes(error.status)) return false;
-		throw error;
+		if (error instanceof ApiError && [403, 404].includes(error.status)) return false
+		throw error
 	}
 }
 
 /** @param {Record<string, boolean>} may */
 export function createBucket(may) {
-	const name = textInput();
-	const versioning = checkInput(false);
-	const lock = checkInput(false);
+	const name = textInput()
+	const versioning = checkInput(false)
+	const lock = checkInput(false)
 	lock.addEventListener('change', () => {
-		versioning.checked ||= lock.checked;
-		versioning.disabled = lock.checked;
-	});
+		versioning.checked ||= lock.checked
+		versioning.disabled = lock.checked
+	})
 	const onsubmit = async () => {
-		const bucket = bucketNameOf(name);
+		const bucket = bucketNameOf(name)
 		// Creating one's own bucket again succeeds, and the options would then change it.
 		if (await exists(bucket))
-			throw new InputError(name, 'This bucket already exists. Choose another name.');
+			throw new InputError(name, 'This bucket already exists. Choose another name.')
 		/** @type {Strings} */
-		const headers = lock.checked ? { 'x-amz-bucket-object-lock-enabled': 'true' } : {};
+		const headers = lock.checked ? {'x-amz-bucket-object-lock-enabled': 'true'} : {}
 		try {
-			await s3({ method: 'PUT', bucket, headers });
+			await s3({method: 'PUT', bucket, headers})
 		} catch (error) {
-			if (!hasCode(error, 'InvalidBucketName')) throw error;
+			if (!hasCode(error, 'InvalidBucketName')) throw error
 			throw new InputError(
 				name,
-				'A name cannot be an IP address, contain "..", or have a prefix or suffix that S3 reserves.',
-			);
+				'A name cannot be an IP address, contain "..", or have a prefix or suffix that S3 reserves.'
+			)
 		}
 		try {
-			if (versioning.checked && !lock.checked) await setVersioning(bucket, 'Enabled');
-			toast(`Created the bucket ${bucket}.`);
+			if (versioning.checked && !lock.checked) await setVersioning(bucket, 'Enabled')
+			toast(`Created the bucket ${bucket}.`)
 		} catch (error) {
-			toast(
-				`Created ${bucket}, but could not enable versioning. ${describeError(error)}`,
-				'danger',
-			);
+			toast(`Created ${bucket}, but could not enable versioning. ${describeError(error)}`, 'danger')
 		}
-		navigate(['buckets', bucket, 'objects']);
-	};
+		navigate(['buckets', bucket, 'objects'])
+	}
 	return formDialog(
-		{ title: 'Create bucket', submit: 'Create', onsubmit, errorAt: name },
+		{title: 'Create bucket', submit: 'Create', onsubmit, errorAt: name},
 		field('Name', name, NAME_RULE),
 		may.PutBucketVersioning &&
 			checkbox('Versioning', versioning, 'Keeps overwritten and deleted objects.'),
@@ -87,19 +84,19 @@ export function createBucket(may) {
 			checkbox(
 				'Object lock',
 				lock,
-				'Lets versions be protected from deletion. It cannot be turned off.',
-			),
-	);
+				'Lets versions be protected from deletion. It cannot be turned off.'
+			)
+	)
 }
 
 export function openBucket() {
-	const name = textInput();
-	const prefix = textInput();
+	const name = textInput()
+	const prefix = textInput()
 	const onsubmit = () =>
-		navigate(['buckets', bucketNameOf(name), 'objects'], { prefix: prefix.value });
+		navigate(['buckets', bucketNameOf(name), 'objects'], {prefix: prefix.value})
 	return formDialog(
-		{ title: 'Open a bucket', submit: 'Open', onsubmit },
+		{title: 'Open a bucket', submit: 'Open', onsubmit},
 		field('Bucket', name),
-		field('Prefix', prefix, 'Optional. For a key that is limited to a prefix, such as logs/.'),
-	);
+		field('Prefix', prefix, 'Optional. For a key that is limited to a prefix, such as logs/.')
+	)
 }

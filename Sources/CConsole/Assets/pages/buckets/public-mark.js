@@ -10,9 +10,9 @@ import {
 	icon,
 	isAbort,
 	span,
-	visible,
-} from '../../lib/index.js';
-import { readSetting } from './settings-api.js';
+	visible
+} from '../../lib/index.js'
+import {readSetting} from './settings-api.js'
 
 /**
  * @param {AbortSignal} signal
@@ -21,8 +21,8 @@ import { readSetting } from './settings-api.js';
 export async function clusterBlocksPublicAccess(signal) {
 	return (
 		can('admin:GetSettings') &&
-		(await admin('GET', '/settings', { signal })).blockPublicAccess === true
-	);
+		(await admin('GET', '/settings', {signal})).blockPublicAccess === true
+	)
 }
 
 /**
@@ -30,15 +30,15 @@ export async function clusterBlocksPublicAccess(signal) {
  * @returns {Promise<Exposure>} `blocked` only if it is certain that no public grant has an effect.
  */
 export async function readExposure(scope) {
-	if (childText(await readSetting(scope, 'policyStatus'), 'IsPublic') !== 'true') return 'private';
-	if (await clusterBlocksPublicAccess(scope.signal)) return 'blocked';
+	if (childText(await readSetting(scope, 'policyStatus'), 'IsPublic') !== 'true') return 'private'
+	if (await clusterBlocksPublicAccess(scope.signal)) return 'blocked'
 	try {
-		const block = await readSetting(scope, 'publicAccessBlock');
-		const isOn = (/** @type {string} */ name) => childText(block, name) === 'true';
-		return isOn('RestrictPublicBuckets') && isOn('IgnorePublicAcls') ? 'blocked' : 'public';
+		const block = await readSetting(scope, 'publicAccessBlock')
+		const isOn = (/** @type {string} */ name) => childText(block, name) === 'true'
+		return isOn('RestrictPublicBuckets') && isOn('IgnorePublicAcls') ? 'blocked' : 'public'
 	} catch (error) {
-		if (hasCode(error, 'AccessDenied')) return 'public';
-		throw error;
+		if (hasCode(error, 'AccessDenied')) return 'public'
+		throw error
 	}
 }
 
@@ -49,15 +49,15 @@ export async function readExposure(scope) {
  */
 export async function publicMark(scope, isQuiet) {
 	try {
-		const exposure = await readExposure(scope);
-		if (exposure === 'public') return badge([icon('globe'), 'Public'], 'danger');
-		if (exposure === 'blocked') return badge([icon('globe'), 'Public, blocked'], 'warn');
-		return isQuiet ? null : span('muted nowrap', 'Not public');
+		const exposure = await readExposure(scope)
+		if (exposure === 'public') return badge([icon('globe'), 'Public'], 'danger')
+		if (exposure === 'blocked') return badge([icon('globe'), 'Public, blocked'], 'warn')
+		return isQuiet ? null : span('muted nowrap', 'Not public')
 	} catch (error) {
-		const isExpected = hasCode(error, 'AccessDenied') || hasCode(error, 'NoSuchBucket');
-		if (isAbort(error) || (isQuiet && isExpected)) return null;
-		const mark = badge('Access unknown');
-		mark.title = visible(describeError(error));
-		return mark;
+		const isExpected = hasCode(error, 'AccessDenied') || hasCode(error, 'NoSuchBucket')
+		if (isAbort(error) || (isQuiet && isExpected)) return null
+		const mark = badge('Access unknown')
+		mark.title = visible(describeError(error))
+		return mark
 	}
 }

@@ -1,17 +1,17 @@
 // The sections of a bucket's settings that the key can use.
 
-import { can, permittedActions } from '../../lib/index.js';
+import {can, permittedActions} from '../../lib/index.js'
 
 const ACTIONS = `DeleteBucket GetBucketVersioning PutBucketVersioning PutBucketAcl
   GetBucketObjectLockConfiguration PutBucketObjectLockConfiguration GetBucketPolicyStatus
   GetBucketPolicy PutBucketPolicy DeleteBucketPolicy GetBucketPublicAccessBlock
   PutBucketPublicAccessBlock GetLifecycleConfiguration PutLifecycleConfiguration GetBucketCORS
-  PutBucketCORS GetEncryptionConfiguration PutEncryptionConfiguration`.split(/\s+/);
+  PutBucketCORS GetEncryptionConfiguration PutEncryptionConfiguration`.split(/\s+/)
 
 /** @param {BucketVisit} visit */
 export async function readSections(visit) {
-	const may = await permittedActions(visit, ACTIONS);
-	const seesProtection = may.GetBucketVersioning || may.GetBucketObjectLockConfiguration;
+	const may = await permittedActions(visit, ACTIONS)
+	const seesProtection = may.GetBucketVersioning || may.GetBucketObjectLockConfiguration
 	const shown = {
 		general:
 			can('admin:ListBuckets') ||
@@ -20,12 +20,12 @@ export async function readSections(visit) {
 			may.DeleteBucket,
 		policy: may.GetBucketPolicy || may.GetBucketPolicyStatus || may.GetBucketPublicAccessBlock,
 		lifecycle: may.GetLifecycleConfiguration,
-		cors: may.GetBucketCORS,
-	};
-	return { may, names: Object.entries(shown).flatMap(([name, isShown]) => (isShown ? name : [])) };
+		cors: may.GetBucketCORS
+	}
+	return {may, names: Object.entries(shown).flatMap(([name, isShown]) => (isShown ? name : []))}
 }
 
 /** @param {BucketVisit} visit */
 export async function hasSettings(visit) {
-	return can('admin:ListBuckets') || (await readSections(visit)).names.length > 0;
+	return can('admin:ListBuckets') || (await readSections(visit)).names.length > 0
 }

@@ -13,83 +13,80 @@ import {
 	submitPolicy,
 	table,
 	textInput,
-	userText,
-} from '../../lib/index.js';
-import { confirmChange, policyText } from '../access/parts.js';
+	userText
+} from '../../lib/index.js'
+import {confirmChange, policyText} from '../access/parts.js'
 
-export const required = (value = '') => textInput({ value, required: true });
+export const required = (value = '') => textInput({value, required: true})
 
 /** @type {(encoded?: string, label?: string) => Questions[string]} IAM percent-encodes documents. */
 export const policyQuestion = (encoded = '', label = 'Policy JSON') => [
 	label,
-	codeInput(decodeURIComponent(encoded), 14, '{"Version": "2012-10-17", "Statement": [...]}'),
-];
+	codeInput(decodeURIComponent(encoded), 14, '{"Version": "2012-10-17", "Statement": [...]}')
+]
 
 /** @param {string} encoded */
-export const showPolicy = (encoded) => policyText(decodeURIComponent(encoded));
+export const showPolicy = encoded => policyText(decodeURIComponent(encoded))
 
 /**
  * Asks for values, sends them and reloads the page.
  * @type {(visit: Visit, title: string, questions: Questions, send: (values: Fields) => Promise<unknown>) => Promise<void>}
  */
 export async function ask(visit, title, questions, send) {
-	const entries = Object.entries(questions);
+	const entries = Object.entries(questions)
 	const fields = div(
 		'form',
-		entries.map(([, question]) => field(...question)),
-	);
-	const editor = fields.querySelector('textarea');
+		entries.map(([, question]) => field(...question))
+	)
+	const editor = fields.querySelector('textarea')
 	const run = () =>
 		send(
 			Object.fromEntries(
 				entries.map(([name, [, input]]) => [
 					name,
-					input === editor ? input.value : input.value.trim(),
-				]),
-			),
-		);
-	const onsubmit = () => (editor ? submitPolicy(editor, run) : run());
-	if (await formDialog({ title, submit: 'Save', wide: !!editor, onsubmit }, fields))
-		await visit.reload();
+					input === editor ? input.value : input.value.trim()
+				])
+			)
+		)
+	const onsubmit = () => (editor ? submitPolicy(editor, run) : run())
+	if (await formDialog({title, submit: 'Save', wide: !!editor, onsubmit}, fields))
+		await visit.reload()
 }
 
 /** @type {(page: EntityPage, title: string, content: Child, questions: () => Questions, send: (values: Fields) => Promise<unknown>) => Child} */
-export function editable({ visit, mayChange }, title, content, questions, send) {
-	const name = `Edit ${title.toLowerCase()}`;
-	const onclick = () => ask(visit, name, questions(), send);
-	return card(
-		{ title, actions: mayChange && button('Edit', { icon: 'edit', name, onclick }) },
-		content,
-	);
+export function editable({visit, mayChange}, title, content, questions, send) {
+	const name = `Edit ${title.toLowerCase()}`
+	const onclick = () => ask(visit, name, questions(), send)
+	return card({title, actions: mayChange && button('Edit', {icon: 'edit', name, onclick})}, content)
 }
 
 /** @type {(page: EntityPage, options: Collection) => Child} */
-export function collection({ visit, mayChange }, { title, noun, rows = [], name, ...does }) {
+export function collection({visit, mayChange}, {title, noun, rows = [], name, ...does}) {
 	/** @param {unknown} row */
-	const remove = (row) =>
+	const remove = row =>
 		confirmChange(visit, {
 			title: `Remove ${noun} ${name(row)}?`,
 			text: 'This takes effect at once.',
 			submit: 'Remove',
 			action: () => does.remove(row),
-			done: `Removed ${name(row)}.`,
-		});
+			done: `Removed ${name(row)}.`
+		})
 	/** @type {Column<unknown>[]} */
 	const columns = [
-		['Name', (row) => div('lines', strong(userText(name(row))), does.detail?.(row))],
+		['Name', row => div('lines', strong(userText(name(row))), does.detail?.(row))],
 		[
 			'',
-			(row) =>
+			row =>
 				mayChange && [
 					does.actions?.(row),
-					rowAction('Remove', 'trash', name(row), () => remove(row)),
-				],
-		],
-	];
-	const label = `Add ${noun}`;
-	const actions = mayChange && button(label, { icon: 'plus', onclick: () => does.add(label) });
+					rowAction('Remove', 'trash', name(row), () => remove(row))
+				]
+		]
+	]
+	const label = `Add ${noun}`
+	const actions = mayChange && button(label, {icon: 'plus', onclick: () => does.add(label)})
 	return card(
-		{ title, actions },
-		rows.length > 0 ? table({ caption: title, columns, rows }) : muted('p', 'None.'),
-	);
+		{title, actions},
+		rows.length > 0 ? table({caption: title, columns, rows}) : muted('p', 'None.')
+	)
 }

@@ -13,20 +13,20 @@ import {
 	s3Xml,
 	toast,
 	userText,
-	xml,
-} from '../../lib/index.js';
-import { listObjects } from './listing.js';
+	xml
+} from '../../lib/index.js'
+import {listObjects} from './listing.js'
 
-const BATCH_SIZE = 1000;
-const NAMES_SHOWN = 5;
+const BATCH_SIZE = 1000
+const NAMES_SHOWN = 5
 
 /** @type {Record<Versioning, string>} */
 const CONSEQUENCES = {
 	Enabled: 'This bucket keeps versions, so you can restore them under “Show deleted”.',
 	Suspended: 'Versioning is suspended: what was written while it was off cannot be restored.',
 	Off: 'This cannot be undone.',
-	Unknown: 'Unless the bucket keeps versions, this cannot be undone.',
-};
+	Unknown: 'Unless the bucket keeps versions, this cannot be undone.'
+}
 
 /**
  * Uses DeleteObjects also for one key, since a browser cannot put every key into a URL.
@@ -34,12 +34,12 @@ const CONSEQUENCES = {
  * @returns The errors of the objects that remain.
  */
 async function deleteBatch(bucket, objects) {
-	if (objects.length === 0) return [];
-	const items = objects.map(({ key, version }) =>
-		xml('Object', xml('Key', key), version && xml('VersionId', version)),
-	);
-	const body = String(xml('Delete', xml('Quiet', 'true'), items));
-	return children(await s3Xml({ method: 'POST', bucket, query: { delete: '' }, body }), 'Error');
+	if (objects.length === 0) return []
+	const items = objects.map(({key, version}) =>
+		xml('Object', xml('Key', key), version && xml('VersionId', version))
+	)
+	const body = String(xml('Delete', xml('Quiet', 'true'), items))
+	return children(await s3Xml({method: 'POST', bucket, query: {delete: ''}, body}), 'Error')
 }
 
 /**
@@ -48,9 +48,9 @@ async function deleteBatch(bucket, objects) {
  * @returns {ApiError}
  */
 function refusal([first, ...others], remedy) {
-	const subject = `“${childText(first, 'Key')}”${others.length > 0 ? ` and ${count(others.length)} more` : ''}`;
-	const message = `${subject} could not be deleted: ${childText(first, 'Message')}`;
-	return new ApiError(403, childText(first, 'Code') ?? '', message, remedy);
+	const subject = `“${childText(first, 'Key')}”${others.length > 0 ? ` and ${count(others.length)} more` : ''}`
+	const message = `${subject} could not be deleted: ${childText(first, 'Message')}`
+	return new ApiError(403, childText(first, 'Code') ?? '', message, remedy)
 }
 
 /**
@@ -61,60 +61,60 @@ function refusal([first, ...others], remedy) {
  * @returns {Promise<boolean>}
  */
 export function confirmDelete(bucket, entries, versioning) {
-	const folders = entries.filter(({ kind }) => kind === 'folder');
-	const objects = entries.filter(({ kind }) => kind !== 'folder');
-	const status = h('p', { role: 'status' });
-	let deleted = 0;
+	const folders = entries.filter(({kind}) => kind === 'folder')
+	const objects = entries.filter(({kind}) => kind !== 'folder')
+	const status = h('p', {role: 'status'})
+	let deleted = 0
 	/** @param {{key: string}[]} batch */
-	const remove = async (batch) => {
+	const remove = async batch => {
 		const errors = await deleteBatch(
 			bucket,
-			batch.map(({ key }) => ({ key })),
-		);
-		deleted += batch.length - errors.length;
-		if (deleted > 0) status.textContent = `${plural(deleted, 'object')} deleted so far.`;
-		if (errors.length > 0) throw refusal(errors);
-	};
+			batch.map(({key}) => ({key}))
+		)
+		deleted += batch.length - errors.length
+		if (deleted > 0) status.textContent = `${plural(deleted, 'object')} deleted so far.`
+		if (errors.length > 0) throw refusal(errors)
+	}
 	const action = async () => {
-		await remove(objects);
-		objects.length = 0;
-		for (const { key: prefix } of folders) {
-			let cursor;
+		await remove(objects)
+		objects.length = 0
+		for (const {key: prefix} of folders) {
+			let cursor
 			do {
-				const page = await listObjects({ bucket, prefix, limit: BATCH_SIZE, cursor });
+				const page = await listObjects({bucket, prefix, limit: BATCH_SIZE, cursor})
 				if (!status.isConnected) {
-					toast(`Stopped after deleting ${plural(deleted, 'object')}.`, 'warn');
-					return;
+					toast(`Stopped after deleting ${plural(deleted, 'object')}.`, 'warn')
+					return
 				}
-				await remove(page.entries);
-				cursor = page.next;
-			} while (cursor);
+				await remove(page.entries)
+				cursor = page.next
+			} while (cursor)
 		}
-		toast(`Deleted ${plural(deleted, 'object')}.`);
-	};
+		toast(`Deleted ${plural(deleted, 'object')}.`)
+	}
 	const subject = [
 		folders.length > 0 && plural(folders.length, 'folder'),
-		objects.length > 0 && plural(objects.length, 'object'),
-	];
-	const names = entries.slice(0, NAMES_SHOWN).map(({ key }) => h('li', null, userText(key)));
+		objects.length > 0 && plural(objects.length, 'object')
+	]
+	const names = entries.slice(0, NAMES_SHOWN).map(({key}) => h('li', null, userText(key)))
 	if (entries.length > NAMES_SHOWN)
-		names.push(h('li', null, `and ${count(entries.length - NAMES_SHOWN)} more`));
+		names.push(h('li', null, `and ${count(entries.length - NAMES_SHOWN)} more`))
 	const text = [
 		p(
 			folders.length > 0 && 'Everything inside a folder is deleted with it. ',
-			CONSEQUENCES[versioning],
+			CONSEQUENCES[versioning]
 		),
-		h('ul', { class: 'doomed' }, names),
-		status,
-	];
-	const title = `Delete ${subject.filter(Boolean).join(' and ')}?`;
+		h('ul', {class: 'doomed'}, names),
+		status
+	]
+	const title = `Delete ${subject.filter(Boolean).join(' and ')}?`
 	return confirmAction({
 		title,
 		text,
 		submit: 'Delete',
 		typed: folders.length > 0 ? 'delete' : undefined,
-		action,
-	});
+		action
+	})
 }
 
 /**
@@ -124,19 +124,19 @@ export function confirmDelete(bucket, entries, versioning) {
  */
 export function confirmDeleteVersion(bucket, entry) {
 	const action = async () => {
-		const errors = await deleteBatch(bucket, [entry]);
+		const errors = await deleteBatch(bucket, [entry])
 		const remedy =
-			'Deleting a version needs its own permission, and no retention or legal hold on it.';
-		if (errors.length > 0) throw refusal(errors, remedy);
-	};
-	const isMarker = entry.kind === 'marker';
+			'Deleting a version needs its own permission, and no retention or legal hold on it.'
+		if (errors.length > 0) throw refusal(errors, remedy)
+	}
+	const isMarker = entry.kind === 'marker'
 	const text = [
 		p(code(entry.version), ' of ', userText(entry.key)),
 		p(
 			!isMarker && 'This cannot be undone. ',
-			entry.isLatest && 'The version before it, if any, becomes current.',
-		),
-	];
-	const title = isMarker ? 'Remove this delete marker?' : 'Delete this version permanently?';
-	return confirmAction({ title, text, submit: isMarker ? 'Remove' : 'Delete', action });
+			entry.isLatest && 'The version before it, if any, becomes current.'
+		)
+	]
+	const title = isMarker ? 'Remove this delete marker?' : 'Delete this version permanently?'
+	return confirmAction({title, text, submit: isMarker ? 'Remove' : 'Delete', action})
 }

@@ -22,81 +22,79 @@ import {
 	span,
 	textInput,
 	toast,
-	userText,
-} from '../../lib/index.js';
-import { attributesOf, copyOntoKey } from './copy.js';
-import { encodeWords, KMS_KEY, METADATA_PREFIX, userMetadata } from './head.js';
-import { pairEditor, pairList } from './pairs.js';
+	userText
+} from '../../lib/index.js'
+import {attributesOf, copyOntoKey} from './copy.js'
+import {encodeWords, KMS_KEY, METADATA_PREFIX, userMetadata} from './head.js'
+import {pairEditor, pairList} from './pairs.js'
 
-const EDITED_HEADERS = { 'content-type': 'Content type', 'cache-control': 'Cache control' };
-const METADATA_MAX = 100;
+const EDITED_HEADERS = {'content-type': 'Content type', 'cache-control': 'Cache control'}
+const METADATA_MAX = 100
 
 /**
  * @type {(address: Address, signal: AbortSignal) => Promise<Child>}
  * @returns Whom the object's own ACL lets in.
  */
-async function describeAcl({ bucket, key, version }, signal) {
+async function describeAcl({bucket, key, version}, signal) {
 	try {
-		const root = await s3Xml({ bucket, key, query: { acl: '', versionId: version }, signal });
-		const owner = childText(children(root, 'Owner')[0], 'ID');
-		const grantees = children(children(root, 'AccessControlList')[0], 'Grant').flatMap((grant) =>
-			children(grant, 'Grantee'),
-		);
-		const isPublic = grantees.some((grantee) =>
-			/\/(All|Authenticated)Users$/.test(childText(grantee, 'URI') ?? ''),
-		);
-		if (isPublic) return badge([icon('globe'), 'Public'], 'danger');
+		const root = await s3Xml({bucket, key, query: {acl: '', versionId: version}, signal})
+		const owner = childText(children(root, 'Owner')[0], 'ID')
+		const grantees = children(children(root, 'AccessControlList')[0], 'Grant').flatMap(grant =>
+			children(grant, 'Grantee')
+		)
+		const isPublic = grantees.some(grantee =>
+			/\/(All|Authenticated)Users$/.test(childText(grantee, 'URI') ?? '')
+		)
+		if (isPublic) return badge([icon('globe'), 'Public'], 'danger')
 		const others = new Set(
-			grantees.map((grantee) => childText(grantee, 'ID')).filter((id) => id && id !== owner),
-		);
-		return others.size > 0 ? ['Shared with ', userText([...others].join(', '))] : 'Owner only';
+			grantees.map(grantee => childText(grantee, 'ID')).filter(id => id && id !== owner)
+		)
+		return others.size > 0 ? ['Shared with ', userText([...others].join(', '))] : 'Owner only'
 	} catch (error) {
-		if (!(error instanceof ApiError)) throw error;
+		if (!(error instanceof ApiError)) throw error
 		return muted(
 			'span',
-			error.code === 'AccessDenied' ? 'Not visible to this key' : 'Could not be read',
-		);
+			error.code === 'AccessDenied' ? 'Not visible to this key' : 'Could not be read'
+		)
 	}
 }
 
 /** @type {(address: Address, head: Headers, signal: AbortSignal) => HTMLElement} */
 export function detailsCard(address, head, signal) {
-	const size = Number(head.get('content-length'));
+	const size = Number(head.get('content-length'))
 	/** @type {(label: string, name: string, show?: (value: string) => Child) => [string, Child] | null} */
-	const fact = (label, name, show = (value) => span('mono', userText(value))) => {
-		const value = head.get(name);
-		return value ? [label, show(value)] : null;
-	};
+	const fact = (label, name, show = value => span('mono', userText(value))) => {
+		const value = head.get(name)
+		return value ? [label, show(value)] : null
+	}
 	/** @type {(value: string) => string} */
-	const date = (value) => dateTime(Date.parse(value));
-	const acl = h('span', null, '…');
-	void describeAcl(address, signal).then((result) => replace(acl, result));
-	const mode = head.get('x-amz-object-lock-mode')?.toLowerCase();
+	const date = value => dateTime(Date.parse(value))
+	const acl = h('span', null, '…')
+	void describeAcl(address, signal).then(result => replace(acl, result))
+	const mode = head.get('x-amz-object-lock-mode')?.toLowerCase()
 	return card(
-		{ title: 'Details' },
+		{title: 'Details'},
 		facts([
 			['Size', size < 1024 ? plural(size, 'byte') : `${bytes(size)} (${plural(size, 'byte')})`],
 			fact('Modified', 'last-modified', date),
 			fact('ETag', 'etag'),
 			...[...head.keys()]
-				.filter((name) => /^x-amz-checksum-(?!type)/.test(name))
-				.map((name) => fact(name.split('-')[3].toUpperCase(), name)),
+				.filter(name => /^x-amz-checksum-(?!type)/.test(name))
+				.map(name => fact(name.split('-')[3].toUpperCase(), name)),
 			fact('Version', 'x-amz-version-id'),
 			fact('KMS key', KMS_KEY),
 			['ACL', acl],
 			fact(
 				'Locked until',
 				'x-amz-object-lock-retain-until-date',
-				(value) => `${date(value)} (${mode})`,
+				value => `${date(value)} (${mode})`
 			),
-			fact('Legal hold', 'x-amz-object-lock-legal-hold', (value) =>
-				value === 'ON' ? 'On' : 'Off',
-			),
-			fact('Expires', 'x-amz-expiration', (value) =>
-				date(/expiry-date="(.*?)"/.exec(value)?.[1] ?? ''),
-			),
-		]),
-	);
+			fact('Legal hold', 'x-amz-object-lock-legal-hold', value => (value === 'ON' ? 'On' : 'Off')),
+			fact('Expires', 'x-amz-expiration', value =>
+				date(/expiry-date="(.*?)"/.exec(value)?.[1] ?? '')
+			)
+		])
+	)
 }
 
 /** @type {(address: Address, head: Headers) => Promise<boolean>} */
@@ -104,38 +102,38 @@ function editMetadata(address, head) {
 	const inputs = Object.entries(EDITED_HEADERS).map(([name, label]) => ({
 		name,
 		label,
-		control: textInput({ value: head.get(name) ?? '', pattern: '[ -~]*' }),
-	}));
+		control: textInput({value: head.get(name) ?? '', pattern: '[ -~]*'})
+	}))
 	/** @type {(name: string) => string | null} */
-	const checkName = (name) =>
-		/^[a-z\d!#$%&'*+.^_`|~-]+$/.test(name) ? null : 'Use lowercase letters, digits and hyphens.';
+	const checkName = name =>
+		/^[a-z\d!#$%&'*+.^_`|~-]+$/.test(name) ? null : 'Use lowercase letters, digits and hyphens.'
 	const editor = pairEditor({
 		noun: 'entry',
 		pairs: userMetadata(head),
 		max: METADATA_MAX,
-		checkName,
-	});
+		checkName
+	})
 	const onsubmit = async () => {
 		const kept = Object.entries(attributesOf(head)).filter(
-			([name]) => !name.startsWith(METADATA_PREFIX) && !(name in EDITED_HEADERS),
-		);
+			([name]) => !name.startsWith(METADATA_PREFIX) && !(name in EDITED_HEADERS)
+		)
 		const edited = inputs
-			.map(({ name, control }) => [name, control.value.trim()])
-			.filter(([, value]) => value);
-		const own = editor.read().map(([name, value]) => [METADATA_PREFIX + name, encodeWords(value)]);
-		await copyOntoKey(address, head, Object.fromEntries([...kept, ...edited, ...own]));
-		toast('Metadata saved.');
-	};
+			.map(({name, control}) => [name, control.value.trim()])
+			.filter(([, value]) => value)
+		const own = editor.read().map(([name, value]) => [METADATA_PREFIX + name, encodeWords(value)])
+		await copyOntoKey(address, head, Object.fromEntries([...kept, ...edited, ...own]))
+		toast('Metadata saved.')
+	}
 	return formDialog(
-		{ title: 'Edit metadata', submit: 'Save', onsubmit },
-		inputs.map(({ label, control }) => field(label, control)),
+		{title: 'Edit metadata', submit: 'Save', onsubmit},
+		inputs.map(({label, control}) => field(label, control)),
 		h('fieldset', null, h('legend', null, 'User metadata'), editor.element),
 		notice(
 			'info',
 			null,
-			'Saving writes the object again. The copy keeps its tags, but not its ACL or lock.',
-		),
-	);
+			'Saving writes the object again. The copy keeps its tags, but not its ACL or lock.'
+		)
+	)
 }
 
 /**
@@ -146,15 +144,15 @@ function editMetadata(address, head) {
  */
 export function metadataCard(address, head, isEditable, onchange) {
 	const standard = Object.entries(attributesOf(head)).filter(
-		([name]) => !name.startsWith(METADATA_PREFIX),
-	);
-	const onclick = async () => (await editMetadata(address, head)) && onchange();
+		([name]) => !name.startsWith(METADATA_PREFIX)
+	)
+	const onclick = async () => (await editMetadata(address, head)) && onchange()
 	const edit =
 		isEditable &&
 		!address.version &&
-		button('Edit', { icon: 'edit', small: true, name: 'Edit metadata', onclick });
+		button('Edit', {icon: 'edit', small: true, name: 'Edit metadata', onclick})
 	return card(
-		{ title: 'Metadata', actions: edit },
-		pairList([...standard, ...userMetadata(head)], 'No metadata.'),
-	);
+		{title: 'Metadata', actions: edit},
+		pairList([...standard, ...userMetadata(head)], 'No metadata.')
+	)
 }

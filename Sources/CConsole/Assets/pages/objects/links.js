@@ -16,29 +16,29 @@ import {
 	serverNow,
 	session,
 	uriEncode,
-	userText,
-} from '../../lib/index.js';
-import { headObject } from './head.js';
-import { baseName } from './paths.js';
+	userText
+} from '../../lib/index.js'
+import {headObject} from './head.js'
+import {baseName} from './paths.js'
 
-const DOWNLOAD_SECONDS = 900;
-const LIFETIMES = { 900: '15 minutes', 3600: '1 hour', 86400: '1 day', 604800: '7 days' };
+const DOWNLOAD_SECONDS = 900
+const LIFETIMES = {900: '15 minutes', 3600: '1 hour', 86400: '1 day', 604800: '7 days'}
 
 /** @type {(address: Address, seconds: number, isAttachment: boolean) => string} */
-function objectUrl({ bucket, key, version }, seconds, isAttachment) {
+function objectUrl({bucket, key, version}, seconds, isAttachment) {
 	// A bidirectional control could disguise the file's extension.
-	const name = baseName(key).replace(/[\p{Cc}\p{Bidi_Control}/\\]/gu, '_');
+	const name = baseName(key).replace(/[\p{Cc}\p{Bidi_Control}/\\]/gu, '_')
 	const attachment = {
 		'response-content-disposition': `attachment; filename*=UTF-8''${uriEncode(name)}`,
 		// Otherwise the browser would decompress an object that has a Content-Encoding.
-		'response-content-encoding': 'identity',
-	};
+		'response-content-encoding': 'identity'
+	}
 	return presign({
 		bucket,
 		key,
 		seconds,
-		query: { versionId: version, ...(isAttachment && attachment) },
-	});
+		query: {versionId: version, ...(isAttachment && attachment)}
+	})
 }
 
 /**
@@ -46,8 +46,8 @@ function objectUrl({ bucket, key, version }, seconds, isAttachment) {
  * @param {Address} address
  */
 export async function download(address) {
-	await headObject(address);
-	h('a', { href: objectUrl(address, DOWNLOAD_SECONDS, true), download: '' }).click();
+	await headObject(address)
+	h('a', {href: objectUrl(address, DOWNLOAD_SECONDS, true), download: ''}).click()
 }
 
 /**
@@ -55,13 +55,13 @@ export async function download(address) {
  * @param {Address} address
  */
 export async function share(address) {
-	await headObject(address);
-	const lifetime = select(LIFETIMES, '3600');
-	const attachment = checkInput(false);
-	const result = div('stack');
+	await headObject(address)
+	const lifetime = select(LIFETIMES, '3600')
+	const attachment = checkInput(false)
+	const result = div('stack')
 	const update = () => {
-		const seconds = Number(lifetime.value);
-		const subject = address.version ? 'this version' : 'the object, and what later replaces it,';
+		const seconds = Number(lifetime.value)
+		const subject = address.version ? 'this version' : 'the object, and what later replaces it,'
 		replace(
 			result,
 			copyField('Link', objectUrl(address, seconds, attachment.checked)),
@@ -73,17 +73,17 @@ export async function share(address) {
 					: (session().caller?.isRoot ?? session().isAdmin)
 						? 'Signing out does not end it; only changing the root key does.'
 						: 'Signing out does not end it; disabling your access key does.',
-				session().token && ' It also ends when your temporary credentials expire.',
-			),
-		);
-	};
-	lifetime.addEventListener('change', update);
-	attachment.addEventListener('change', update);
-	update();
+				session().token && ' It also ends when your temporary credentials expire.'
+			)
+		)
+	}
+	lifetime.addEventListener('change', update)
+	attachment.addEventListener('change', update)
+	update()
 	dialog(
-		{ title: ['Share ', userText(baseName(address.key))] },
+		{title: ['Share ', userText(baseName(address.key))]},
 		field('Expires after', lifetime),
 		checkbox('Save as a file instead of opening', attachment),
-		result,
-	);
+		result
+	)
 }

@@ -1,6 +1,6 @@
 // Lists objects and versions, one page a request.
 
-import { ApiError, children, childText, s3Xml } from '../../lib/index.js';
+import {ApiError, children, childText, s3Xml} from '../../lib/index.js'
 
 /**
  * @typedef {{bucket: string, prefix: string, delimiter?: string, limit: number, cursor?: string,
@@ -12,40 +12,40 @@ const KINDS = {
 	CommonPrefixes: 'folder',
 	Contents: 'object',
 	Version: 'object',
-	DeleteMarker: 'marker',
-};
+	DeleteMarker: 'marker'
+}
 
 /** @type {(text: string | undefined) => string | undefined} */
-const decode = (text) => text && decodeURIComponent(text.replaceAll('+', ' '));
+const decode = text => text && decodeURIComponent(text.replaceAll('+', ' '))
 
 /**
  * @param {Listing} listing
  * @param {Query} own The parameters of the operation.
  * @returns {Promise<{root: Element, entries: Entry[]}>}
  */
-async function list({ bucket, prefix, delimiter, limit, signal }, own) {
-	const query = { ...own, prefix, delimiter, 'max-keys': limit, 'encoding-type': 'url' };
-	const root = await s3Xml({ bucket, query, signal });
+async function list({bucket, prefix, delimiter, limit, signal}, own) {
+	const query = {...own, prefix, delimiter, 'max-keys': limit, 'encoding-type': 'url'}
+	const root = await s3Xml({bucket, query, signal})
 	const entries = [...root.children]
-		.filter((element) => element.localName in KINDS)
-		.map((element) => ({
+		.filter(element => element.localName in KINDS)
+		.map(element => ({
 			key: decode(childText(element, 'Key') ?? childText(element, 'Prefix')) ?? '',
 			kind: KINDS[element.localName],
 			size: Number(childText(element, 'Size') ?? 0),
 			modified: Date.parse(childText(element, 'LastModified') ?? ''),
 			version: childText(element, 'VersionId'),
-			isLatest: children(element, 'IsLatest')[0]?.textContent !== 'false',
-		}));
-	return { root, entries };
+			isLatest: children(element, 'IsLatest')[0]?.textContent !== 'false'
+		}))
+	return {root, entries}
 }
 
 /** @type {(listing: Listing) => Promise<Page>} */
 export async function listObjects(listing) {
-	const { root, entries } = await list(listing, {
+	const {root, entries} = await list(listing, {
 		'list-type': 2,
-		'continuation-token': listing.cursor,
-	});
-	return { entries, next: childText(root, 'NextContinuationToken') };
+		'continuation-token': listing.cursor
+	})
+	return {entries, next: childText(root, 'NextContinuationToken')}
 }
 
 /**
@@ -54,9 +54,9 @@ export async function listObjects(listing) {
  * @type {(listing: Listing) => Promise<Page>}
  */
 export async function listWithDeleted(listing) {
-	const { root, entries } = await list(listing, { versions: '', 'key-marker': listing.cursor });
-	const latest = entries.filter((entry) => entry.isLatest);
-	return { entries: latest, next: decode(childText(root, 'NextKeyMarker')) };
+	const {root, entries} = await list(listing, {versions: '', 'key-marker': listing.cursor})
+	const latest = entries.filter(entry => entry.isLatest)
+	return {entries: latest, next: decode(childText(root, 'NextKeyMarker'))}
 }
 
 /**
@@ -65,14 +65,14 @@ export async function listWithDeleted(listing) {
  * @returns {Promise<Page>}
  */
 export async function listVersions(listing) {
-	const { prefix: key, cursor } = listing;
-	const markers = cursor ? { 'key-marker': key, 'version-id-marker': cursor } : {};
-	const { root, entries } = await list(listing, { versions: '', ...markers });
-	const hasMore = decode(childText(root, 'NextKeyMarker')) === key;
+	const {prefix: key, cursor} = listing
+	const markers = cursor ? {'key-marker': key, 'version-id-marker': cursor} : {}
+	const {root, entries} = await list(listing, {versions: '', ...markers})
+	const hasMore = decode(childText(root, 'NextKeyMarker')) === key
 	return {
-		entries: entries.filter((entry) => entry.key === key),
-		next: hasMore ? childText(root, 'NextVersionIdMarker') : undefined,
-	};
+		entries: entries.filter(entry => entry.key === key),
+		next: hasMore ? childText(root, 'NextVersionIdMarker') : undefined
+	}
 }
 
 /**
@@ -81,10 +81,10 @@ export async function listVersions(listing) {
  */
 export async function readVersioning(bucket, signal) {
 	try {
-		const status = childText(await s3Xml({ bucket, query: { versioning: '' }, signal }), 'Status');
-		return status === 'Enabled' || status === 'Suspended' ? status : 'Off';
+		const status = childText(await s3Xml({bucket, query: {versioning: ''}, signal}), 'Status')
+		return status === 'Enabled' || status === 'Suspended' ? status : 'Off'
 	} catch (error) {
-		if (error instanceof ApiError) return 'Unknown';
-		throw error;
+		if (error instanceof ApiError) return 'Unknown'
+		throw error
 	}
 }

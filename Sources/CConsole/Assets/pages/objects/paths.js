@@ -1,19 +1,19 @@
 // Keys as paths, and the routes of folders and objects.
 
-import { h, link, userText } from '../../lib/index.js';
+import {h, link, userText} from '../../lib/index.js'
 
 /** @type {(key: string) => string} */
-export const parentOf = (key) => key.slice(0, key.slice(0, -1).lastIndexOf('/') + 1);
+export const parentOf = key => key.slice(0, key.slice(0, -1).lastIndexOf('/') + 1)
 
 /** @type {(key: string) => string} */
-export const baseName = (key) => key.slice(parentOf(key).length);
+export const baseName = key => key.slice(parentOf(key).length)
 
 /** @type {(bucket: string, prefix: string) => string} */
-export const folderLink = (bucket, prefix) => link(['buckets', bucket, 'objects'], { prefix });
+export const folderLink = (bucket, prefix) => link(['buckets', bucket, 'objects'], {prefix})
 
 /** @type {(address: Address) => string} */
-export const objectLink = ({ bucket, key, version }) =>
-	link(['buckets', bucket, 'objects'], { key, version });
+export const objectLink = ({bucket, key, version}) =>
+	link(['buckets', bucket, 'objects'], {key, version})
 
 /**
  * @param {string} bucket
@@ -21,15 +21,15 @@ export const objectLink = ({ bucket, key, version }) =>
  * @returns {HTMLElement} Links to the folders above it.
  */
 export function pathBar(bucket, path) {
-	const steps = [{ label: bucket, prefix: '' }];
+	const steps = [{label: bucket, prefix: ''}]
 	for (const match of path.matchAll(/[^/]*\/|[^/]+$/g)) {
-		const prefix = path.slice(0, match.index + match[0].length);
-		steps.push({ label: match[0].replace(/\/$/, '') || '(no name)', prefix });
+		const prefix = path.slice(0, match.index + match[0].length)
+		steps.push({label: match[0].replace(/\/$/, '') || '(no name)', prefix})
 	}
-	const items = steps.map(({ label, prefix }) =>
+	const items = steps.map(({label, prefix}) =>
 		prefix === path
-			? h('li', { 'aria-current': 'location' }, userText(label))
-			: h('li', null, h('a', { href: folderLink(bucket, prefix) }, userText(label))),
-	);
-	return h('nav', { class: 'crumbs path', 'aria-label': 'Path' }, h('ol', null, items));
+			? h('li', {'aria-current': 'location'}, userText(label))
+			: h('li', null, h('a', {href: folderLink(bucket, prefix)}, userText(label)))
+	)
+	return h('nav', {class: 'crumbs path', 'aria-label': 'Path'}, h('ol', null, items))
 }

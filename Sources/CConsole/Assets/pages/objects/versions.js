@@ -16,48 +16,48 @@ import {
 	rowAction,
 	table,
 	toast,
-	userText,
-} from '../../lib/index.js';
-import { copyOntoKey } from './copy.js';
-import { confirmDeleteVersion } from './delete.js';
-import { headObject } from './head.js';
-import { download } from './links.js';
-import { listVersions } from './listing.js';
-import { versionNeeds } from './needs.js';
-import { pager } from './pager.js';
-import { objectLink } from './paths.js';
+	userText
+} from '../../lib/index.js'
+import {copyOntoKey} from './copy.js'
+import {confirmDeleteVersion} from './delete.js'
+import {headObject} from './head.js'
+import {download} from './links.js'
+import {listVersions} from './listing.js'
+import {versionNeeds} from './needs.js'
+import {pager} from './pager.js'
+import {objectLink} from './paths.js'
 
 /** @typedef {Entry & {may: Record<string, boolean>}} Row */
 
-export const PAGE_SIZE = 20;
+export const PAGE_SIZE = 20
 
 /** @type {(bucket: string, entry: Row, versioning: Versioning) => Promise<boolean>} */
-function confirmRestore(bucket, { key, version, modified }, versioning) {
+function confirmRestore(bucket, {key, version, modified}, versioning) {
 	const action = async () => {
-		const source = { bucket, key, version };
-		await copyOntoKey(source, await headObject(source));
-		toast('Version restored.');
-	};
-	const isSafe = versioning === 'Enabled';
+		const source = {bucket, key, version}
+		await copyOntoKey(source, await headObject(source))
+		toast('Version restored.')
+	}
+	const isSafe = versioning === 'Enabled'
 	const text = [
 		p(
 			`A copy of the version from ${dateTime(modified)} becomes the current `,
 			userText(key),
-			'. It keeps the metadata and tags, but not the ACL or lock.',
+			'. It keeps the metadata and tags, but not the ACL or lock.'
 		),
 		p(
 			isSafe
 				? 'The other versions stay.'
-				: 'While versioning is suspended, this permanently replaces the version “null”.',
-		),
-	];
+				: 'While versioning is suspended, this permanently replaces the version “null”.'
+		)
+	]
 	return confirmAction({
 		title: 'Restore this version?',
 		text,
 		submit: 'Restore',
 		danger: !isSafe,
-		action,
-	});
+		action
+	})
 }
 
 /**
@@ -66,51 +66,51 @@ function confirmRestore(bucket, { key, version, modified }, versioning) {
  * @param {Versioning} versioning
  * @param {() => unknown} onchange
  */
-function versionTable({ bucket, key, version: shown }, rows, versioning, onchange) {
+function versionTable({bucket, key, version: shown}, rows, versioning, onchange) {
 	/** @param {Row} entry */
-	const when = ({ kind, version, modified, isLatest, may }) => {
-		const href = objectLink({ bucket, key, version: isLatest ? undefined : version });
-		const isShown = shown ? shown === version : isLatest;
+	const when = ({kind, version, modified, isLatest, may}) => {
+		const href = objectLink({bucket, key, version: isLatest ? undefined : version})
+		const isShown = shown ? shown === version : isLatest
 		return div(
 			'row',
 			kind === 'marker' || isShown || !(may.read || isLatest)
 				? dateTime(modified)
-				: h('a', { href }, dateTime(modified)),
-			kind === 'marker' ? badge('Delete marker', 'warn') : isLatest && badge('Current', 'ok'),
-		);
-	};
+				: h('a', {href}, dateTime(modified)),
+			kind === 'marker' ? badge('Delete marker', 'warn') : isLatest && badge('Current', 'ok')
+		)
+	}
 	/** @param {Row} entry */
-	const actions = (entry) => {
-		const { kind, version, isLatest, may } = entry;
+	const actions = entry => {
+		const {kind, version, isLatest, may} = entry
 		/** @type {(label: string, icon: string, onclick: () => unknown) => HTMLElement} */
-		const action = (label, icon, onclick) => rowAction(label, icon, `version ${version}`, onclick);
-		const restore = async () => (await confirmRestore(bucket, entry, versioning)) && onchange();
+		const action = (label, icon, onclick) => rowAction(label, icon, `version ${version}`, onclick)
+		const restore = async () => (await confirmRestore(bucket, entry, versioning)) && onchange()
 		return div(
 			'actions',
 			kind === 'object' && !isLatest && may.copy && action('Restore', 'history', restore),
 			kind === 'object' &&
 				may.read &&
-				action('Download', 'download', () => download({ bucket, key, version })),
+				action('Download', 'download', () => download({bucket, key, version})),
 			may.remove &&
 				action(
 					'Delete',
 					'trash',
-					async () => (await confirmDeleteVersion(bucket, entry)) && onchange(),
-				),
-		);
-	};
+					async () => (await confirmDeleteVersion(bucket, entry)) && onchange()
+				)
+		)
+	}
 	/** @type {Column<Row>[]} */
 	const columns = [
 		['Written', when],
 		[
 			'ID',
-			({ version = '' }) => h('span', { class: 'mono', title: version }, version.slice(-8)),
-			'secondary',
+			({version = ''}) => h('span', {class: 'mono', title: version}, version.slice(-8)),
+			'secondary'
 		],
-		['Size', ({ kind, size }) => kind === 'object' && bytes(size), 'numeric secondary'],
-		['', actions],
-	];
-	return table({ caption: 'Versions', columns, rows });
+		['Size', ({kind, size}) => kind === 'object' && bytes(size), 'numeric secondary'],
+		['', actions]
+	]
+	return table({caption: 'Versions', columns, rows})
 }
 
 /**
@@ -120,14 +120,14 @@ function versionTable({ bucket, key, version: shown }, rows, versioning, onchang
  * @param {AbortSignal} signal
  */
 export function versionsCard(address, versioning, onchange, signal) {
-	const content = div('stack');
+	const content = div('stack')
 	/** @type {string[]} */
-	let cursors = [];
+	let cursors = []
 	/** @param {string[]} target */
-	const go = (target) => {
-		cursors = target;
-		return reload();
-	};
+	const go = target => {
+		cursors = target
+		return reload()
+	}
 	/** @type {Reload} */
 	const reload = load(content, signal, async () => {
 		const listing = {
@@ -135,22 +135,22 @@ export function versionsCard(address, versioning, onchange, signal) {
 			prefix: address.key,
 			limit: PAGE_SIZE,
 			cursor: cursors.at(-1),
-			signal,
-		};
+			signal
+		}
 		try {
-			const { entries, next } = await listVersions(listing);
-			const needs = entries.map(({ version }) => versionNeeds({ ...address, version }));
-			const rights = await permitted(listing, needs);
-			const rows = entries.map((entry, i) => ({ ...entry, may: rights[i] }));
+			const {entries, next} = await listVersions(listing)
+			const needs = entries.map(({version}) => versionNeeds({...address, version}))
+			const rights = await permitted(listing, needs)
+			const rows = entries.map((entry, i) => ({...entry, may: rights[i]}))
 			const list =
 				entries.length > 0
 					? versionTable(address, rows, versioning, onchange)
-					: muted('p', 'No versions.');
-			return [list, pager(cursors, next, go)];
+					: muted('p', 'No versions.')
+			return [list, pager(cursors, next, go)]
 		} catch (error) {
-			if (!hasCode(error, 'AccessDenied')) throw error;
-			return muted('p', `This key may not list versions. ${error.remedy}`);
+			if (!hasCode(error, 'AccessDenied')) throw error
+			return muted('p', `This key may not list versions. ${error.remedy}`)
 		}
-	});
-	return card({ title: 'Versions' }, content);
+	})
+	return card({title: 'Versions'}, content)
 }

@@ -15,41 +15,41 @@ import {
 	notice,
 	table,
 	toast,
-	userText,
-} from '../../lib/index.js';
-import { live } from './live.js';
+	userText
+} from '../../lib/index.js'
+import {live} from './live.js'
 
-const ROWS_MAX = 10;
-const TONES = /** @type {const} */ ({ running: 'info', complete: 'ok', failed: 'danger' });
+const ROWS_MAX = 10
+const TONES = /** @type {const} */ ({running: 'info', complete: 'ok', failed: 'danger'})
 
 /** @type {(signal: AbortSignal) => HTMLElement} */
 export function backupsCard(signal) {
 	const onclick = async () => {
-		await admin('POST', '/backups/start');
-		toast('The backup has started.');
-		await refresh();
-	};
-	const start = button('Start backup', { icon: 'play', disabled: true, onclick });
-	const { element, refresh } = live(signal, '/backups', (list) => {
-		start.disabled = list.configuredTarget === undefined;
-		return view(list);
-	});
-	const subtitle = 'The catalogue and small objects, not the chunks on the storage nodes.';
-	return card({ title: 'Backups', subtitle, actions: can('admin:StartBackup') && start }, element);
+		await admin('POST', '/backups/start')
+		toast('The backup has started.')
+		await refresh()
+	}
+	const start = button('Start backup', {icon: 'play', disabled: true, onclick})
+	const {element, refresh} = live(signal, '/backups', list => {
+		start.disabled = list.configuredTarget === undefined
+		return view(list)
+	})
+	const subtitle = 'The catalogue and small objects, not the chunks on the storage nodes.'
+	return card({title: 'Backups', subtitle, actions: can('admin:StartBackup') && start}, element)
 }
 
 /** @type {(list: BackupList) => Child} */
-function view({ backups, configuredTarget }) {
+function view({backups, configuredTarget}) {
 	const target = configuredTarget
 		? muted('p', 'New backups go to ', code(userText(configuredTarget)))
 		: notice(
 				'info',
 				'This gateway has no backup target',
 				['Set ', code('BACKUP_TARGET'), ' on the gateways, or run '],
-				[code('dstnode backup create --to LOCATION'), '.'],
-			);
+				[code('dstnode backup create --to LOCATION'), '.']
+			)
 	if (backups.length === 0) {
-		return [target, configuredTarget && emptyState('archive', 'No backups yet')];
+		return [target, configuredTarget && emptyState('archive', 'No backups yet')]
 	}
 	return [
 		target,
@@ -57,19 +57,19 @@ function view({ backups, configuredTarget }) {
 			caption: 'Backups, newest first',
 			rows: backups.slice(-ROWS_MAX).reverse(),
 			columns: [
-				['Started', (backup) => dateTime(backup.createdMilliseconds)],
+				['Started', backup => dateTime(backup.createdMilliseconds)],
 				['State', state],
-				['Kind', (backup) => (backup.isScheduled ? 'scheduled' : 'manual'), 'secondary'],
-				['Target', (backup) => userText(backup.target), 'secondary'],
-				['Size', (backup) => (backup.bytes > 0 ? bytes(backup.bytes) : '—'), 'numeric'],
-			],
+				['Kind', backup => (backup.isScheduled ? 'scheduled' : 'manual'), 'secondary'],
+				['Target', backup => userText(backup.target), 'secondary'],
+				['Size', backup => (backup.bytes > 0 ? bytes(backup.bytes) : '—'), 'numeric']
+			]
 		}),
 		backups.length > ROWS_MAX &&
-			muted('p', code('dstnode backup list'), ` shows all ${backups.length}.`),
-	];
+			muted('p', code('dstnode backup list'), ` shows all ${backups.length}.`)
+	]
 }
 
 /** @type {(backup: Backup) => Child} */
-function state({ state, failure }) {
-	return [badge(state, TONES[state]), failure && div('muted', userText(failure))];
+function state({state, failure}) {
+	return [badge(state, TONES[state]), failure && div('muted', userText(failure))]
 }

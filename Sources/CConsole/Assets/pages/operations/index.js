@@ -1,23 +1,20 @@
 // Operations: nodes, verification, backups and upgrades.
 
-import { can, div, pageHeader, replace } from '../../lib/index.js';
-import { backupsCard } from './backups.js';
-import { fsckCard } from './fsck.js';
-import { nodesCard } from './nodes.js';
-import { scrubCard } from './scrub.js';
-import { upgradeCard } from './upgrade.js';
+import {can, div, pageHeader, replace} from '../../lib/index.js'
+import {backupsCard} from './backups.js'
+import {fsckCard} from './fsck.js'
+import {nodesCard} from './nodes.js'
+import {scrubCard} from './scrub.js'
+import {upgradeCard} from './upgrade.js'
 
 /** @type {(main: HTMLElement, route: Route) => void} */
-export function render(main, { signal }) {
+export function render(main, {signal}) {
 	replace(
 		main,
-		pageHeader({
-			title: 'Operations',
-			subtitle: 'Retire nodes, verify data, back up and upgrade.',
-		}),
+		pageHeader({title: 'Operations', subtitle: 'Retire nodes, verify data, back up and upgrade.'}),
 		nodesCard(signal),
 		div('grid wide', scrubCard(signal), fsckCard(signal)),
 		can('admin:ListBackups') && backupsCard(signal),
-		upgradeCard(signal),
-	);
+		upgradeCard(signal)
+	)
 }

@@ -1,17 +1,8 @@
 // A view that follows one route of the admin API.
 
-import {
-	admin,
-	div,
-	errorState,
-	h,
-	isAbort,
-	loadingState,
-	poll,
-	replace,
-} from '../../lib/index.js';
+import {admin, div, errorState, h, isAbort, loadingState, poll, replace} from '../../lib/index.js'
 
-const POLL_MILLISECONDS = 3000;
+const POLL_MILLISECONDS = 3000
 
 /**
  * Polls `path`, and shows the response or the error. A view that has not changed is left alone, and
@@ -22,23 +13,23 @@ const POLL_MILLISECONDS = 3000;
  * @returns {{element: HTMLElement, refresh: Reload}}
  */
 export function live(signal, path, view) {
-	const element = div('operations-live', loadingState());
-	let shown = '';
-	let latest = 0;
+	const element = div('operations-live', loadingState())
+	let shown = ''
+	let latest = 0
 	const refresh = async () => {
-		latest += 1;
-		const attempt = latest;
-		const next = h('div');
+		latest += 1
+		const attempt = latest
+		const next = h('div')
 		try {
-			replace(next, view(await admin('GET', path, { signal })));
+			replace(next, view(await admin('GET', path, {signal})))
 		} catch (error) {
-			if (isAbort(error)) return;
-			replace(next, errorState(error, refresh));
+			if (isAbort(error)) return
+			replace(next, errorState(error, refresh))
 		}
-		if (attempt !== latest || next.textContent === shown) return;
-		shown = next.textContent;
-		replace(element, ...next.childNodes);
-	};
-	poll(signal, POLL_MILLISECONDS, refresh);
-	return { element, refresh };
+		if (attempt !== latest || next.textContent === shown) return
+		shown = next.textContent
+		replace(element, ...next.childNodes)
+	}
+	poll(signal, POLL_MILLISECONDS, refresh)
+	return {element, refresh}
 }

@@ -13,54 +13,53 @@ import {
 	strong,
 	table,
 	toast,
-	userText,
-} from '../../lib/index.js';
-import { STATE_TONES } from '../overview/nodes.js';
-import { live } from './live.js';
+	userText
+} from '../../lib/index.js'
+import {STATE_TONES} from '../overview/nodes.js'
+import {live} from './live.js'
 
 /** @type {(signal: AbortSignal) => HTMLElement} */
 export function nodesCard(signal) {
-	const { element, refresh } = live(signal, '/status', view);
+	const {element, refresh} = live(signal, '/status', view)
 
 	/** @type {(status: Status) => Child} */
-	function view({ nodes, isStale }) {
+	function view({nodes, isStale}) {
 		if (isStale) {
-			const text = 'Nodes cannot be changed without a quorum. The overview says how to restore it.';
-			return notice('danger', 'The cluster has no leader', text);
+			const text = 'Nodes cannot be changed without a quorum. The overview says how to restore it.'
+			return notice('danger', 'The cluster has no leader', text)
 		}
 		return table({
 			caption: 'Nodes',
-			rows: nodes.filter((node) => node.membership !== 'left'),
+			rows: nodes.filter(node => node.membership !== 'left'),
 			columns: [
-				['Node', (node) => strong(userText(node.label))],
-				['Role', (node) => node.role, 'secondary'],
-				['Zone', (node) => userText(node.zone), 'secondary'],
+				['Node', node => strong(userText(node.label))],
+				['Role', node => node.role, 'secondary'],
+				['Zone', node => userText(node.zone), 'secondary'],
 				['State', state],
 				[
 					'Partitions',
-					(node) => (node.role === 'storage' ? count(node.partitions) : '—'),
-					'numeric secondary',
+					node => (node.role === 'storage' ? count(node.partitions) : '—'),
+					'numeric secondary'
 				],
-				['', (node) => actions(node, refresh)],
-			],
-		});
+				['', node => actions(node, refresh)]
+			]
+		})
 	}
 
-	const subtitle =
-		'To retire a node: drain it if it stores data, stop its process, then remove it.';
-	return card({ title: 'Nodes', subtitle }, element);
+	const subtitle = 'To retire a node: drain it if it stores data, stop its process, then remove it.'
+	return card({title: 'Nodes', subtitle}, element)
 }
 
 /** @type {(node: ClusterNode) => HTMLElement} */
-function state({ state, membership, partitions }) {
+function state({state, membership, partitions}) {
 	const drain =
-		partitions > 0 ? badge(`draining, ${count(partitions)} left`, 'info') : badge('drained');
+		partitions > 0 ? badge(`draining, ${count(partitions)} left`, 'info') : badge('drained')
 	return div(
 		'row',
 		badge(state, STATE_TONES[state]),
 		membership === 'draining' && drain,
-		membership === 'lost' && badge('lost', 'danger'),
-	);
+		membership === 'lost' && badge('lost', 'danger')
+	)
 }
 
 /** @type {(node: ClusterNode, refresh: Reload) => HTMLElement} */
@@ -71,14 +70,14 @@ function actions(node, refresh) {
 		button(label, {
 			small: true,
 			name: `${label} ${node.label}`,
-			onclick: () => run(node).then(refresh),
-		});
+			onclick: () => run(node).then(refresh)
+		})
 	return div(
 		'actions',
 		node.role === 'storage' && node.membership === 'member' && action('Drain', drain),
 		node.membership === 'draining' && action('Undrain', undrain),
-		(node.state === 'down' || node.state === 'stopped') && action('Remove', remove),
-	);
+		(node.state === 'down' || node.state === 'stopped') && action('Remove', remove)
+	)
 }
 
 /**
@@ -87,8 +86,8 @@ function actions(node, refresh) {
  * @param {string} outcome
  */
 async function change(node, action, outcome) {
-	await admin('POST', `/nodes/${node.id}/${action}`);
-	toast(`${node.label} ${outcome}`);
+	await admin('POST', `/nodes/${node.id}/${action}`)
+	toast(`${node.label} ${outcome}`)
 }
 
 /** @param {ClusterNode} node */
@@ -98,13 +97,13 @@ function drain(node) {
 		text: 'Its copies move to the other storage nodes. Keep it running until it is drained. You can undrain it at any time.',
 		submit: 'Drain',
 		danger: false,
-		action: () => change(node, 'drain', 'is draining.'),
-	});
+		action: () => change(node, 'drain', 'is draining.')
+	})
 }
 
 /** @param {ClusterNode} node */
 function undrain(node) {
-	return change(node, 'undrain', 'takes its share of the partitions again.');
+	return change(node, 'undrain', 'takes its share of the partitions again.')
 }
 
 /** @param {ClusterNode} node */
@@ -114,6 +113,6 @@ function remove(node) {
 		text: 'This is permanent: the node cannot rejoin with its present data directory. The cluster refuses if it still needs the node.',
 		submit: 'Remove',
 		typed: node.label,
-		action: () => change(node, 'remove', 'was removed.'),
-	});
+		action: () => change(node, 'remove', 'was removed.')
+	})
 }

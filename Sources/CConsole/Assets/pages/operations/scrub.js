@@ -12,57 +12,57 @@ import {
 	progress,
 	table,
 	toast,
-	userText,
-} from '../../lib/index.js';
-import { live } from './live.js';
+	userText
+} from '../../lib/index.js'
+import {live} from './live.js'
 
 /** @type {(signal: AbortSignal) => HTMLElement} */
 export function scrubCard(signal) {
-	const { element, refresh } = live(signal, '/scrub', view);
+	const {element, refresh} = live(signal, '/scrub', view)
 	const start = async () => {
 		/** @type {{nodes: Scrub[]}} */
-		const { nodes } = await admin('POST', '/scrub');
-		const missed = nodes.filter(({ state }) => state === 'down' || state === 'unsupported');
-		const names = missed.map(({ label }) => label).join(', ');
-		if (missed.length === 0) toast('The scrub has started.');
+		const {nodes} = await admin('POST', '/scrub')
+		const missed = nodes.filter(({state}) => state === 'down' || state === 'unsupported')
+		const names = missed.map(({label}) => label).join(', ')
+		if (missed.length === 0) toast('The scrub has started.')
 		else
-			toast(`The scrub did not start on ${names}. Start or upgrade them, and try again.`, 'danger');
-		await refresh();
-	};
+			toast(`The scrub did not start on ${names}. Start or upgrade them, and try again.`, 'danger')
+		await refresh()
+	}
 	return card(
 		{
 			title: 'Scrub',
 			subtitle: 'Reads every copy and replaces corrupt ones.',
-			actions: can('admin:StartScrub') && button('Start scrub', { icon: 'play', onclick: start }),
+			actions: can('admin:StartScrub') && button('Start scrub', {icon: 'play', onclick: start})
 		},
-		element,
-	);
+		element
+	)
 }
 
 /** @type {(report: {nodes: Scrub[]}) => HTMLElement} */
-function view({ nodes }) {
+function view({nodes}) {
 	return table({
 		caption: 'Scrub by node',
 		rows: nodes,
 		columns: [
-			['Node', ({ label }) => userText(label)],
+			['Node', ({label}) => userText(label)],
 			['Scrub', state],
-			['Corrupt copies', corrupt, 'numeric'],
-		],
-	});
+			['Corrupt copies', corrupt, 'numeric']
+		]
+	})
 }
 
 /** @type {(scrub: Scrub) => Child} */
-function state({ label, state, percent = 0, last }) {
-	if (state === 'down') return badge('no response', 'danger');
-	if (state === 'unsupported') return badge('needs an upgrade', 'warn');
-	if (state === 'idle') return last ? `Finished ${ago(last.finishedMilliseconds)}` : 'Not run yet';
-	const bar = progress({ label: `Scrub of ${label}`, value: percent });
-	return div('line operations-progress', bar, `${percent} %`);
+function state({label, state, percent = 0, last}) {
+	if (state === 'down') return badge('no response', 'danger')
+	if (state === 'unsupported') return badge('needs an upgrade', 'warn')
+	if (state === 'idle') return last ? `Finished ${ago(last.finishedMilliseconds)}` : 'Not run yet'
+	const bar = progress({label: `Scrub of ${label}`, value: percent})
+	return div('line operations-progress', bar, `${percent} %`)
 }
 
 /** @type {(scrub: Scrub) => Child} */
-function corrupt({ corruptChunks }) {
-	if (corruptChunks === undefined) return '—';
-	return corruptChunks > 0 ? badge(count(corruptChunks), 'danger') : '0';
+function corrupt({corruptChunks}) {
+	if (corruptChunks === undefined) return '—'
+	return corruptChunks > 0 ? badge(count(corruptChunks), 'danger') : '0'
 }

@@ -10,44 +10,44 @@ import {
 	plural,
 	stat,
 	TONE_ICONS,
-	withCommands,
-} from '../../lib/index.js';
+	withCommands
+} from '../../lib/index.js'
 
 /** @type {(status: Status) => [tone: Tone, title: string, text: string]} */
-function verdict({ health, isStale, failuresTolerated: spare }) {
+function verdict({health, isStale, failuresTolerated: spare}) {
 	if (health.isHealthy) {
-		const text = 'Every range has a leader, and every partition is complete.';
-		return ['ok', 'The cluster is healthy', text];
+		const text = 'Every range has a leader, and every partition is complete.'
+		return ['ok', 'The cluster is healthy', text]
 	}
 	if (isStale || (spare?.coordinators ?? 0) < 0) {
-		const text = 'Requests fail until this gateway reaches a majority of the coordinators.';
-		return ['danger', 'The cluster has no quorum', text];
+		const text = 'Requests fail until this gateway reaches a majority of the coordinators.'
+		return ['danger', 'The cluster has no quorum', text]
 	}
 	if ((spare?.storageNodes ?? 0) < 0) {
-		const text = 'Too many storage nodes are down. Start them again, with their disks.';
-		return ['danger', 'Some objects cannot be read', text];
+		const text = 'Too many storage nodes are down. Start them again, with their disks.'
+		return ['danger', 'Some objects cannot be read', text]
 	}
-	const title = `${plural(health.problems.length, 'problem needs', 'problems need')} attention`;
-	return ['warn', title, ''];
+	const title = `${plural(health.problems.length, 'problem needs', 'problems need')} attention`
+	return ['warn', title, '']
 }
 
 /** @type {(status: Status) => HTMLElement} */
 export function healthPanel(status) {
-	const [tone, title, text] = verdict(status);
-	const problems = status.health.problems.map((problem) =>
+	const [tone, title, text] = verdict(status)
+	const problems = status.health.problems.map(problem =>
 		h(
 			'li',
 			null,
-			h('p', { class: 'problem' }, withCommands(problem.text)),
-			problem.remedy && muted('p', withCommands(problem.remedy)),
-		),
-	);
+			h('p', {class: 'problem'}, withCommands(problem.text)),
+			problem.remedy && muted('p', withCommands(problem.remedy))
+		)
+	)
 	return h(
 		'section',
-		{ class: `card health tone-${tone}`, 'aria-label': 'Health' },
+		{class: `card health tone-${tone}`, 'aria-label': 'Health'},
 		h('header', null, icon(TONE_ICONS[tone]), h('h2', null, title), text && muted('p', text)),
-		problems.length > 0 && h('ul', null, problems),
-	);
+		problems.length > 0 && h('ul', null, problems)
+	)
 }
 
 /**
@@ -56,42 +56,42 @@ export function healthPanel(status) {
  * @param {string} consequence What the next failure beyond that number brings.
  */
 function tolerance(label, spare, consequence) {
-	if (spare === undefined) return stat(label, '—', 'Not known now');
-	if (spare < 0) return stat(label, 'Exceeded', 'Too many are down', 'danger');
-	const value = spare === 0 ? 'None can fail' : `${count(spare)} can fail`;
-	return stat(label, value, `without ${consequence}`, spare ? undefined : 'warn');
+	if (spare === undefined) return stat(label, '—', 'Not known now')
+	if (spare < 0) return stat(label, 'Exceeded', 'Too many are down', 'danger')
+	const value = spare === 0 ? 'None can fail' : `${count(spare)} can fail`
+	return stat(label, value, `without ${consequence}`, spare ? undefined : 'warn')
 }
 
 /** @type {(backup: Status['backup']) => HTMLElement} */
 function lastBackup(backup) {
-	const label = 'Last backup';
-	if (!backup) return stat(label, '—', 'Not known now');
-	const tone = backup.problems.length > 0 ? 'warn' : undefined;
+	const label = 'Last backup'
+	if (!backup) return stat(label, '—', 'Not known now')
+	const tone = backup.problems.length > 0 ? 'warn' : undefined
 	if (backup.ageSeconds === undefined) {
-		return stat(label, 'Never', 'Start one in Operations', tone);
+		return stat(label, 'Never', 'Start one in Operations', tone)
 	}
 	// Whole minutes, so that the figure does not change with every poll.
-	const minutes = Math.floor(backup.ageSeconds / 60);
-	const value = minutes === 0 ? 'Just now' : `${duration(minutes * 60)} ago`;
-	const size = backup.lastGood?.bytes;
-	return stat(label, value, size ? `${bytes(size)} of metadata` : 'Metadata only', tone);
+	const minutes = Math.floor(backup.ageSeconds / 60)
+	const value = minutes === 0 ? 'Just now' : `${duration(minutes * 60)} ago`
+	const size = backup.lastGood?.bytes
+	return stat(label, value, size ? `${bytes(size)} of metadata` : 'Metadata only', tone)
 }
 
 /** @type {(status: Status) => HTMLElement[]} */
-export function figures({ usage, space, failuresTolerated, backup }) {
+export function figures({usage, space, failuresTolerated, backup}) {
 	return [
 		stat(
 			'Stored',
 			usage ? bytes(usage.bytes) : '—',
-			usage ? `in ${plural(usage.objects, 'object')}` : 'Not known now',
+			usage ? `in ${plural(usage.objects, 'object')}` : 'Not known now'
 		),
 		stat(
 			'Space for objects',
 			space ? bytes(space.usableBytes) : '—',
-			space ? `${bytes(space.freeBytes)} free on disks` : 'Not known now',
+			space ? `${bytes(space.freeBytes)} free on disks` : 'Not known now'
 		),
 		tolerance('Storage nodes', failuresTolerated?.storageNodes, 'losing data'),
 		tolerance('Coordinators', failuresTolerated?.coordinators, 'losing the quorum'),
-		lastBackup(backup),
-	];
+		lastBackup(backup)
+	]
 }

@@ -11,56 +11,56 @@ import {
 	plural,
 	poll,
 	replace,
-	userText,
-} from '../../lib/index.js';
-import { figures, healthPanel } from './health.js';
-import { maintenanceCard } from './maintenance.js';
-import { nodesCard } from './nodes.js';
-import { redundancyCard } from './redundancy.js';
-import { redraw, TIMEOUT_MILLISECONDS } from './refresh.js';
-import { trafficCard } from './traffic.js';
+	userText
+} from '../../lib/index.js'
+import {figures, healthPanel} from './health.js'
+import {maintenanceCard} from './maintenance.js'
+import {nodesCard} from './nodes.js'
+import {redundancyCard} from './redundancy.js'
+import {redraw, TIMEOUT_MILLISECONDS} from './refresh.js'
+import {trafficCard} from './traffic.js'
 
-const STATUS_MILLISECONDS = 2000;
+const STATUS_MILLISECONDS = 2000
 
 /** @type {(signal: AbortSignal) => Promise<Status>} */
 async function fetchStatus(signal) {
-	const status = await admin('GET', '/status', { signal, timeout: TIMEOUT_MILLISECONDS });
-	if (status.health) return status;
-	const message = 'An older gateway responded, which does not report health.';
-	throw new ApiError(200, 'OldGateway', message, 'Finish the upgrade, or run "dstnode status".');
+	const status = await admin('GET', '/status', {signal, timeout: TIMEOUT_MILLISECONDS})
+	if (status.health) return status
+	const message = 'An older gateway responded, which does not report health.'
+	throw new ApiError(200, 'OldGateway', message, 'Finish the upgrade, or run "dstnode status".')
 }
 
 /** @type {(main: HTMLElement, route: Route) => void} */
-export function render(main, { signal }) {
-	const subtitle = h('span', null, 'Cluster status');
-	const health = h('div', { 'aria-live': 'polite' }, loadingState());
-	const stats = div('stats');
-	const nodes = h('div');
-	const redundancy = h('div');
-	const side = div('stack', maintenanceCard(signal), redundancy);
-	const columns = div('overview-columns', nodes, side);
-	const details = h('div', { class: 'stack', hidden: true }, stats, trafficCard(signal), columns);
-	replace(main, pageHeader({ title: 'Overview', subtitle }), health, details);
+export function render(main, {signal}) {
+	const subtitle = h('span', null, 'Cluster status')
+	const health = h('div', {'aria-live': 'polite'}, loadingState())
+	const stats = div('stats')
+	const nodes = h('div')
+	const redundancy = h('div')
+	const side = div('stack', maintenanceCard(signal), redundancy)
+	const columns = div('overview-columns', nodes, side)
+	const details = h('div', {class: 'stack', hidden: true}, stats, trafficCard(signal), columns)
+	replace(main, pageHeader({title: 'Overview', subtitle}), health, details)
 
 	const refresh = async () => {
 		try {
-			const status = await fetchStatus(signal);
-			const present = status.nodes.filter((node) => node.membership !== 'left');
-			const copies = plural(status.replicationFactor, 'copy', 'copies');
-			const layout = status.erasure ? 'or erasure coding' : 'of each object';
-			const summary = ` · ${plural(present.length, 'node')} · ${copies} ${layout}`;
-			redraw(subtitle, userText(status.name), summary);
-			redraw(health, healthPanel(status));
-			redraw(stats, figures(status));
-			redraw(nodes, nodesCard(present, status));
-			redraw(redundancy, redundancyCard(status));
-			details.hidden = false;
+			const status = await fetchStatus(signal)
+			const present = status.nodes.filter(node => node.membership !== 'left')
+			const copies = plural(status.replicationFactor, 'copy', 'copies')
+			const layout = status.erasure ? 'or erasure coding' : 'of each object'
+			const summary = ` · ${plural(present.length, 'node')} · ${copies} ${layout}`
+			redraw(subtitle, userText(status.name), summary)
+			redraw(health, healthPanel(status))
+			redraw(stats, figures(status))
+			redraw(nodes, nodesCard(present, status))
+			redraw(redundancy, redundancyCard(status))
+			details.hidden = false
 		} catch (error) {
-			if (signal.aborted) return;
+			if (signal.aborted) return
 			// The last known state is withdrawn: "healthy" must not outlast the contact.
-			redraw(health, errorState(error, refresh));
-			details.hidden = true;
+			redraw(health, errorState(error, refresh))
+			details.hidden = true
 		}
-	};
-	poll(signal, STATUS_MILLISECONDS, refresh);
+	}
+	poll(signal, STATUS_MILLISECONDS, refresh)
 }

@@ -1,40 +1,40 @@
 // What may fail, the erasure profile and the progress of conversion.
 
-import { bytes, card, group, plural } from '../../lib/index.js';
-import { taskView } from './maintenance.js';
+import {bytes, card, group, plural} from '../../lib/index.js'
+import {taskView} from './maintenance.js'
 
 /** @type {(title: string, state: string, warns: boolean, ...lines: (string | false)[]) => Child} */
 const part = (title, state, warns, ...lines) =>
-	group('task', title, taskView(title, { state, tone: warns ? 'warn' : 'neutral', lines }));
+	group('task', title, taskView(title, {state, tone: warns ? 'warn' : 'neutral', lines}))
 
 /** @param {FailureDomains} spare */
-const domains = ({ disks, machines, zones }) =>
+const domains = ({disks, machines, zones}) =>
 	disks > 0
 		? `${plural(disks, 'disk')}, ${plural(machines, 'machine')} or ${plural(zones, 'zone')}`
-		: 'no disk';
+		: 'no disk'
 
 /** @param {Status} status */
-export function redundancyCard({ mayFail, erasure, conversion }) {
-	if (!mayFail) return null;
-	const { overall, chunks } = mayFail;
-	const fallback = erasure?.fallbackProfiles ?? [];
+export function redundancyCard({mayFail, erasure, conversion}) {
+	if (!mayFail) return null
+	const {overall, chunks} = mayFail
+	const fallback = erasure?.fallbackProfiles ?? []
 	return card(
-		{ title: 'Redundancy' },
+		{title: 'Redundancy'},
 		part(
 			'May fail',
 			plural(Math.max(0, overall.disks), 'disk'),
 			overall.disks < 1,
 			`Catalogue included: ${domains(overall)}.`,
-			`Chunks alone: ${domains(chunks)}.`,
+			`Chunks alone: ${domains(chunks)}.`
 		),
 		part(
 			'Erasure coding',
 			erasure?.profile ?? 'off',
 			fallback.length > 0,
 			...Object.entries(erasure?.bucketOverrides ?? {}).map(
-				([profile, buckets]) => `${plural(buckets, 'bucket')}: ${profile}.`,
+				([profile, buckets]) => `${plural(buckets, 'bucket')}: ${profile}.`
 			),
-			...fallback.map((profile) => `New ${profile} chunks are stored as copies for now.`),
+			...fallback.map(profile => `New ${profile} chunks are stored as copies for now.`)
 		),
 		conversion &&
 			part(
@@ -43,7 +43,7 @@ export function redundancyCard({ mayFail, erasure, conversion }) {
 				conversion.state === 'waiting' || conversion.skippedObjects > 0,
 				`${bytes(conversion.remainingBytes)} left, ${bytes(conversion.convertedBytes)} converted.`,
 				conversion.reason ?? false,
-				conversion.skippedObjects > 0 && `${plural(conversion.skippedObjects, 'object')} skipped.`,
-			),
-	);
+				conversion.skippedObjects > 0 && `${plural(conversion.skippedObjects, 'object')} skipped.`
+			)
+	)
 }
