@@ -23,6 +23,17 @@ enum Terminal {
     /// Ends the line that ``progress(_:)`` keeps rewriting.
     static func endProgress() { progress("") }
 
+    /// Returns only if the operator agrees, for a command that has `--yes`.
+    static func confirm(_ action: String) throws(CommandFailure) {
+        guard isatty(STDIN_FILENO) == 1 else {
+            throw CommandFailure("nothing was changed: run it again with --yes to \(action)")
+        }
+        complain("Type \"yes\" to \(action):")
+        guard readLine()?.trimmingCharacters(in: .whitespaces).lowercased() == "yes" else {
+            throw CommandFailure("cancelled: nothing was changed")
+        }
+    }
+
     /// Escapes control characters other than line feeds. The escapes are those of JSON, so JSON
     /// keeps its meaning.
     static func inert(_ text: String) -> String {

@@ -109,14 +109,7 @@ struct OfflineRebuild {
 
     /// Returns only if the operator agrees.
     func confirm() throws(CommandFailure) {
-        if options.yes { return }
-        guard isatty(STDIN_FILENO) == 1 else {
-            throw CommandFailure("nothing was changed: run it again with --yes to \(kind)")
-        }
-        Terminal.complain("Type \"yes\" to \(kind):")
-        guard readLine()?.trimmingCharacters(in: .whitespaces).lowercased() == "yes" else {
-            throw CommandFailure("cancelled: nothing was changed")
-        }
+        if !options.yes { try Terminal.confirm("\(kind)") }
     }
 
     /// Refuses a catalogue that is not that of `--cluster` or CLUSTER_NAME.

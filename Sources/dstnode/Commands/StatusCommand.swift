@@ -159,6 +159,7 @@ enum StatusText {
         if let conversion = report.conversion, !conversion.isComplete || conversion.isPaused {
             notes.append(conversion.summary.printable)
         }
+        if let migration = report.migration { notes.append(migration.summary.printable) }
         return notes + (report.notes ?? []).map(\.printable) + ZoneText.notes(on: report)
     }
 

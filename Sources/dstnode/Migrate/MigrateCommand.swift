@@ -9,7 +9,10 @@ struct MigrateCommand: AsyncParsableCommand {
             and reads from the source what is not yet copied. Clients can switch at any time in \
             between. Nothing is written to the source.
             """,
-        subcommands: [])
+        subcommands: [
+            Start.self, Status.self, Failures.self, Pause.self, Resume.self,
+            Finish.self, Cancel.self,
+        ])
 
     struct Options: ParsableArguments {
         @Flag(help: "Print JSON.")

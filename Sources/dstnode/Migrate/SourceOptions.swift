@@ -1,3 +1,4 @@
+import AdminAPI
 import ArgumentParser
 import Core
 import Foundation
@@ -7,15 +8,6 @@ import Wire
 
 /// The store that a migration reads. Its key has no flag, because any user can list arguments.
 struct SourceOptions: ParsableArguments {
-    struct Source {
-        var url: String
-        var region: String?
-        var accessKey: String
-        var secretKey: String
-        var sessionToken: String?
-        var caCertificates: String?
-    }
-
     static let keyHelp = """
         The source's key comes from SOURCE_ACCESS_KEY, SOURCE_SECRET_KEY and, if it is temporary, \
         SOURCE_SESSION_TOKEN. With _FILE appended, each names a file that holds the value.
@@ -34,7 +26,8 @@ struct SourceOptions: ParsableArguments {
     }
 
     /// - Returns: `nil` without `--from`.
-    func source(_ environment: [String: String] = SettingText.environment) throws -> Source? {
+    func source(_ environment: [String: String] = SettingText.environment) throws -> MigrationStart?
+    {
         guard let from else { return nil }
         let names = ["SOURCE_ACCESS_KEY", "SOURCE_SECRET_KEY"]
         let values = try names.map { try Self.secret($0, in: environment) }
@@ -43,11 +36,11 @@ struct SourceOptions: ParsableArguments {
             throw ValidationError(
                 "\(missing.joined(separator: ", ")) not set; give a key that can read the source")
         }
-        return Source(
-            url: from.trimmed, region: sourceRegion?.trimmed, accessKey: accessKey,
-            secretKey: secretKey,
-            sessionToken: try Self.secret("SOURCE_SESSION_TOKEN", in: environment),
-            caCertificates: try sourceCaFile.map { try Self.certificates(in: $0.trimmed) })
+        var source = MigrationStart(url: from.trimmed, accessKey: accessKey, secretKey: secretKey)
+        source.region = sourceRegion?.trimmed
+        source.sessionToken = try Self.secret("SOURCE_SESSION_TOKEN", in: environment)
+        source.caCertificates = try sourceCaFile.map { try Self.certificates(in: $0.trimmed) }
+        return source
     }
 
     private static func secret(_ name: String, in environment: [String: String]) throws -> String? {

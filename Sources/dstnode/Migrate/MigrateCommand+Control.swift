@@ -1,0 +1,138 @@
+import AdminAPI
+import ArgumentParser
+
+extension MigrateCommand {
+    struct Status: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Show the progress of the running or last migration, and the next step.",
+            discussion: """
+                Exits with code 0 in any state. With --wait, exits with code 0 on success, \
+                \(MigrationWait.exitCodeHelp).
+                """)
+
+        @Flag(help: "Wait for the first pass after `start`, or for a pending `finish` or `cancel`.")
+        var wait = false
+        @OptionGroup var waiting: MigrationWait.Options
+        @OptionGroup var options: Options
+
+        func run() async throws {
+            let client = try options.connection.client()
+            let status = try await client.jsonOfNewRoute(
+                "GET", AdminPaths.migration, as: MigrationStatus.self)
+            guard wait else { return try MigrationText.show(status, isJSON: options.json) }
+            let goal: MigrationGoal =
+                switch status.state {
+                case .finishing: .finished(acceptsFailures: false)
+                case .cancelling: .cancelled
+                default: .pass
+                }
+            try await MigrationWait(
+                from: status, client: client, options: waiting, isJSON: options.json
+            ).run(until: [goal])
+        }
+    }
+
+    struct Failures: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "List the versions and buckets that could not be copied, with the reasons.",
+            discussion: "Each pass retries them. Exits with code 0 even if there are some.")
+
+        @OptionGroup var options: Options
+
+        func run() async throws {
+            let list = try await options.connection.client().jsonOfNewRoute(
+                "GET", AdminPaths.migrationFailures, as: MigrationFailureList.self)
+            if options.json { return try Terminal.sayJSON(list) }
+            Terminal.say(MigrationText.text(of: list))
+        }
+    }
+
+    struct Pause: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Pause copying. Gateways still read from the source for clients.")
+
+        @OptionGroup var options: Options
+
+        func run() async throws { try await options.post(AdminPaths.pauseMigration) }
+    }
+
+    struct Resume: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Resume copying, or change the limits of a running migration.")
+
+        @OptionGroup var limits: Limits
+        @OptionGroup var options: Options
+
+        func run() async throws {
+            try await options.post(
+                AdminPaths.resumeMigration,
+                MigrationResume(
+                    bytesPerSecond: limits.bytesPerSecond(), concurrency: limits.concurrency))
+        }
+    }
+
+    struct Finish: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Copy the last changes and stop using the source. This cannot be undone.",
+            discussion: """
+                Stop all writes to the source first. If the last pass copies everything, lifecycle \
+                rules start and the source's key is erased. Otherwise the migration continues.
+
+                Exits with code 0 once it is finished, \(MigrationWait.exitCodeHelp).
+                """)
+
+        @Flag(help: "Finish without the versions that cannot be copied.")
+        var acceptFailures = false
+        @OptionGroup var waiting: MigrationWait.Options
+        @OptionGroup var options: Options
+
+        func run() async throws {
+            try await options.post(
+                AdminPaths.finishMigration, MigrationFinish(acceptFailures: acceptFailures),
+                until: [.finished(acceptsFailures: acceptFailures)], waiting)
+        }
+    }
+
+    struct Cancel: AsyncParsableCommand {
+        private static let consequence = """
+            Copied objects and clients' writes stay. Objects that are not yet copied can no longer \
+            be read here, and imported lifecycle rules are disabled. To migrate a bucket again, \
+            you must first empty it.
+            """
+        static let configuration = CommandConfiguration(
+            abstract: "End the migration without a last pass. This cannot be undone.",
+            discussion: consequence)
+
+        @Flag(help: "Do not ask for confirmation.")
+        var yes = false
+        @OptionGroup var waiting: MigrationWait.Options
+        @OptionGroup var options: Options
+
+        func run() async throws {
+            if !yes {
+                Terminal.complain(Self.consequence)
+                try Terminal.confirm("end the migration")
+            }
+            try await options.post(AdminPaths.cancelMigration, until: [.cancelled], waiting)
+        }
+    }
+}
+
+extension MigrateCommand.Options {
+    func post(_ path: String, _ body: (any Encodable)? = nil) async throws {
+        let status = try await connection.client().jsonOfNewRoute(
+            "POST", path, body: body, as: MigrationStatus.self)
+        try MigrationText.show(status, isJSON: json)
+    }
+
+    func post(
+        _ path: String, _ body: (any Encodable)? = nil, until goals: [MigrationGoal],
+        _ waiting: MigrationWait.Options
+    ) async throws {
+        let client = try connection.client()
+        let status = try await client.jsonOfNewRoute(
+            "POST", path, body: body, as: MigrationStatus.self)
+        try await MigrationWait(from: status, client: client, options: waiting, isJSON: json)
+            .run(until: goals)
+    }
+}

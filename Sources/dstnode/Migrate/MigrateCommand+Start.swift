@@ -1,0 +1,89 @@
+import AdminAPI
+import ArgumentParser
+import Core
+
+extension MigrateCommand {
+    struct Start: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Start copying buckets, with all their versions and settings.",
+            discussion: """
+                \(SourceOptions.keyHelp)
+
+                Returns once clients can switch. Run it again with the same URL to replace the key, \
+                change options or add buckets.
+
+                With --wait, exits with code 0 after a whole pass, \(MigrationWait.exitCodeHelp).
+                """)
+
+        @OptionGroup var source: SourceOptions
+        @Option(help: "A bucket to copy; repeatable. Default: all, including future ones.")
+        var bucket: [String] = []
+        @Option(help: "The account that gets the buckets. Default: the built-in one.")
+        var account: String?
+        @OptionGroup var limits: Limits
+        @Option(
+            help: "The time between passes. At first \(MigrationStart.defaultIntervalSeconds)s.")
+        var interval: DurationOption?
+        @Flag(help: "Wait until a pass has been through all buckets.")
+        var wait = false
+        @OptionGroup var waiting: MigrationWait.Options
+        @OptionGroup var options: Options
+
+        func run() async throws {
+            let request = try request()
+            try await options.post(
+                AdminPaths.startMigration, request, until: wait ? [.open, .pass] : [.open], waiting)
+        }
+
+        private func request() throws -> MigrationStart {
+            guard var request = try source.source() else {
+                throw ValidationError("give the source's URL with --from")
+            }
+            request.buckets = bucket.isEmpty ? nil : Set(bucket).sorted()
+            request.account = account
+            request.bytesPerSecond = try limits.bytesPerSecond()
+            request.concurrency = limits.concurrency
+            if let time = try interval?.value(of: "--interval").components {
+                let range = MigrationStart.intervalSecondsRange
+                guard time.attoseconds == 0, range.contains(Int(time.seconds)) else {
+                    throw ValidationError(
+                        "--interval must be whole seconds, from \(range.lowerBound)s to "
+                            + DurationText.format(.seconds(range.upperBound)))
+                }
+                request.intervalSeconds = Int(time.seconds)
+            }
+            return request
+        }
+    }
+
+    /// A limit that is not given stays as it is.
+    struct Limits: ParsableArguments {
+        @Option(help: "Bytes that passes copy per second (50MiB), or unlimited, as at first.")
+        var rate: String?
+        @Option(help: "Objects copied at a time. At first \(MigrationStart.defaultConcurrency).")
+        var concurrency: Int?
+
+        func validate() throws {
+            _ = try bytesPerSecond()
+            let range = MigrationStart.concurrencyRange
+            guard let concurrency, !range.contains(concurrency) else { return }
+            throw ValidationError(
+                "--concurrency must be from \(range.lowerBound) to \(range.upperBound)")
+        }
+
+        /// - Returns: 0 for no limit.
+        func bytesPerSecond() throws -> UInt64? {
+            guard let rate else { return nil }
+            if ["unlimited", "none"].contains(rate.lowercased()) { return 0 }
+            let range = MigrationStart.bytesPerSecondRange
+            let size = ByteSize.parse(rate.hasSuffix("/s") ? String(rate.dropLast(2)) : rate)
+            guard let bytes = size.flatMap({ UInt64(exactly: $0) }), range.contains(bytes) else {
+                throw ValidationError(
+                    "--rate must be a size from \(BucketText.size(range.lowerBound)) to "
+                        + "\(BucketText.size(range.upperBound)), or unlimited; "
+                        + "'\(rate.printable)' is not")
+            }
+            return bytes
+        }
+    }
+}
