@@ -35,6 +35,10 @@ package struct HTTPTransport: CloudTransport {
 
     /// Like ``shared``, with a connection pool of its own.
     package init(connectionsPerHost: Int) {
+        self.init(Self.configuration(connectionsPerHost: connectionsPerHost))
+    }
+
+    package static func configuration(connectionsPerHost: Int) -> HTTPClient.Configuration {
         var configuration = HTTPClient.Configuration(
             redirectConfiguration: .disallow,
             timeout: .init(connect: .seconds(2)), proxy: nil, decompression: .disabled)
@@ -44,7 +48,7 @@ package struct HTTPTransport: CloudTransport {
             concurrentHTTP1ConnectionsPerHostSoftLimit: connectionsPerHost)
         // Who asks tries again in its own time; a name that does not exist is an answer at once.
         configuration.connectionPool.retryConnectionEstablishment = false
-        self.init(configuration)
+        return configuration
     }
 
     package func send(
