@@ -194,7 +194,8 @@ let package = Package(
                 asn1, logging, collections,
             ]),
         module("Cloud", ["Core", "S3Base", asyncHTTPClient, nioCore, nioPosix, nioSSL, nioHTTP1]),
-        module("S3Client", ["Core", "S3Base", "Cloud", nioCore, nioSSL]),
+        module(
+            "S3Client", ["Core", "S3Base", "Cloud", asyncHTTPClient, nioCore, nioHTTP1, nioSSL]),
         module("Vault", ["Core", "Cloud", "S3Client", nioSSL, logging]),
         module(
             "OIDC",
@@ -217,7 +218,7 @@ let package = Package(
             "Migration",
             [
                 "Core", "Messages", "AdminAPI", "S3Base", "S3", "S3Lifecycle", "Cloud", "S3Client",
-                "ObjectStore", nioCore,
+                "ObjectStore", "Access", nioCore, nioSSL,
             ]),
 
         // 4: the parts of a gateway. Each may use those before it.

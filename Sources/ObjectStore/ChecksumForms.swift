@@ -3,6 +3,21 @@ import S3
 
 /// Between the catalogue's form of checksums and S3's, which knows how to compute them.
 extension ObjectChecksum.Algorithm {
+    package init(_ algorithm: ChecksumAlgorithm) {
+        switch algorithm {
+        case .crc32: self = .crc32
+        case .crc32c: self = .crc32c
+        case .crc64nvme: self = .crc64nvme
+        case .sha1: self = .sha1
+        case .sha256: self = .sha256
+        case .sha512: self = .sha512
+        case .md5: self = .md5
+        case .xxhash64: self = .xxhash64
+        case .xxhash3: self = .xxhash3
+        case .xxhash128: self = .xxhash128
+        }
+    }
+
     package var named: ChecksumAlgorithm {
         switch self {
         case .crc32: .crc32
@@ -20,6 +35,20 @@ extension ObjectChecksum.Algorithm {
 }
 
 extension ObjectChecksum {
+    package init(_ value: ChecksumValue) {
+        self.init(
+            algorithm: Algorithm(value.algorithm), value: value.bytes,
+            isComposite: value.isComposite)
+    }
+
+    /// - Parameter partCount: Of the object; counts for a checksum of checksums.
+    package func named(partCount: Int) -> ChecksumValue? {
+        guard value.count == algorithm.byteCount else { return nil }
+        return ChecksumValue(
+            algorithm: algorithm.named, bytes: value,
+            compositePartCount: isComposite ? partCount : 0)
+    }
+
     /// The checksum of an object from those of its parts.
     ///
     /// - Parameter parts: in order, all of `algorithm`.

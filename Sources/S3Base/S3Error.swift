@@ -124,6 +124,7 @@ package enum S3ErrorCode: String, Sendable, CaseIterable {
     case maxPostPreDataLengthExceeded = "MaxPostPreDataLengthExceededError"
     case metadataTooLarge = "MetadataTooLarge"
     case methodNotAllowed = "MethodNotAllowed"
+    case migrationLoop = "MigrationLoop"
     case missingAction = "MissingAction"
     case missingAuthenticationToken = "MissingAuthenticationToken"
     case missingContentLength = "MissingContentLength"

@@ -24,6 +24,7 @@ extension S3ErrorCode {
         case .notModified: (304, "Not Modified")
         case .methodNotAllowed:
             (405, "The specified method is not allowed against this resource.")
+        case .migrationLoop: (409, "A cluster cannot be the source of its own migration.")
         case .missingContentLength: (411, "You must provide the Content-Length HTTP header.")
         case .preconditionFailed:
             (412, "At least one of the pre-conditions you specified did not hold")

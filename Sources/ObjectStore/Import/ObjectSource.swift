@@ -7,7 +7,8 @@ import NIOCore
 /// Each call has a time limit and makes few attempts. A cancelled one throws `unavailable`.
 package protocol ObjectSource: Sendable {
     /// Keys in byte order, and each key's versions from the newest to the oldest. A store without
-    /// versions lists each object as the null version. A page may be short or empty.
+    /// versions lists each object as the null version. A page may be short or empty, and may
+    /// exceed the limit to complete a key.
     func list(_ request: SourceListRequest) async throws(SourceError) -> SourcePage
 
     /// - Parameter version: `nil`: the current one.

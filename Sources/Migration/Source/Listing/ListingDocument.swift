@@ -1,0 +1,147 @@
+import Core
+import Messages
+import ObjectStore
+import S3
+
+import struct Foundation.Data
+
+/// One ListObjectVersions or ListObjectsV2 request.
+struct ListingQuery: Equatable {
+    var withVersions: Bool
+    var withOwner = false
+    /// MinIO's extension.
+    var withMetadata = false
+    var prefix: [UInt8] = []
+    var delimiter: [UInt8] = []
+    var marker: [UInt8] = []
+    var versionMarker: String?
+    var token: String?
+    var limit: Int
+
+    func request(bucket: String) -> SourceRequest {
+        var request = SourceRequest(bucket: bucket, idleLimit: SourceLimits.listing)
+        if withVersions { request.add("versions") } else { request.add("list-type", "2") }
+        request.add("encoding-type", "url")
+        request.add("max-keys", "\(limit)")
+        if withOwner { request.add("fetch-owner", "true") }
+        if withMetadata { request.add("metadata", "true") }
+        let markerName = withVersions ? "key-marker" : "start-after"
+        for item in [("prefix", prefix), ("delimiter", delimiter), (markerName, marker)]
+        where !item.1.isEmpty {
+            request.query.append(item)
+        }
+        if let versionMarker { request.add("version-id-marker", versionMarker) }
+        if let token { request.add("continuation-token", token) }
+        return request
+    }
+}
+
+struct ListingEntry: Equatable {
+    let name: [UInt8]
+    /// `nil`: a common prefix.
+    var version: ProtoListedVersion?
+}
+
+/// The response to a ``ListingQuery``.
+struct ListingDocument {
+    var hasVersions: Bool
+    /// In the order of the document.
+    var entries: [ListingEntry] = []
+    var isTruncated = false
+    var nextMarker: [UInt8]?
+    var nextVersionMarker: String?
+    var nextToken: String?
+}
+
+extension ListingDocument {
+    static func root(of body: [UInt8]) throws(SourceError) -> XMLElement {
+        let bounds = XMLReader.Bounds(
+            bytesMax: SourceLimits.listingBytes, elementsMax: SourceLimits.listingElements)
+        guard let root = try? XMLReader.read(body, within: bounds) else { throw .notAListing }
+        return root
+    }
+
+    /// An entry that cannot be read fails the page, since a missing one would count as deleted.
+    init(_ root: XMLElement) throws(SourceError) {
+        guard ["ListVersionsResult", "ListBucketResult"].contains(root.name) else {
+            throw .notAListing
+        }
+        guard let isTruncated = Bool(root.text(of: "IsTruncated") ?? "") else {
+            throw .malformedListing("IsTruncated")
+        }
+        self.init(hasVersions: root.name == "ListVersionsResult", isTruncated: isTruncated)
+        let isEncoded = root.text(of: "EncodingType") == "url"
+        func name(_ text: String?) throws(SourceError) -> [UInt8] {
+            guard let text = text?.utf8, !text.isEmpty,
+                let name = isEncoded ? PercentCoding.decode(text, plusIsSpace: true) : Array(text)
+            else { throw .malformedListing("Key") }
+            return name
+        }
+        for child in root.children {
+            switch child.name {
+            case "Contents", "Version", "DeleteMarker":
+                let key = try name(child.text(of: "Key"))
+                entries.append(ListingEntry(name: key, version: try Self.version(child, key: key)))
+            case "CommonPrefixes":
+                for prefix in child.children {
+                    entries.append(ListingEntry(name: try name(prefix.text)))
+                }
+            case "NextKeyMarker" where !child.text.isEmpty: nextMarker = try name(child.text)
+            case "NextVersionIdMarker" where !child.text.isEmpty: nextVersionMarker = child.text
+            case "NextContinuationToken" where !child.text.isEmpty: nextToken = child.text
+            default: break
+            }
+        }
+    }
+
+    private static func version(_ element: XMLElement, key: [UInt8]) throws(SourceError)
+        -> ProtoListedVersion
+    {
+        guard let id = VersionID(listed: element.text(of: "VersionId")) else {
+            throw .malformedListing("VersionId of up to \(VersionID.foreignBytesMax) characters")
+        }
+        guard let modified = element.text(of: "LastModified").flatMap(ISODate.parseWithMilliseconds)
+        else { throw .malformedListing("LastModified") }
+        var version = ProtoListedVersion()
+        version.key = Data(key)
+        version.version = Data(id.bytes)
+        version.modifiedMs = modified.milliseconds
+        version.isLatest = element.name == "Contents" || element.text(of: "IsLatest") == "true"
+        version.isMarker = element.name == "DeleteMarker"
+        if version.isMarker { return version }
+        guard let size = Int(element.text(of: "Size") ?? ""), size >= 0 else {
+            throw .malformedListing("Size")
+        }
+        version.size = UInt64(size)
+        version.etag = ETag.withoutQuotes(element.text(of: "ETag") ?? "")
+        if let algorithm = element.text(of: "ChecksumAlgorithm").flatMap(
+            ChecksumAlgorithm.init(rawValue:))
+        {
+            version.checksumAlgorithm = ObjectChecksum.Algorithm(algorithm).proto
+            version.checksumIsComposite = element.text(of: "ChecksumType") == "COMPOSITE"
+        }
+        version.origin.fingerprint = MinIOMetadata.fingerprint(of: element)
+        return version
+    }
+}
+
+extension VersionID {
+    /// Stores name the null version, or leave its id empty or out.
+    init?(listed text: String?) {
+        self.init(anyText: text.flatMap { $0.isEmpty ? nil : $0 } ?? "null")
+    }
+}
+
+extension SourceError {
+    static let notAListing = SourceError.refused(
+        "the source's response is not an S3 listing: check that the URL is its S3 API, and not "
+            + "a console, a website or one bucket's host")
+    static let historyChanged = SourceError.unavailable(
+        "the versions of a key changed at the source while they were listed")
+    static let listingStuck = SourceError.refused(
+        "the source's listing does not advance from one page to the next")
+
+    static func malformedListing(_ element: String) -> SourceError {
+        .refused("the source's listing lacks a valid \(element)")
+    }
+}

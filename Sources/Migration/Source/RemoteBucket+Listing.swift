@@ -1,0 +1,102 @@
+import Core
+import Foundation
+import Messages
+import ObjectStore
+
+extension RemoteBucket {
+    func list(_ request: SourceListRequest) async throws(SourceError) -> SourcePage {
+        try await identifyProduct()
+        let scope = ListingScope(request)
+        let cursor = try ListingCursor(request.start, in: scope)
+        guard !scope.ends(before: cursor.position) else { return SourcePage() }
+        if connection.product == .seaweedFS {
+            var walk = DirectoryWalk(
+                scope, after: cursor.position, isVersioned: try await mayHaveVersions(),
+                fetch: fetch)
+            return try await walk.page()
+        }
+        var listing = OrderedListing(
+            scope: scope, cursor: cursor, isMinIO: connection.product == .minIO)
+        if scope.withVersions, cursor.token == nil, !lacks(.listVersions),
+            let document = try await versions(listing.query)
+        {
+            return try listing.page(of: document)
+        }
+        listing.scope.withVersions = false
+        return try listing.page(of: try await fetch(listing.query))
+    }
+
+    /// The listing's entry for a version, or for the newest one.
+    func listed(
+        _ key: ObjectKey, version: VersionID?
+    ) async throws(SourceError) -> ProtoListedVersion? {
+        var request = SourceListRequest()
+        (request.prefix, request.limit) = (key.bytes, 10)
+        let (name, id) = (key.data, version.map { Data($0.bytes) })
+        for _ in 0..<SourceLimits.lookupPages {
+            let page = try await list(request)
+            for entry in page.versions {
+                guard entry.key == name else { return nil }
+                if id == nil || entry.version == id { return entry }
+            }
+            guard let continuation = page.continuation else { return nil }
+            (request.start, request.limit) = (.continuing(continuation), SourceListRequest().limit)
+        }
+        throw .unreadable("its key has over \(SourceLimits.lookupPages) pages of versions")
+    }
+
+    func fetch(_ query: ListingQuery) async throws(SourceError) -> ListingDocument {
+        switch try await response(to: query) {
+        case .success(let document) where document.hasVersions == query.withVersions:
+            return document
+        case .success: throw .notAListing
+        case .fault(let fault):
+            throw fault.error(of: "list bucket \(name.printable)", needing: "s3:ListBucket")
+        }
+    }
+
+    /// - Returns: `nil` if the source does not list versions and the bucket has none.
+    private func versions(_ query: ListingQuery) async throws(SourceError) -> ListingDocument? {
+        let action = "list the versions of bucket \(name.printable)"
+        switch try await response(to: query) {
+        case .success(let document):
+            if document.hasVersions { return document }
+            guard try await !mayHaveVersions() else {
+                throw .refused("cannot \(action): the source lists only current objects")
+            }
+            noteLack(of: .listVersions)
+        case .fault(let fault):
+            if fault.isInvalidName || fault.isMissingObject { throw .historyChanged }
+            guard fault.isUnsupported || fault.isDenied, try await !mayHaveVersions() else {
+                throw fault.error(of: action, needing: "s3:ListBucketVersions")
+            }
+            if fault.isUnsupported { noteLack(of: .listVersions) }
+        }
+        return nil
+    }
+
+    private func response(
+        to query: ListingQuery
+    ) async throws(SourceError) -> SourceResponse<ListingDocument> {
+        let request = query.request(bucket: name)
+        switch try await connection.document(request, bytesMax: SourceLimits.listingBytes) {
+        case .success(let body):
+            let root = try ListingDocument.root(
+                of: query.withMetadata ? MinIOMetadata.digested(body) : body)
+            if query.withOwner {
+                connection.recognize(owner: root.child("Contents")?.child("Owner"))
+            }
+            return .success(try ListingDocument(root))
+        case .fault(let fault):
+            // With a marker it is unknown which of the two the source rejects.
+            guard fault.isInvalidName, !query.prefix.isEmpty else { return .fault(fault) }
+            if !query.marker.isEmpty {
+                let first = ListingQuery(
+                    withVersions: query.withVersions, prefix: query.prefix, limit: 2)
+                let document = try await fetch(first)
+                guard document.entries.isEmpty, !document.isTruncated else { return .fault(fault) }
+            }
+            return .success(ListingDocument(hasVersions: query.withVersions))
+        }
+    }
+}

@@ -1,0 +1,24 @@
+enum SourceLimits {
+    /// The longest wait for the next bytes of a response.
+    static let idle = Duration.seconds(30)
+    /// The same for a listing, for which a store may scan a large directory.
+    static let listing = Duration.seconds(120)
+    /// The first retry replaces a kept connection that the source has closed.
+    static let retryPauses: [Duration] = [.zero, .milliseconds(100)]
+    /// How long a bucket's versioning and object lock state is cached.
+    static let settingsAge = Duration.seconds(10)
+
+    static let errorBytes = 64 << 10
+    static let documentBytes = 4 << 20
+    /// 1,000 versions with the longest keys, metadata and tags.
+    static let listingBytes = 32 << 20
+    static let listingElements = 500_000
+    static let buckets = 100_000
+
+    /// Pages that are searched for one version of a key.
+    static let lookupPages = 200
+    /// Requests after which a directory walk returns a short page.
+    static let walkRequests = 100
+    /// Concurrent requests for the part sizes of one object.
+    static let partRequests = 8
+}

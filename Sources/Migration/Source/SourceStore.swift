@@ -1,0 +1,129 @@
+import Core
+import ObjectStore
+import S3
+import Synchronization
+
+package struct SourceBucket: Equatable, Sendable {
+    package let name: String
+    package let created: WallTime
+}
+
+/// A subresource of a bucket or an object, such as `policy`.
+package enum SourceDocument: Equatable, Sendable {
+    case found([UInt8])
+    case absent
+    case unsupported
+    case denied(String)
+
+    init(_ response: SourceResponse<[UInt8]>, name: String) throws(SourceError) {
+        switch response {
+        case .success(let body):
+            // A store that ignores the parameter lists the bucket.
+            let isListing = body.prefix(128).firstRange(of: "<ListBucketResult".utf8) != nil
+            self = body.isEmpty ? .absent : isListing ? .unsupported : .found(body)
+        case .fault(let fault):
+            // Garage reports these two with an empty 404.
+            let isGenuine =
+                !fault.code.isEmpty || !fault.hasBody && ["cors", "lifecycle"].contains(name)
+            guard isGenuine else {
+                throw .unavailable("the source responded to ?\(name) with \(fault.summary)")
+            }
+            if fault.isDenied {
+                self = .denied(fault.summary)
+            } else if fault.status == 404 || fault.code.hasPrefix("NoSuch") || fault.isDeleteMarker
+            {
+                self = .absent
+            } else if fault.isUnsupported || fault.status == 400 {
+                self = .unsupported
+            } else {
+                throw .unavailable("the source responded to ?\(name) with \(fault.summary)")
+            }
+        }
+    }
+}
+
+/// The S3 store that a migration copies from. It can send only GET and HEAD.
+package final class SourceStore: Sendable {
+    private let connection: SourceConnection
+    private let opened = Mutex<[String: RemoteBucket]>([:])
+
+    /// Sends no request.
+    package init(_ configuration: SourceConfiguration) throws(SourceError) {
+        connection = try SourceConnection(configuration)
+    }
+
+    /// In lower case, without a default port or a trailing slash.
+    package var url: String { connection.endpoint.description }
+
+    /// Known once a method of the store has succeeded.
+    package var isMinIO: Bool { connection.product == .minIO }
+
+    package func bucket(_ name: String) -> any ObjectSource { open(name) }
+
+    /// Sorted by name.
+    package func buckets() async throws(SourceError) -> [SourceBucket] {
+        var buckets: [SourceBucket] = []
+        var request = SourceRequest()
+        for _ in 0..<SourceLimits.lookupPages where buckets.count < SourceLimits.buckets {
+            let root = try await bucketList(request)
+            connection.recognize(owner: root.child("Owner"))
+            for element in root.child("Buckets")?.children ?? [] {
+                guard let name = element.text(of: "Name") else { throw .malformedListing("Name") }
+                let created = element.text(of: "CreationDate").flatMap(
+                    ISODate.parseWithMilliseconds)
+                buckets.append(SourceBucket(name: name, created: created ?? SystemClocks().wall))
+            }
+            guard let token = root.text(of: "ContinuationToken"), !token.isEmpty else {
+                return buckets.sorted { $0.name < $1.name }
+            }
+            request.query = [("continuation-token", Array(token.utf8))]
+        }
+        throw .refused("the source lists over \(buckets.count) buckets: name some with --bucket")
+    }
+
+    /// Throws unless the bucket exists, and the key may list its versions and read their locks.
+    package func check(bucket: String) async throws(SourceError) { try await open(bucket).check() }
+
+    package func document(
+        _ subresource: String, of bucket: String, key: ObjectKey? = nil, version: VersionID? = nil
+    ) async throws(SourceError) -> SourceDocument {
+        let bucket = open(bucket)
+        try await bucket.identifyProduct()
+        return try await bucket.document(subresource, key: key, version: version)
+    }
+
+    /// JSON from MinIO's admin API, which a proxy may not expose.
+    package func minIOQuota(of bucket: String) async throws(SourceError) -> SourceDocument {
+        try await open(bucket).identifyProduct()
+        guard isMinIO else { return .unsupported }
+        var request = SourceRequest(bucket: "minio", key: Array("admin/v3/get-bucket-quota".utf8))
+        request.add("bucket", bucket)
+        switch try await connection.document(request) {
+        case .success(let body): return .found(body)
+        case .fault(let fault) where fault.status == 403:
+            return .denied("the source's key needs admin:GetBucketQuota")
+        case .fault(let fault): return fault.status == 404 ? .absent : .unsupported
+        }
+    }
+
+    private func open(_ name: String) -> RemoteBucket {
+        opened.withLock {
+            if $0.count >= SourceLimits.buckets { $0.removeAll() }
+            let bucket = $0[name] ?? RemoteBucket(name: name, connection: connection)
+            $0[name] = bucket
+            return bucket
+        }
+    }
+
+    private func bucketList(_ request: SourceRequest) async throws(SourceError) -> XMLElement {
+        switch try await connection.document(request, bytesMax: SourceLimits.listingBytes) {
+        case .success(let body):
+            let root = try ListingDocument.root(of: body)
+            guard root.name == "ListAllMyBucketsResult" else { throw .notAListing }
+            return root
+        case .fault(let fault):
+            throw fault.error(
+                of: "list the buckets", needing: "s3:ListAllMyBuckets, or use --bucket")
+        }
+    }
+}
