@@ -11,6 +11,7 @@ struct PolicyTranslator {
 
     let bucket: String
     let isMinIO: Bool
+    let isVersioned: Bool
     let blocksPublicAccess: Bool
     /// A public policy may have had no effect at the source.
     let isSourceBlockUnknown: Bool
@@ -18,7 +19,8 @@ struct PolicyTranslator {
     func translate(_ source: [UInt8]) throws(S3Error) -> Translation {
         var result = Translation(document: source)
         if isMinIO {
-            let translated = MinIOBucketPolicy.translate(source, bucket: bucket)
+            let translated = MinIOBucketPolicy.translate(
+                source, bucket: bucket, isVersioned: isVersioned)
             result = Translation(document: translated.document, omissions: translated.omissions)
         }
         guard let document = result.document else { return result }

@@ -47,7 +47,7 @@ package struct SourceSettings: Sendable {
         _ store: SourceStore, bucket: String, for target: SettingsTarget
     ) async throws(SourceError) -> SourceSettings {
         var found: [SourceSetting: SourceDocument] = [:]
-        for setting in SourceSetting.allCases where setting != .quota || store.isMinIO {
+        for setting in SourceSetting.allCases {
             do throws(SourceError) {
                 found[setting] =
                     setting == .quota
@@ -77,7 +77,7 @@ package struct SourceSettings: Sendable {
         self.bucket = bucket
         for setting in SourceSetting.allCases {
             switch found[setting] {
-            case .found(let document) where !XMLElement.isBlankOrListing(document):
+            case .found(let document):
                 do throws(S3Error) {
                     try add(setting, document, isMinIO: isMinIO, target)
                 } catch {
@@ -128,10 +128,14 @@ package struct SourceSettings: Sendable {
         case .objectLock: try readLock(document)
         case .publicAccessBlock:
             result.document = try PublicAccessBlock(document: document).document
-        case .ownershipControls: result.document = try ObjectOwnership(document: document).document
+        case .ownershipControls:
+            // SeaweedFS reports none as an empty value.
+            guard try !XMLElement(source: document).isBlank else { return }
+            result.document = try ObjectOwnership(document: document).document
         case .policy:
             let translator = PolicyTranslator(
-                bucket: bucket, isMinIO: isMinIO, blocksPublicAccess: target.blocksPublicAccess,
+                bucket: bucket, isMinIO: isMinIO, isVersioned: versioning != .unversioned,
+                blocksPublicAccess: target.blocksPublicAccess,
                 isSourceBlockUnknown: unknown.contains(.publicAccessBlock))
             result = try translator.translate(document)
         case .lifecycle: result = try Translation(lifecycle: document)

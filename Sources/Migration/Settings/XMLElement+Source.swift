@@ -9,13 +9,6 @@ extension XMLElement {
         if let root, name != root { throw S3Error(.malformedXML, "Expected a \(root) document.") }
     }
 
-    /// A store that does not know a subresource may ignore it, and list the bucket.
-    static func isBlankOrListing(_ document: [UInt8]) -> Bool {
-        document.isEmpty
-            || (try? XMLReader.read(document, within: sourceBounds, keeping: []))?.name
-                == "ListBucketResult"
-    }
-
     var isBlank: Bool { trimmedText.isEmpty && children.allSatisfy(\.isBlank) }
 
     func document(dropping isDropped: (XMLElement) -> Bool) -> [UInt8] {
