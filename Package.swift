@@ -218,7 +218,7 @@ let package = Package(
             "Migration",
             [
                 "Core", "Messages", "AdminAPI", "S3Base", "S3", "S3Lifecycle", "Cloud", "S3Client",
-                "ObjectStore", "Access", nioCore, nioSSL,
+                "ObjectStore", "Access", "MinIO", "Placement", nioCore, nioSSL,
             ]),
 
         // 4: the parts of a gateway. Each may use those before it.

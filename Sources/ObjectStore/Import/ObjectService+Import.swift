@@ -14,6 +14,11 @@ extension ObjectService {
         importState.attached.withLock { $0?.directory }
     }
 
+    package var importKeys: (any KMSKeySource)? { importState.kms }
+
+    /// The encrypted size up to which a new body is stored in the catalogue.
+    package var inlineBytesMax: Int { load?.inlineBytesMax ?? Limits.inlineBytesMax }
+
     /// Opens an empty bucket for a migration. It can be repeated.
     package func beginImport(_ bucket: BucketID, migration: UInt64) async throws(ObjectStoreError) {
         var command = ProtoBeginImport()
