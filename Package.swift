@@ -247,7 +247,7 @@ let package = Package(
             "Jobs",
             [
                 "Core", "Messages", "AdminAPI", "Placement", "S3", "Wire", "Backup", "ClusterView",
-                "ObjectStore", "ClusterClient", nioCore, logging,
+                "ObjectStore", "ClusterClient", "Access", "Migration", nioCore, logging,
             ]),
         module(
             "AdminServer",
@@ -328,7 +328,9 @@ let package = Package(
         tests("RaftLog", ["RaftLog", "Simulation"]),
         tests("ChunkStore", ["ChunkStore", "Simulation", grdb]),
         tests("Catalogue", ["Catalogue", "IAM", "Simulation"]),
-        tests("Jobs", ["Jobs", "AdminAPI", "ClusterView", "Core", "Messages", "ObjectStore"]),
+        tests(
+            "Jobs",
+            ["Jobs", "AdminAPI", "ClusterView", "Core", "Messages", "Migration", "ObjectStore"]),
         tests("Backup", ["Backup", "Jobs", "S3Client", "Cloud", "Core", nioCore]),
         tests("ClusterView", ["ClusterView"]),
         // What two test targets need: the catalogue as a dictionary.

@@ -7,6 +7,7 @@ import Core
 import Foundation
 import HTTPTypes
 import IAM
+import Jobs
 import Logging
 import Messages
 import NIOCore
@@ -27,6 +28,7 @@ package final class AdminApplication: Sendable {
     /// As this gateway knows it by the watch.
     private let cluster: @Sendable () -> ClusterState
     private let access: AccessStore?
+    private let migration: MigrationService?
     private let routes: [any AdminRoute]
     private let clocks: any Clocks
     private let logger: Logger
@@ -37,11 +39,12 @@ package final class AdminApplication: Sendable {
         barrier: @escaping @Sendable (UInt64) async throws -> Void,
         report: @escaping @Sendable () async -> ClusterReport,
         fingerprint: @escaping @Sendable () -> String?,
-        access: AccessStore? = nil,
+        access: AccessStore? = nil, migration: MigrationService? = nil,
         routes: [any AdminRoute] = []
     ) {
         self.routes = routes
         self.access = access
+        self.migration = migration
         self.catalogue = catalogue
         self.keys = keys
         self.clocks = clocks
@@ -175,6 +178,10 @@ package final class AdminApplication: Sendable {
             let clientSecrets = try await keys.reencryptClientSecrets(in: access)
             report.count += clientSecrets.count
             report.unreadable += clientSecrets.unreadable
+        }
+        if let sourceKey = try await migration?.reseal() {
+            report.count += sourceKey.count
+            report.unreadable += sourceKey.unreadable
         }
         logger.notice(
             "access keys re-encrypted",

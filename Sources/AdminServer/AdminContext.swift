@@ -23,7 +23,7 @@ package struct AdminContext: JobContext {
     let catalogue: any CatalogueDoor
     let chunks: ChunksOverWire
     package let objects: ObjectService
-    let access: AccessStore
+    package let access: AccessStore
     package let ring: KeyRing
     package let clocks: any Clocks
     package let logger: Logger
@@ -78,6 +78,7 @@ extension AdminApplication {
                 var report = await StatusReport.ask(context.pool, follower)
                 await jobs.backups.describe(in: &report)
                 await jobs.conversion.describe(in: &report)
+                jobs.migration.describe(in: &report)
                 let remedies = WriteObstacles.spaceRemedies(
                     in: follower.state, backup: report.backup)
                 if !remedies.isEmpty { report.notes = (report.notes ?? []) + remedies }
@@ -85,7 +86,7 @@ extension AdminApplication {
                 return report
             },
             fingerprint: { context.pool.authorityFingerprint },
-            access: context.access,
+            access: context.access, migration: jobs.migration,
             routes: [
                 AdminHold(context), AdminUpgrade(context),
                 AdminSalvage(context: context, salvage: jobs.salvage),
@@ -94,6 +95,7 @@ extension AdminApplication {
                 AdminFsck(context), AdminScrub(context), AdminRepair(context),
                 AdminSettings(context), AdminEncryption(context: context, controller: keyRing),
                 AdminErasure(context: context, conversion: jobs.conversion),
+                AdminMigration(context: context, migration: jobs.migration),
                 AdminUsers(context: context, keys: keys),
                 AdminTraffic(context: context, counters: traffic),
                 AdminProvision(provisioner: provisioner),

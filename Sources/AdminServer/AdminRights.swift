@@ -11,7 +11,7 @@ package enum AdminRights {
     static let routes: KeyValuePairs<AdminAction, [String]> = [
         .getStatus: [
             "GET /status", "GET /traffic", "GET /hold", "GET /upgrade", "GET /repair", "GET /fsck",
-            "GET /scrub", "GET /scrub/*", "GET /erasure",
+            "GET /scrub", "GET /scrub/*", "GET /erasure", "GET /migration",
         ],
         .getSettings: ["GET /settings"],
         .getEncryption: ["GET /encryption"],

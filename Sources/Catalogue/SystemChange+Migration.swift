@@ -46,6 +46,19 @@ extension SystemChange {
         return result(.none)
     }
 
+    /// On a new timeline, a cursor may be ahead of what its data range holds, and the lease's
+    /// holder may remember progress that is lost. The new revision outdates every cached record.
+    func restartMigrationPass() throws(SQLiteError) {
+        guard let tables = migrationTables else { return }
+        var state = try tables.state()
+        writer.registers[.migrationRevision] = nextRevision()
+        state.migration.revision = UInt64(writer.registers[.migrationRevision])
+        if state.migration.isCopying { state.migration.request += 1 }
+        state.lease = .with { [renewals = state.lease.renewals] in $0.renewals = renewals + 1 }
+        try tables.write(state.migration)
+        try tables.write(state)
+    }
+
     func acquireMigration(_ command: ProtoAcquireMigration) throws(SQLiteError) -> [UInt8] {
         guard let tables = migrationTables else { return leaseIsLost }
         var state = try tables.state()

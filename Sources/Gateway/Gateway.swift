@@ -169,12 +169,14 @@ package final class Gateway: Service {
             pool: base.pool, follower: follower, catalogue: catalogue, chunks: chunks,
             objects: objects, access: access, ring: ring, clocks: base.clocks, logger: base.logger,
             region: configuration.region ?? "us-east-1")
+        kms = configuration.vault.map { KMSService(vault: $0, clocks: base.clocks) }
         jobs = BackgroundJobs(
             context, version: configuration.node.version,
-            backupSchedule: configuration.backupSchedule, keyCheck: keyCheck)
+            backupSchedule: configuration.backupSchedule, keyCheck: keyCheck, keys: keys,
+            kmsRules: kms?.rules)
+        objects.attach(imports: jobs.migration.directory, kms: kms?.importKeys)
         traffic = TrafficCounters(node: configuration.node, clocks: base.clocks)
         keyUses = AccessKeyUseReporter(keys: keys, context: context)
-        kms = configuration.vault.map { KMSService(vault: $0, clocks: base.clocks) }
         provisioner = Provisioner(
             context, keys: keys, rootAccessKey: configuration.rootKey?.id, kmsRules: kms?.rules,
             audit: configuration.audit)
@@ -187,14 +189,12 @@ package final class Gateway: Service {
             authenticator: Authenticator(
                 keys: keys, region: configuration.region, clocks: base.clocks),
             access: access, identityProviders: providers, admin: admin,
-            metrics: RequestMetrics(factory: base.metrics),
-            logger: base.logger, clocks: base.clocks,
-            isFresh: { follower.isFresh }, keyRefusal: { keyCheck.refusal },
+            metrics: RequestMetrics(factory: base.metrics), logger: base.logger,
+            clocks: base.clocks, isFresh: { follower.isFresh }, keyRefusal: { keyCheck.refusal },
             iam: IAMService(context: context, access: access, keys: keys))
         service = HTTPService(
-            endpoints: Self.endpoints(status, base),
-            application: application, options: configuration.http, logger: base.logger,
-            clocks: base.clocks)
+            endpoints: Self.endpoints(status, base), application: application,
+            options: configuration.http, logger: base.logger, clocks: base.clocks)
     }
 
     private static func endpoints(_ status: GatewayStatus, _ base: Foundation) -> NodeEndpoints {
@@ -270,6 +270,8 @@ package final class Gateway: Service {
     package var vaultProblem: String? { keyRing.vaultProblem }
     /// For metrics; `nil` in a cluster without erasure coding.
     package var conversionStatus: ConversionStatus? { jobs.conversion.status }
+    /// For metrics; `nil` unless a migration is in progress.
+    package var migrationStatus: MigrationStatus? { jobs.migration.recentStatus }
 
     /// Its machine is about to go: not ready from now on, so that load balancers turn away; what
     /// still comes is served.

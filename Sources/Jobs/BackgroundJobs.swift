@@ -1,4 +1,6 @@
+import Access
 import ClusterClient
+import S3
 
 /// The cluster-wide jobs that one gateway can run.
 package struct BackgroundJobs: Sendable {
@@ -6,17 +8,19 @@ package struct BackgroundJobs: Sendable {
     package let backupStarter: BackupStarter
     package let salvage: SalvageService
     package let conversion: ConversionService
+    package let migration: MigrationService
     private let scheduler: BackupScheduler?
 
     /// - Parameter version: The version of this binary.
     package init(
         _ context: any JobContext, version: String, backupSchedule: BackupSchedule?,
-        keyCheck: EncryptionKeyCheck
+        keyCheck: EncryptionKeyCheck, keys: AccessKeys, kmsRules: KMSKeyRules?
     ) {
         backups = BackupService(context, version: version, configuredTarget: backupSchedule?.target)
         backupStarter = BackupStarter(backups: backups)
         salvage = SalvageService(context)
         conversion = ConversionService(context, keyCheck: keyCheck)
+        migration = MigrationService(context, keys: keys, kms: kmsRules, keyCheck: keyCheck)
         scheduler = backupSchedule.map { [backups] in
             BackupScheduler(schedule: $0, backups: backups, keyCheck: keyCheck)
         }
@@ -28,6 +32,7 @@ package struct BackgroundJobs: Sendable {
             group.addTask { try await scheduler?.run() }
             group.addTask { await backupStarter.run() }
             group.addTask { try await conversion.run() }
+            group.addTask { try await migration.runner.run() }
             while try await group.next() != nil {}
         }
     }

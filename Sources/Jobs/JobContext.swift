@@ -1,3 +1,5 @@
+import Access
+import ClusterClient
 import ClusterView
 import Core
 import Logging
@@ -9,6 +11,8 @@ package protocol JobContext: Sendable {
     var pool: WirePool { get }
     var follower: ClusterFollower { get }
     var objects: ObjectService { get }
+    var system: AdminCatalogue { get }
+    var access: AccessStore { get }
     var ring: KeyRing { get }
     var clocks: any Clocks { get }
     var logger: Logger { get }

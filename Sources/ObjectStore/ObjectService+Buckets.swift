@@ -67,7 +67,7 @@ extension ObjectService {
     }
 
     /// An id in the emptiest range.
-    private func newBucketID() async -> BucketID {
+    package func newBucketID() async -> BucketID {
         guard let load, case let starts = load.rangeStarts, starts.count > 1 else {
             return BucketID(rawValue: random.next())
         }

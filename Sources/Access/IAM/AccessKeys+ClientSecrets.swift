@@ -7,17 +7,12 @@ import S3
 /// The console's client secrets at OIDC providers are encrypted like the secrets of access keys.
 extension AccessKeys {
     package func encrypt(clientSecret: String, ofProvider id: String) throws(S3Error) -> Data {
-        let nonce = Randomness.system.bytes(BlockCipher.nonceBytes)
-        guard let encrypted = seal(secret: clientSecret, id: id, nonce: nonce) else {
-            throw S3Error(
-                .serviceUnavailable, "The gateway has no key to encrypt secrets with yet.")
-        }
-        return encrypted
+        try encrypt(clientSecret, context: id)
     }
 
     /// - Returns: `nil` if it has none, or if no cluster secret of this gateway decrypts it.
     package func clientSecret(of provider: IAMEntity) -> String? {
-        Self.clientSecret(of: provider, by: sealKeys())
+        decrypt(provider.provider.console.encryptedClientSecret, context: provider.id)
     }
 
     /// Encrypts under the current cluster secret those that only an older one decrypts.
@@ -30,7 +25,7 @@ extension AccessKeys {
         var unreadable: [String] = []
         for old in try await access.directory()[account: UserName.builtIn].all(.provider) {
             guard !old.provider.console.encryptedClientSecret.isEmpty,
-                Self.clientSecret(of: old, by: Array(sealKeys().prefix(1))) == nil
+                !isCurrent(old.provider.console.encryptedClientSecret, context: old.id)
             else { continue }
             guard clientSecret(of: old) != nil else {
                 unreadable.append(old.arn)
@@ -47,10 +42,5 @@ extension AccessKeys {
             count += 1
         }
         return (count, unreadable)
-    }
-
-    private static func clientSecret(of entity: IAMEntity, by sealKeys: [[UInt8]]) -> String? {
-        let encrypted = entity.provider.console.encryptedClientSecret
-        return secret(of: .with { ($0.id, $0.sealedSecret) = (entity.id, encrypted) }, by: sealKeys)
     }
 }

@@ -42,9 +42,8 @@ struct LifecycleWorker {
     private mutating func dueBuckets() -> [LifecycleCatalogue] {
         let state = context.mirror.state
         if state.revision != configured.revision {
-            let buckets = state.bucketsByName.values.filter(\.hasLifecycle_p).sorted {
-                $0.id < $1.id
-            }
+            let buckets = state.bucketsByName.values
+                .filter { $0.hasLifecycle_p && $0.migration != .active }.sorted { $0.id < $1.id }
             let targets = buckets.compactMap { [context] bucket in
                 state.range(of: BucketID(rawValue: bucket.id)).map {
                     LifecycleCatalogue(context: context, bucket: bucket, range: $0)

@@ -173,5 +173,20 @@ extension MetricDescriptions {
                 help: "Objects that conversion skipped because a chunk is unreadable."),
             .gauge("dst_conversion_waiting", help: "1 while conversion has work and cannot do it."),
             .gauge("dst_conversion_paused", help: "1 while an operator has paused conversion."),
+            .gauge("dst_migration_active", help: "1 from a migration's start to its end."),
+            .gauge("dst_migration_paused", help: "1 while an operator has paused the migration."),
+            .gauge(
+                "dst_migration_waiting",
+                help: "1 while the migration waits, as for its source or for free space."),
+            .gauge(
+                "dst_migration_failures",
+                help: "Versions and whole buckets that the migration could not copy."),
+            .gauge(
+                "dst_migration_source_bytes",
+                help: "Size of the migration's source; 0 until it is counted."),
+            .gauge("dst_migration_copied_bytes", help: "Bytes that the migration has copied."),
+            .gauge(
+                "dst_migration_copied_versions",
+                help: "Versions and delete markers that the migration has copied."),
         ])
 }

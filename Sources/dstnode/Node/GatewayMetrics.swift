@@ -18,6 +18,9 @@ enum GatewayMetrics {
             samples(of: gateway?.conversionStatus ?? ConversionStatus())
         }
         base.metrics.add { [weak gateway] in gateway.map(vaultSamples) ?? [] }
+        base.metrics.add { [weak gateway] in
+            samples(of: gateway?.migrationStatus ?? MigrationStatus(state: .none))
+        }
         async let _: Void = monitor.run()
         try await gateway.run()
     }
@@ -51,6 +54,18 @@ enum GatewayMetrics {
             Sample("conversion.skipped.objects", [], conversion.skippedObjects),
             Sample("conversion.waiting", [], conversion.state == .waiting ? 1 : 0),
             Sample("conversion.paused", [], conversion.isPaused ? 1 : 0),
+        ]
+    }
+
+    private static func samples(of migration: MigrationStatus) -> [Sample] {
+        [
+            Sample("migration.active", [], migration.state.isActive ? 1 : 0),
+            Sample("migration.paused", [], migration.isPaused ? 1 : 0),
+            Sample("migration.waiting", [], migration.waitingReason == nil ? 0 : 1),
+            Sample("migration.failures", [], migration.failures),
+            Sample("migration.source.bytes", [], migration.total?.bytes ?? 0),
+            Sample("migration.copied.bytes", [], migration.copied.bytes),
+            Sample("migration.copied.versions", [], migration.copied.versions),
         ]
     }
 

@@ -1,0 +1,159 @@
+import AdminAPI
+import Core
+import Foundation
+import Messages
+import Migration
+import ObjectStore
+import S3
+
+/// Opening a bucket for imports, its settings, and closing it.
+extension MigrationJob {
+    private var objects: ObjectService { context.objects }
+    private var sync: SettingsSync { SettingsSync(objects: objects, access: context.base.access) }
+
+    /// Returns once every gateway reads through. A bucket that fails is tried again by each pass.
+    func openBuckets(_ source: SourceBuckets) async throws {
+        try await context.each(of: journal.ledger.names { $0.stage == .planned }) { name in
+            do {
+                _ = try await prepare(name, source)
+            } catch {
+                try Task.checkCancellation()
+                let fault = MigrationFault(error)
+                if fault.kind == .cluster { throw fault }
+                if fault.kind == .source { try await source.list() }
+                journal.update { $0[name].problem = fault.text }
+            }
+        }
+        try await waitForGateways()
+    }
+
+    /// Opens the bucket unless it is open, and gives it the source's current settings.
+    func prepare(_ name: String, _ source: SourceBuckets) async throws -> BucketInfo {
+        try MigrationPreflight.check(name: name)
+        try await source.store.check(bucket: name)
+        let settings = try await SourceSettings.read(
+            source.store, bucket: name, for: context.settingsTarget(account: migration.account))
+        try await checkIdentity(of: name, source)
+        let existing = try await context.bucket(named: name)
+        let id = try await claim(name, existing: existing)
+        let isPlanned = journal.ledger[name].stage == .planned
+        // An open bucket lacks this after the restore of a backup that ran while it was opened.
+        let hasBegun = try await beginImport(id, named: name)
+        if existing == nil || hasBegun && !isPlanned {
+            try await objects.presetBucket(
+                id, versioning: settings.versioning, isLockEnabled: settings.isLockEnabled,
+                defaultRetention: settings.defaultRetention)
+        }
+        var bucket = if let existing { existing } else { try await create(name, settings) }
+        try await apply(settings, to: bucket)
+        if bucket.migration != .active { try await mark(id, .active) }
+        bucket.migration = .active
+        if isPlanned { journal.update { ($0[name].stage, $0[name].problem) = (.open, "") } }
+        return bucket
+    }
+
+    /// Records the bucket's id before its range learns of the migration, so that the end finds it.
+    private func claim(_ name: String, existing: BucketInfo?) async throws -> BucketID {
+        let row = journal.ledger[name]
+        let claimed = BucketID(rawValue: row.id)
+        if existing?.id == claimed { return claimed }
+        if let existing { try MigrationPreflight.check(existing, belongsTo: migration.account) }
+        // The earlier id never got the name, or its bucket was deleted before the import began.
+        if row.id != 0 { try await objects.endImport(claimed, migration: migration.id) }
+        let id = if let existing { existing.id } else { await objects.newBucketID() }
+        journal.update { ($0[name].id, $0[name].stage) = (id.rawValue, .planned) }
+        try await journal.save { $0.settings.bucket = name }
+        return id
+    }
+
+    /// - Returns: `false` if it had begun before.
+    private func beginImport(_ id: BucketID, named name: String) async throws -> Bool {
+        let current = try await objects.importingMigration(of: id)
+        if current == migration.id { return false }
+        // The range does not know the lease, so confirm it before and after.
+        try await journal.save()
+        if current != 0 { try await objects.endImport(id, migration: current) }
+        do {
+            try await objects.beginImport(id, migration: migration.id)
+        } catch .bucketNotEmpty {
+            throw MigrationPreflight.holdsData(name)
+        }
+        let now = try await context.catalogue.state().migration
+        guard now.id == migration.id, now.isCopying else {
+            try await objects.endImport(id, migration: migration.id)
+            throw MigrationFault(.cluster, "the migration has ended")
+        }
+        return true
+    }
+
+    private func create(_ name: String, _ settings: SourceSettings) async throws -> BucketInfo {
+        let row = journal.ledger[name]
+        var command = ProtoMarkMigrationBucket()
+        (command.token, command.mark, command.creates) = (journal.token, .active, true)
+        command.createdMs = min(row.sourceCreatedMs, context.clocks.wall.milliseconds)
+        (command.bucket.id, command.bucket.name) = (row.id, name)
+        (command.bucket.owner, command.bucket.documents) = (migration.account, settings.documents)
+        let result = try await journal.propose(
+            .markMigrationBucket(command), tolerating: [.bucketAlreadyExists, .invalidCommand])
+        switch result.failure {
+        case .none: return BucketInfo(result.bucket)
+        case .invalidCommand: throw MigrationFault(.permanent, result.detail)
+        default: throw MigrationFault(.cluster, "a client has just created bucket \(name)")
+        }
+    }
+
+    private func apply(_ settings: SourceSettings, to bucket: BucketInfo) async throws {
+        let stored = try await context.catalogue.settings(of: bucket.name)
+        var record = ProtoMigrationSettings()
+        record.bucket = bucket.name
+        record.applied = try await sync.apply(settings, to: bucket, applied: stored.applied)
+        record.omissions = settings.omissions.map { omission in
+            .with { ($0.subject, $0.reason) = (omission.subject, omission.reason) }
+        }
+        if record != stored { try await journal.save { [record] in $0.settings = record } }
+    }
+
+    private func mark(_ id: BucketID, _ mark: ProtoBucketMigration) async throws {
+        var command = ProtoMarkMigrationBucket()
+        (command.token, command.mark, command.bucket.id) = (journal.token, mark, id.rawValue)
+        _ = try await journal.propose(.markMigrationBucket(command), tolerating: [.noSuchBucket])
+    }
+
+    /// Refuses a source that has been replaced, and keeps gateways from reading through to it.
+    func checkIdentity(of name: String, _ source: SourceBuckets) async throws {
+        let (row, created) = (journal.ledger[name], try await source.creationTime(of: name))
+        let wasReplaced = try await context.sources.migration().detachedBuckets.contains(row.id)
+        var isReplaced = wasReplaced && created == 0
+        if created != 0, created != row.sourceCreatedMs {
+            if row.stage == .open, row.sourceCreatedMs != 0 {
+                isReplaced = try await !source.hasAnyCopiedVersion(of: row)
+            }
+            if !isReplaced { journal.update { $0[name].sourceCreatedMs = created } }
+        }
+        if isReplaced != wasReplaced {
+            try await change {
+                $0.detachedBuckets.removeAll { $0 == row.id }
+                if isReplaced { $0.detachedBuckets.append(row.id) }
+            }
+            try await waitForGateways()
+        }
+        if isReplaced { throw SourceError.refused(SourceBuckets.replaced) }
+    }
+
+    /// Needs no source.
+    func close(_ name: String) async throws {
+        let id = BucketID(rawValue: journal.ledger[name].id)
+        let bucket = try await context.bucket(named: name).flatMap { $0.id == id ? $0 : nil }
+        let current = try await objects.importingMigration(of: id)
+        let isMarked = bucket?.migration == .active
+        if let bucket, migration.phase == .cancelling, isMarked || current == migration.id {
+            let applied = try await context.catalogue.settings(of: name).applied
+            try await sync.disableLifecycle(of: bucket, applied: applied)
+        }
+        if current == 0 || current == migration.id {
+            try await objects.endImport(id, migration: migration.id)
+        }
+        if isMarked { try await mark(id, .ended) }
+        journal.update { $0[name].stage = .closed }
+    }
+}

@@ -1,0 +1,138 @@
+import Core
+import Foundation
+import Logging
+import Messages
+import Migration
+import ObjectStore
+
+/// Counts how often a bucket was unavailable at one cursor while the source itself responded. Pure.
+struct BucketAttempts {
+    static let failuresMax = 7
+
+    private var failures: [String: (cursor: Data, count: Int)] = [:]
+
+    /// - Returns: Whether the pass should go on without the bucket.
+    mutating func fail(_ row: ProtoMigrationBucket) -> Bool {
+        failures[row.name] = (row.cursor, count(for: row) + 1)
+        return count(for: row) >= Self.failuresMax
+    }
+
+    private func count(for row: ProtoMigrationBucket) -> Int {
+        failures[row.name].map { $0.cursor == row.cursor ? $0.count : 0 } ?? 0
+    }
+}
+
+/// One pass over all buckets.
+extension MigrationJob {
+    /// A pass that ends sooner needs no count of its own.
+    private static let countDelay = Duration.milliseconds(500)
+
+    /// Begins or continues it. Throws if some bucket must be tried again.
+    func pass(_ source: SourceBuckets, _ attempts: inout BucketAttempts) async throws {
+        journal.update { $0.beginPass(request: migration.request, at: context.clocks.wall) }
+        try await journal.save()
+        try await discover(source)
+        async let _: Void = countSource(source.store)
+        var postponed: MigrationFault?
+        for name in journal.ledger.remaining {
+            do {
+                try await copy(name, source)
+                journal.update { $0.end(name, problem: nil) }
+            } catch {
+                try Task.checkCancellation()
+                let fault = MigrationFault(error)
+                // Throws during an outage of the whole source, which is no bucket's failure.
+                if fault.kind == .source { try await source.list() }
+                if fault.kind == .permanent
+                    || fault.kind == .source && attempts.fail(journal.ledger[name])
+                {
+                    fail(name, fault)
+                } else {
+                    postponed = postponed ?? fault
+                }
+            }
+        }
+        if let postponed { throw postponed }
+        journal.update { $0.endPass(at: context.clocks.wall) }
+        try await journal.save()
+        let pass = journal.ledger.progress.lastPass
+        context.logger.info(
+            "migration pass complete",
+            metadata: [
+                "pass": "\(pass.number)", "copied": "\(pass.counts.copied)",
+                "removed": "\(pass.counts.removed)", "failures": "\(pass.failures)",
+            ])
+    }
+
+    private func fail(_ name: String, _ fault: MigrationFault) {
+        if journal.ledger[name].problem != fault.text {
+            context.logger.warning(
+                "cannot migrate a bucket",
+                metadata: ["bucket": "\(name.printable)", "reason": "\(fault.text)"])
+        }
+        journal.update { $0.end(name, problem: fault.text) }
+    }
+
+    private func copy(_ name: String, _ source: SourceBuckets) async throws {
+        let start = journal.update { $0.begin(name) }
+        let bucket = try await prepare(name, source)
+        if start.stage == .planned { try await waitForGateways() }
+        let checked = CheckedSource(base: source.store.bucket(name)) {
+            try await checkIdentity(of: name, source)
+        }
+        try await BucketPass(
+            objects: context.objects,
+            BucketImport(bucket: bucket, migration: migration.id, source: checked),
+            options: .init(
+                concurrency: migration.effectiveConcurrency,
+                isThorough: migration.phase == .lastPass),
+            observer: JournalObserver(journal: journal, start: start)
+        ).run(after: Array(start.cursor))
+    }
+
+    /// Adds the buckets that have appeared, and drops those that went before they were opened.
+    private func discover(_ source: SourceBuckets) async throws {
+        let listed: Set<String>
+        do throws(SourceError) {
+            listed = Set(try await source.list().keys)
+        } catch {
+            let (fault, remaining) = (MigrationFault(error), journal.ledger.remaining)
+            guard fault.kind == .permanent, !remaining.isEmpty else { throw fault }
+            for name in remaining { fail(name, fault) }
+            return
+        }
+        guard migration.takesAllBuckets else { return }
+        for name in journal.ledger.names(where: { $0.stage == .planned })
+        where !listed.contains(name) {
+            let id = BucketID(rawValue: journal.ledger[name].id)
+            if try await context.objects.importingMigration(of: id) != 0 { continue }
+            journal.update { $0.drop(name) }
+            try await journal.save { $0.dropBuckets = [name] }
+        }
+        let added = listed.subtracting(journal.ledger.names())
+        if added.isEmpty { return }
+        try await change(adding: added.sorted()) { _ in }
+        try await loadBuckets()
+        try await openBuckets(source)
+    }
+
+    /// Gives totals to the buckets that no pass has been through.
+    private func countSource(_ store: SourceStore) async throws {
+        try await context.clocks.sleep(for: Self.countDelay)
+        for name in journal.ledger.names(where: { $0.stage == .open }) {
+            let source = store.bucket(name)
+            var (request, total) = (SourceListRequest(), ProtoMigrationSize())
+            // The pass reports a listing that fails, and cancels this task when it ends.
+            while !journal.ledger[name].hasTotal, let page = try? await source.list(request) {
+                total.versions += UInt64(page.versions.count)
+                total.bytes = page.versions.reduce(total.bytes) { $0 &+ $1.size }
+                if let next = page.continuation {
+                    request.start = .continuing(next)
+                } else {
+                    journal.update { if !$0[name].hasTotal { $0[name].total = total } }
+                }
+            }
+            try Task.checkCancellation()
+        }
+    }
+}

@@ -1,0 +1,118 @@
+import AdminAPI
+import ClusterClient
+import ClusterView
+import Core
+import Messages
+import Migration
+import ObjectStore
+import S3
+
+/// The checks of `start`. They change nothing.
+struct MigrationPreflight: Sendable {
+    let context: MigrationContext
+    let running: ProtoMigration
+    let request: MigrationStart
+
+    /// - Returns: The buckets to add, and a sentence for each cause to refuse.
+    func run() async throws -> (buckets: [String], refusals: [String]) {
+        var refusals = clusterRefusals
+        do {
+            let store = try context.sources.store(for: request)
+            let names =
+                request.takesAllBuckets
+                ? Set(try await store.buckets().map(\.name)) : Set(request.buckets ?? [])
+            let rows = running.isActive ? try await context.catalogue.buckets().buckets : []
+            let count = names.union(rows.map(\.name)).count
+            guard count <= MigrationRecordLimits.bucketsMax else {
+                throw MigrationFault(
+                    .permanent,
+                    "a migration takes up to \(MigrationRecordLimits.bucketsMax) buckets, not "
+                        + "\(count). Name some of them with --bucket")
+            }
+            // The problems of buckets that have joined must not keep a key from being replaced.
+            let joined = Set(running.source.url == request.url ? rows.map(\.name) : [])
+            let found = try await context.each(of: names.sorted()) {
+                try await refusal(of: $0, at: store, hasJoined: joined.contains($0))
+            }
+            refusals += Set(found.compactMap { $0 }).sorted()
+            return (names.sorted(), refusals)
+        } catch {
+            let fault = MigrationFault(error)
+            if fault.kind == .cluster { throw S3Error(.serviceUnavailable, fault.sentence) }
+            return ([], refusals + [fault.sentence])
+        }
+    }
+
+    private var clusterRefusals: [String] {
+        let state = context.follower.state
+        var refusals = [request.problem, running.conflict(with: request)].compactMap { $0 }
+        let version = FeatureVersion.interoperability
+        if state.featureVersion < version {
+            refusals.append(S3Error.needsVersion(version, for: "A migration").message)
+        }
+        if request.owner != UserName.builtIn, state.users[request.owner] == nil {
+            refusals.append(
+                "There is no account named \(request.owner.prefix(64).printable). Create it with "
+                    + "`dstnode user create`.")
+        }
+        // A running migration waits for the rest to end, and may need a new key meanwhile.
+        guard !running.isActive else { return refusals }
+        if let reason = context.holdReason {
+            refusals.append(MigrationFault(.cluster, reason).sentence)
+        }
+        if context.objects.isClusterFull { refusals.append(ObjectStoreError.clusterFull) }
+        let coordinators = state.nodes(of: .coordinator).filter(\.isMember)
+        let short = coordinators.count { state.liveness[$0.id]?.isShortOfRoom == true }
+        if 2 * short >= max(1, coordinators.count) {
+            refusals.append(ObjectStoreError.coordinatorsFull)
+        }
+        return refusals
+    }
+
+    private func refusal(
+        of name: String, at store: SourceStore, hasJoined: Bool
+    ) async throws -> String? {
+        if hasJoined, request.takesAllBuckets { return nil }
+        do {
+            try Self.check(name: name)
+            try await store.check(bucket: name)
+            if hasJoined { return nil }
+            let target = context.settingsTarget(account: request.owner)
+            _ = try await SourceSettings.read(store, bucket: name, for: target)
+            if let bucket = try await context.bucket(named: name) {
+                try Self.check(bucket, belongsTo: request.owner)
+                guard try await context.objects.isEmpty(bucket.id) else {
+                    throw Self.holdsData(name)
+                }
+            }
+            return nil
+        } catch {
+            let fault = MigrationFault(error)
+            guard fault.kind == .permanent else { throw fault }
+            return fault.sentence
+        }
+    }
+
+    static func check(name: String) throws(MigrationFault) {
+        if BucketName.isValid(name) { return }
+        throw MigrationFault(
+            .permanent,
+            "\"\(name.prefix(255))\" is not a valid bucket name here. Name the other buckets with "
+                + "--bucket, and copy this one to a valid name with an S3 client")
+    }
+
+    static func check(_ bucket: BucketInfo, belongsTo account: String) throws(MigrationFault) {
+        if bucket.user == account { return }
+        throw MigrationFault(
+            .permanent,
+            "bucket \(bucket.name) belongs to another account here, \(bucket.user). Delete it, or "
+                + "migrate it with --account \(bucket.user)")
+    }
+
+    static func holdsData(_ name: String) -> MigrationFault {
+        MigrationFault(
+            .permanent,
+            "bucket \(name) already holds data here. Delete its objects, versions and multipart "
+                + "uploads, or name the other buckets with --bucket")
+    }
+}
