@@ -35,10 +35,7 @@ final class MigrationRunner: Sendable {
     var lastState: ProtoMigrationState { last.withLock { $0 } }
 
     func readState() async throws -> ProtoMigrationState {
-        let timeline = context.follower.state.timeline
-        var state = try await context.catalogue.state()
-        // A restore to before the first migration must outdate the cached record too.
-        state.migration.revision = max(state.migration.revision, timeline)
+        let state = try await context.catalogue.state()
         context.sources.note(state.migration)
         let previous = last.withLock { last in
             defer { if state.migration.revision >= last.migration.revision { last = state } }

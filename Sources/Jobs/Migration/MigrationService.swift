@@ -47,6 +47,8 @@ package struct MigrationService: Sendable {
 
     /// Without a query, and without the buckets; `nil` unless a migration is in progress.
     package var recentStatus: MigrationStatus? {
+        // A restore may have gone back to before the first migration.
+        guard context.follower.state.migrationRevision != 0 else { return nil }
         let state = runner.lastState
         return state.migration.isActive ? status(of: state) : nil
     }

@@ -57,7 +57,7 @@ extension ObjectService {
         var query = ProtoListVersions.with { ($0.bucket, $0.limit) = (bucket.rawValue, 1000) }
         for _ in 0..<Self.samplePagesMax {
             let page = try await ask(.listVersions(query), bucket: bucket).versions
-            let found = page.versions.filter { $0.hasOrigin && !$0.isDeleteMarker }
+            let found = page.versions.filter { $0.hasOrigin && !$0.isMarker }
             if !found.isEmpty || !page.isTruncated {
                 return stride(from: 0, to: found.count, by: found.count / count + 1)
                     .map { found[$0] }
