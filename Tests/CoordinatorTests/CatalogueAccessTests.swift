@@ -45,7 +45,8 @@ import Wire
             .deleteUser(.init()),
             .createAccessKey(.init()), .changeBucketDocuments(.init()),
             .setPublicAccessBlocked(.init()), .setDefaultOwnership(.init()),
-            .raiseReplication(.init()), .setAccountLimits(.init()),
+            .raiseReplication(.init()), .setAccountLimits(.init()), .putMigration(.init()),
+            .acquireMigration(.init()), .recordMigration(.init()), .markMigrationBucket(.init()),
         ]
         for kind in administration { #expect(try senders(system: kind) == [.gateway], "\(kind)") }
         #expect(try senders(system: .deleteBucket(.init())) == [.gateway, .coordinator])

@@ -82,9 +82,10 @@ def assert_refused(case, cluster):
             call(**arguments)
     case.assertIn("feature version 4", cluster.dstnode(*SETTING, gateway=-1).stderr)
     case.assertIn("feature version 4", cluster.dstnode(*FACTOR, gateway=-1).stderr)
-    for command in (*ERASURE, LIMIT):
+    for command in (*ERASURE, ("migrate", "pause"), LIMIT):
         case.assertIn("feature version 4", cluster.dstnode(*command, gateway=-1).stderr)
     assert_kms_needs(case, cluster, "feature version 4")
+    case.assertEqual(json.loads(cluster.dstnode("migrate", "status", "--json", gateway=-1).stdout)["state"], "none")
     case.assertIn("cluster: off", cluster.dstnode("erasure", gateway=-1).stdout)
 
 
@@ -98,6 +99,7 @@ def assert_accepted(case, cluster):
     case.assertEqual(provision_user(cluster).returncode, 0)
     for command in ERASURE:
         case.assertIn("conversion: complete", cluster.dstnode(*command, gateway=-1).stdout)
+    case.assertIn("No migration is running", cluster.dstnode("migrate", "pause", gateway=-1).stderr)
     assert_kms_needs(case, cluster, "KMS_VAULT_URL")
     s3 = cluster.s3()
     case.assertIn("ChecksumSHA512", s3.head_object(**BUCKET, Key="summed", ChecksumMode="ENABLED"))

@@ -196,6 +196,8 @@ ADMIN_OPERATIONS = """
     POST /salvage, POST /salvage/poll
     POST /fsck, GET /fsck, POST /fsck/deep, POST /fsck/damaged
     GET /scrub, GET /scrub/{id}, POST /scrub, POST /scrub/{id}, GET /repair
+    GET /migration, GET /migration/failures, POST /migration/start, POST /migration/pause
+    POST /migration/resume, POST /migration/finish, POST /migration/cancel
     GET /settings, POST /settings
     GET /erasure, POST /erasure, POST /erasure/pause, POST /erasure/resume, POST /erasure/rate
     GET /encryption, GET /encryption/ring, POST /encryption/adopt

@@ -44,7 +44,7 @@ CALLERS = {
 
 VIEWER = """
     GET /status, GET /traffic, GET /hold, GET /upgrade, GET /repair, GET /fsck, GET /scrub, GET /scrub/{id}
-    GET /erasure, GET /settings, GET /encryption, GET /users, GET /users/{id}/limits, GET /keys
+    GET /erasure, GET /migration, GET /settings, GET /encryption, GET /users, GET /users/{id}/limits, GET /keys
     GET /keys/{id}/policy, GET /buckets, GET /buckets/{id}, GET /backups, POST /backups/authenticate, GET /tokens
 """
 # POST /settings and POST /backups/{id}/finish are an operator's only with certain bodies.
