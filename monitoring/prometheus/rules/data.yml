@@ -182,3 +182,13 @@ groups:
         annotations:
           summary: "The conversion of stored data makes no progress."
           runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstorageconversionstalled
+
+      - alert: DstorageMigrationBlocked
+        expr: |
+          (max by (cluster) (dst_migration_waiting) > 0 or max by (cluster) (dst_migration_failures) > 0)
+          and max by (cluster) (dst_migration_paused) == 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The migration is waiting, or cannot copy some objects."
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragemigrationblocked

@@ -414,3 +414,32 @@ tests:
             exp_annotations:
               summary: The conversion of stored data makes no progress.
               runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstorageconversionstalled
+
+  - name: migrations wait, have failures, are paused or run
+    interval: 1m
+    input_series:
+      - {series: 'dst_migration_waiting{cluster="a"}', values: '1x70'}
+      - {series: 'dst_migration_failures{cluster="a"}', values: '0x70'}
+      - {series: 'dst_migration_paused{cluster="a"}', values: '0x70'}
+      - {series: 'dst_migration_waiting{cluster="b"}', values: '0x70'}
+      - {series: 'dst_migration_failures{cluster="b"}', values: '3x70'}
+      - {series: 'dst_migration_paused{cluster="b"}', values: '0x70'}
+      - {series: 'dst_migration_waiting{cluster="c"}', values: '0x70'}
+      - {series: 'dst_migration_failures{cluster="c"}', values: '3x70'}
+      - {series: 'dst_migration_paused{cluster="c"}', values: '1x70'}
+      - {series: 'dst_migration_waiting{cluster="d"}', values: '0x70'}
+      - {series: 'dst_migration_failures{cluster="d"}', values: '0x70'}
+      - {series: 'dst_migration_paused{cluster="d"}', values: '0x70'}
+    alert_rule_test:
+      - {eval_time: 59m, alertname: DstorageMigrationBlocked, exp_alerts: []}
+      - eval_time: 65m
+        alertname: DstorageMigrationBlocked
+        exp_alerts:
+          - exp_labels: {cluster: a, severity: warning}
+            exp_annotations:
+              summary: The migration is waiting, or cannot copy some objects.
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragemigrationblocked
+          - exp_labels: {cluster: b, severity: warning}
+            exp_annotations:
+              summary: The migration is waiting, or cannot copy some objects.
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragemigrationblocked
