@@ -22,8 +22,6 @@ extension ProtoMigration {
     /// `request`, with what it leaves open taken from the running migration of the same source.
     func completing(_ request: MigrationStart) -> MigrationStart {
         var request = request
-        request.url = request.url.lowercased()
-        if request.url.hasSuffix("/") { request.url.removeLast() }
         guard isActive, request.url == source.url else { return request }
         request.account = request.account ?? account
         request.region = request.region ?? source.region.nonEmpty

@@ -97,7 +97,7 @@ package struct MigrationService: Sendable {
     }
 
     package func store(for request: MigrationStart) async throws -> SourceStore {
-        let request = try await current().completing(request)
+        let request = try await preflight(request).request
         do {
             return try context.sources.store(for: request)
         } catch {
@@ -112,6 +112,9 @@ package struct MigrationService: Sendable {
 
     private func preflight(_ request: MigrationStart) async throws -> MigrationPreflight {
         let running = try await current()
+        var request = request
+        // Its normal form. The checks report a URL that has none.
+        request.url = (try? context.sources.store(for: request).url) ?? request.url
         return MigrationPreflight(
             context: context, running: running, request: running.completing(request))
     }
