@@ -254,7 +254,7 @@ let package = Package(
             [
                 "Core", "Messages", "AdminAPI", "Placement", "S3", "Provisioning", "Wire", "Backup",
                 "ClusterView", "ObjectStore", "ClusterClient", "Access", "HTTPServer", "Audit",
-                "Jobs", "IAM", "IAMAPI", "Vault", httpTypes, nioCore, logging, protobuf,
+                "Jobs", "IAM", "IAMAPI", "MinIO", "Vault", httpTypes, nioCore, logging, protobuf,
             ]),
 
         // 5: the roles.
@@ -304,7 +304,8 @@ let package = Package(
                 "Catalogue", "ChunkStore", "Wire", "ClusterView", "Cloud", "Discovery", "Gateway",
                 "Coordinator", "StorageNode", "Simulation", "S3", "S3Base", "S3Client", "IAM",
                 "NodeConfiguration", "AdminAPI", "Backup", "HTTPServer", "Audit", "Jobs",
-                "AdminServer", "Vault", "Provisioning", argumentParser, asyncHTTPClient, histogram,
+                "AdminServer", "Vault", "Provisioning", "MinIO", argumentParser, asyncHTTPClient,
+                histogram,
                 lifecycle, unixSignals,
                 logging, metrics, coreMetrics, nioCore, nioPosix, nioHTTP1, nioSSL,
             ] + pinnedOnly,
@@ -356,6 +357,7 @@ let package = Package(
         tests("Simulation", ["Simulation", "Core", "Messages", "Wire", grdb, nioCore]),
         tests(
             "NodeConfiguration", ["NodeConfiguration", "Backup", "Core", "Vault", "Wire", logging]),
+        tests("MinIO", ["MinIO", "AdminAPI", "Catalogue", "Core", "IAM", "Messages", "S3"]),
         tests(
             "Provisioning",
             [

@@ -10,6 +10,7 @@ import IAM
 import Jobs
 import Logging
 import Messages
+import MinIO
 import NIOCore
 import ObjectStore
 import Provisioning
@@ -73,11 +74,14 @@ package final class AdminApplication: Sendable {
     package static func body(
         of exchange: Exchange, _ identity: Authenticator.Identity
     ) async throws -> [UInt8] {
-        let isFile = exchange.head.path.hasPrefix(AdminPaths.provision)
+        let bytesMax =
+            switch exchange.head.path {
+            case AdminPaths.provision, AdminPaths.provisionPlan: ProvisionSpec.jsonBytesMax
+            case AdminPaths.iamImport: MinIOLimits.requestBytesMax
+            default: AdminLimits.adminBodyBytesMax
+            }
         return try await exchange.collect(
-            identity.proof,
-            bytesMax: isFile ? ProvisionSpec.jsonBytesMax : AdminLimits.adminBodyBytesMax,
-            tooLarge: .entityTooLarge)
+            identity.proof, bytesMax: bytesMax, tooLarge: .entityTooLarge)
     }
 
     package func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply {

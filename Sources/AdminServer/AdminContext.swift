@@ -98,6 +98,8 @@ extension AdminApplication {
                 AdminMigration(context: context, migration: jobs.migration),
                 AdminUsers(context: context, keys: keys),
                 AdminTraffic(context: context, counters: traffic),
+                AdminIAMImport(
+                    context: context, keys: keys, rootAccessKey: provisioner.rootAccessKey),
                 AdminProvision(provisioner: provisioner),
             ])
     }

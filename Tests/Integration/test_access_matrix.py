@@ -185,7 +185,7 @@ ADMIN_OPERATIONS = """
     GET /users, POST /users, DELETE /users/{id}, POST /users/{id}/enable, POST /users/{id}/disable
     POST /users/{id}/keys, GET /users/{id}/limits, PUT /users/{id}/limits
     GET /buckets, GET /buckets/{id}, PUT /buckets/{id}/quota
-    POST /policy/explain, POST /provision, POST /provision/plan
+    POST /policy/explain, POST /provision, POST /provision/plan, POST /iam-import
     GET /tokens, POST /tokens, DELETE /tokens/{id}
     POST /nodes/{id}/drain, POST /nodes/{id}/undrain, POST /nodes/{id}/remove
     GET /upgrade, POST /upgrade/finalize

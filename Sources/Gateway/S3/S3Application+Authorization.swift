@@ -35,6 +35,8 @@ extension S3Application {
         if operation == .postObject || call.isWebsite {
             call.audit?.names(bucket: call.target.bucket, key: call.target.key)
         }
+        var call = call
+        call.dropIgnoredACL(of: operation)
         var request = try await resolve(operation, call, isCurrent: false)
         do {
             return try await run(operation, &request, call, body)
@@ -302,6 +304,10 @@ extension S3Application {
             }
         }
         try request.checkExpectedOwners(for: action)
+        if operation == .listBuckets, let visible = try await visibleBuckets(request) {
+            request.visibleBuckets = visible
+            return
+        }
         let additional = operation.additionalActions(request.headers, owner: request.user ?? "")
         for action in [action] + additional {
             try grant.require(Question(action: action, resource: resource))

@@ -18,9 +18,16 @@ extension S3Application {
                 200, Self.document(of: [], owner: user, next: nil, prefix: nil, region: nil))
         }
         let prefix = request.query["prefix"]
-        let page = try await objects.listBuckets(
-            owner: user, prefix: prefix ?? "", after: request.query["continuation-token"] ?? "",
-            limit: limit)
+        let after = request.query["continuation-token"] ?? ""
+        let page: (buckets: [BucketInfo], nextAfter: String?)
+        if let visible = request.visibleBuckets {
+            let rest = visible.filter { $0.name.hasPrefix(prefix ?? "") && $0.name > after }
+            page = (Array(rest.prefix(limit)), rest.count > limit ? rest[limit - 1].name : nil)
+        } else {
+            let all = try await objects.listBuckets(
+                owner: user, prefix: prefix ?? "", after: after, limit: limit)
+            page = (all.buckets, all.nextAfter)
+        }
         let isFiltered = ["max-buckets", "prefix", "continuation-token", "bucket-region"]
             .contains(where: request.query.has)
         let region = isFiltered ? request.query["bucket-region"] ?? configuration.location : nil

@@ -21,6 +21,8 @@ struct S3Request {
     let audit: RequestAudit?
     /// `nil` for ListBuckets and CreateBucket.
     var authorizedBucket: BucketAccess?
+    /// Of ListBuckets, by name, if the caller may see only these.
+    var visibleBuckets: [BucketInfo]?
     /// Of a copy.
     var source: (bucket: BucketAccess, object: CopySource)?
     /// The body of CreateBucket.

@@ -1,0 +1,188 @@
+import AdminAPI
+import Core
+import IAM
+import Messages
+import S3
+
+/// A user becomes an IAM user with one access key, and each service account a further key of it.
+extension ImportPlanner {
+    /// The IAM user that keys belong to.
+    private struct Owner {
+        var id: String
+        var caller: Caller
+        var isChanged = false
+        var losses: [String] = []
+        var remarks: [String]
+        /// Why MinIO refuses all of its keys.
+        var suspension: String?
+    }
+
+    private static let labelNameBytesMax = 32
+
+    mutating func addCredentials(rootUser: String?) {
+        var owners: [String: Owner] = [:]
+        for (name, user) in archive.users.sorted(by: { $0.key < $1.key }) {
+            if let obstacle = target.obstacle(toKey: name, secret: user.secret) {
+                skip(name, user, because: obstacle)
+                continue
+            }
+            let owner = addUser(name)
+            owners[name] = owner
+            addKey(name, user, of: owner)
+        }
+        if let root = findRoot(given: rootUser) { owners[root] = addRoot(root) }
+        for (id, source) in archive.serviceAccounts.sorted(by: { $0.key < $1.key }) {
+            let parent = source.parent ?? ""
+            if isExternal(source) {
+                let reason =
+                    "its parent \(parent) is an LDAP or OIDC identity, whose rights the archive "
+                    + "does not state; create a new key"
+                skip(id, source, because: reason)
+            } else if let obstacle = target.obstacle(toKey: id, secret: source.secret) {
+                skip(id, source, because: obstacle)
+            } else if var owner = owners[parent] {
+                (owner.isChanged, owner.remarks) = (false, [])
+                addKey(id, source, of: owner)
+            } else if archive.users[parent] != nil {
+                skip(id, source, because: "its parent \(parent) is skipped")
+            } else {
+                let reason =
+                    "its parent \(parent) is not in the archive; if that is MinIO's root user, "
+                    + "name it with --root-user"
+                // MinIO gives no rights to the service accounts of a former root user.
+                skip(id, source, because: reason, mayWork: rootUser.flatMap { owners[$0] } == nil)
+            }
+        }
+    }
+
+    private func isExternal(_ source: IAMArchive.Credential) -> Bool {
+        let parent = source.parent ?? ""
+        return source.isExternal
+            || archive.users[parent] == nil
+                && (archive.externalPolicies[parent] != nil || archive.userPolicies[parent] != nil)
+    }
+
+    /// - Returns: `nil` unless it is known and has service accounts.
+    private mutating func findRoot(given: String?) -> String? {
+        let parents = archive.serviceAccounts.values.filter { !isExternal($0) }.compactMap(\.parent)
+        let candidates = Set(parents).subtracting(archive.users.keys)
+        if let given { return candidates.contains(given) ? given : nil }
+        guard candidates.count == 1, let name = candidates.first else { return nil }
+        report.warnings.append(
+            "\(name) has service accounts but is not in the archive, so it is taken for MinIO's "
+                + "root user; if MINIO_ROOT_USER is another name, give that with --root-user")
+        return name
+    }
+
+    private func suspension(of name: String) -> String? {
+        if archive.users[name]?.isEnabled == false { return "user \(name) is disabled in MinIO" }
+        return groupsByMember[name]?.first { archive.groups[$0]?.isEnabled == false }
+            .map { "MinIO denies everything to members of the disabled group \($0)" }
+    }
+
+    private mutating func addUser(_ name: String) -> Owner {
+        var user = entity(.user, for: name)
+        var owner = Owner(
+            id: user.id, caller: user.name == name ? .user : .renamed(name),
+            remarks: Self.remarks(on: user, named: name), suspension: suspension(of: name))
+        let groups = groupsByMember[name] ?? []
+        let own = archive.userPolicies[name] ?? archive.externalPolicies[name] ?? []
+        let inherited = groups.filter { archive.groups[$0]?.isEnabled == true }
+            .flatMap { archive.groupPolicies[$0] ?? [] }
+        let all = Set(own + inherited).sorted()
+        let sources = all.compactMap { archive.policies[$0] }
+        if owner.caller != .user, sources.contains(where: \.dependsOnUserName) {
+            let merged = SourcePolicy(statements: sources.flatMap(\.statements))
+            owner.losses = inline(merged, for: owner.caller, in: &user)
+            owner.remarks.append("its policies depend on its name, so it has them inline")
+        } else {
+            user.attachedPolicies += rights(of: own).policyIDs
+            user.groups += groups.compactMap { groupIDs[$0] }
+            owner.losses = rights(of: all).losses
+        }
+        owner.isChanged = put(user)
+        return owner
+    }
+
+    private mutating func addRoot(_ name: String) -> Owner {
+        var user = entity(.user, for: "minio", variant: "-root")
+        var owner = Owner(
+            id: user.id, caller: .renamed(name), remarks: Self.remarks(on: user, named: name))
+        owner.losses = ["only the S3 rights of MinIO's root user are imported"]
+        owner.losses += inline(.fullAccess, for: owner.caller, in: &user)
+        record(
+            .user, name, isChanged: put(user), losses: owner.losses,
+            remarks: owner.remarks + ["its own key is not in the archive"])
+        return owner
+    }
+
+    /// - Returns: The losses.
+    private func inline(_ policy: SourcePolicy, for caller: Caller, in user: inout IAMEntity)
+        -> [String]
+    {
+        var translation = translation(of: policy, for: caller)
+        for (index, document) in translation.documents().enumerated() {
+            user.inlinePolicies.append(
+                .with { ($0.name, $0.document) = (Self.inlinePrefix + String(index + 1), document) }
+            )
+        }
+        return translation.losses
+    }
+
+    private mutating func addKey(_ id: String, _ source: IAMArchive.Credential, of owner: Owner) {
+        var (losses, remarks) = (owner.losses, owner.remarks)
+        var key = ImportKey(.with { ($0.id, $0.iamUser) = (id, owner.id) })
+        if let policy = source.policy {
+            var translation = PolicyTranslation(policy, for: owner.caller)
+            let documents = translation.documents()
+            guard documents.count <= 1 else {
+                let reason = "its policy needs more than \(PolicyLimits.keyBytesMax) bytes here"
+                return skip(id, source, because: reason + "; shorten it and export again")
+            }
+            key.policy = Array(
+                (documents.first ?? Statement.document([Statement.denyAll.json])).utf8)
+            losses += translation.losses
+        }
+        let suspension = owner.suspension ?? (source.isEnabled ? nil : "it is disabled in MinIO")
+        if let suspension { remarks.append("the key is disabled: " + suspension) }
+        if hasExpired(source) { remarks.append("the key has expired") }
+        let old = target.keys[id]
+        let staysDisabled = old?.isDisabledLocally == true
+        if staysDisabled { losses.append("the key was disabled here, and stays disabled") }
+        key.secret = source.secret
+        key.record.user = account.name == UserName.builtIn ? "" : account.name
+        key.record.isEnabled = suspension == nil && !staysDisabled
+        key.record.expiresMs = source.expiresMilliseconds
+        key.record.label = Self.label(of: source, isDisabled: suspension != nil && !staysDisabled)
+        // A key that is created again must not revive temporary credentials.
+        key.record.sessionGeneration = UInt32(truncatingIfNeeded: target.now.milliseconds)
+        keys.append(key)
+        record(
+            source.parent == nil ? .user : .serviceAccount, id,
+            isChanged: owner.isChanged || old?.isEquivalent(to: key) != true, losses: losses,
+            remarks: remarks)
+    }
+
+    private static func label(of source: IAMArchive.Credential, isDisabled: Bool) -> String {
+        let name = source.name.utf8.filter { (0x20...0x7E).contains($0) }.prefix(labelNameBytesMax)
+        return (isDisabled ? ImportKey.disabledLabelPrefix : ImportKey.labelPrefix)
+            + (source.parent == nil ? "user" : "service account")
+            + (name.isEmpty ? "" : " " + String(decoding: name, as: UTF8.self))
+    }
+
+    private func hasExpired(_ source: IAMArchive.Credential) -> Bool {
+        source.expiresMilliseconds != 0 && source.expiresMilliseconds <= target.now.milliseconds
+    }
+
+    private mutating func skip(
+        _ id: String, _ source: IAMArchive.Credential, because reason: String, mayWork: Bool = true
+    ) {
+        report.entities.append(
+            .init(source.parent == nil ? .user : .serviceAccount, id, .skipped, reasons: [reason]))
+        if mayWork, source.isEnabled, !hasExpired(source),
+            suspension(of: source.parent ?? id) == nil
+        {
+            report.failedCredentials.append(id)
+        }
+    }
+}

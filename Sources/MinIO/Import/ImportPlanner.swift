@@ -1,0 +1,204 @@
+import AdminAPI
+import Core
+import IAM
+import Messages
+import S3
+
+/// Derives the entities and keys that the account should have, and reports on each.
+struct ImportPlanner {
+    /// What a list of MinIO's policies amounts to here.
+    struct Rights {
+        var policyIDs: [String] = []
+        var losses: [String] = []
+    }
+
+    /// Starts the name of each inline policy that an import manages.
+    static let inlinePrefix = "minio-import-"
+
+    let archive: IAMArchive
+    let target: ImportTarget
+    let protectedBuckets: [String]
+    /// As it will be.
+    var account: IAMAccount
+    var report: IAMImportReport
+    /// Each comes after those that it refers to.
+    private(set) var entities: [IAMEntity] = []
+    var keys: [ImportKey] = []
+    /// By their names in MinIO.
+    private var policies: [String: Rights] = [:]
+    private(set) var groupIDs: [String: String] = [:]
+    private(set) var groupsByMember: [String: [String]] = [:]
+
+    init(_ archive: IAMArchive, target: ImportTarget, rootUser: String?, allowedBuckets: [String]) {
+        self.archive = archive
+        self.target = target
+        account = target.account
+        report = IAMImportReport(account: account.name)
+        let allowed = allowedBuckets.map { Pattern($0) }
+        protectedBuckets = target.localBuckets.filter { name in
+            !allowed.contains { $0.matches(name) }
+        }
+        addPolicies()
+        addGroups()
+        addCredentials(rootUser: rootUser)
+        reportUnusedMappings()
+        let elsewhere = target.buckets.filter { $0.migration == .active && !target.isOwn($0) }
+        if let owner = elsewhere.first?.owner {
+            report.warnings.append(
+                "the running migration copies to account \(UserName.user(ofOwner: owner)), which "
+                    + "these users cannot reach; see --account")
+        }
+    }
+
+    // MARK: Entities
+
+    /// The entity of an earlier import without what that import gave it, or else a new one.
+    ///
+    /// - Parameter variant: Tells apart several entities for one name in MinIO.
+    func entity(_ kind: ProtoEntityKind, for name: String, variant: String = "") -> IAMEntity {
+        let digest = Hex.encode(
+            Digest.of("\(account.name)/\(variant)/\(name)".utf8, .sha256))
+        let id = kind.idPrefix + IAMPrincipal.importMarker + digest.prefix(20).uppercased()
+        if let existing = target.account[id: id] { return Self.withoutImportedRights(existing) }
+        let plain = String(name.map { $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "-" })
+        let free = [name + variant, "minio-" + name + variant].first { candidate in
+            (try? IAMSyntax.check(name: candidate, of: kind)) != nil
+                && account.entity(kind, named: candidate) == nil
+                && (kind != .policy || BuiltInPolicies.named(candidate) == nil)
+                && (candidate == name || !isNameInUse(candidate))
+        }
+        return .with {
+            ($0.id, $0.kind, $0.account, $0.path) = (id, kind, account.name, "/")
+            $0.name = free ?? "minio-\(plain.prefix(32))-\(digest.prefix(10))"
+            $0.createdMs = target.now.milliseconds
+        }
+    }
+
+    private func isNameInUse(_ name: String) -> Bool {
+        archive.users[name] != nil || archive.serviceAccounts[name] != nil
+            || archive.groups[name] != nil || archive.policies[name] != nil
+            || target.keys[name] != nil || name == target.rootAccessKey
+    }
+
+    static func withoutImportedRights(_ entity: IAMEntity) -> IAMEntity {
+        var entity = entity
+        entity.attachedPolicies.removeAll(where: IAMPrincipal.isImported)
+        entity.groups.removeAll(where: IAMPrincipal.isImported)
+        entity.inlinePolicies.removeAll { $0.name.hasPrefix(inlinePrefix) }
+        return entity
+    }
+
+    /// - Returns: Whether it differs from what is stored.
+    mutating func put(_ entity: IAMEntity) -> Bool {
+        entities.append(entity)
+        account.apply(IAMChange(put: [entity]))
+        return target.account[id: entity.id] != entity
+    }
+
+    /// For a user or a group, before it gets its imported rights.
+    static func remarks(on entity: IAMEntity, named name: String) -> [String] {
+        let hasOwnRights = !entity.references.isEmpty || !entity.inlinePolicies.isEmpty
+        return (entity.name == name ? [] : ["its name here is \(entity.name)"])
+            + (hasOwnRights ? ["it keeps the policies and groups that it was given here"] : [])
+    }
+
+    mutating func record(
+        _ kind: IAMImportReport.Kind, _ name: String, isChanged: Bool, losses: [String],
+        remarks: [String]
+    ) {
+        let outcome: IAMImportReport.Outcome =
+            !isChanged ? .unchanged : losses.isEmpty ? .imported : .narrowed
+        report.entities.append(.init(kind, name, outcome, reasons: losses + remarks))
+    }
+
+    // MARK: Policies and groups
+
+    func translation(of policy: SourcePolicy, for caller: Caller) -> PolicyTranslation {
+        var translation = PolicyTranslation(policy, for: caller)
+        translation.confine(to: account.name, protecting: protectedBuckets)
+        return translation
+    }
+
+    func rights(of names: [String]) -> Rights {
+        Rights(
+            policyIDs: names.flatMap { policies[$0]?.policyIDs ?? [] },
+            losses: names.flatMap { policies[$0]?.losses ?? [] })
+    }
+
+    private mutating func addPolicies() {
+        let protected = Set(protectedBuckets)
+        var named: Set<String> = []
+        for (name, policy) in archive.policies.sorted(by: { $0.key < $1.key }) {
+            var translation = translation(of: policy, for: .user)
+            named.formUnion(translation.named(among: protected))
+            let documents = translation.documents()
+            var parts: [IAMEntity] = []
+            var isChanged = false
+            for (index, document) in documents.enumerated() {
+                // No part has the plain name, by which a token's claim could select it alone.
+                let variant = documents.count > 1 ? ".part\(index + 1)" : ""
+                var part = entity(.policy, for: name, variant: variant)
+                set(document, of: &part)
+                isChanged = put(part) || isChanged
+                parts.append(part)
+            }
+            policies[name] = Rights(
+                policyIDs: parts.map(\.id),
+                losses: translation.losses.isEmpty ? [] : ["policy \(name) grants less here"])
+            let names = parts.map(\.name)
+            if parts.isEmpty {
+                let reasons = ["none of its statements applies here"] + translation.losses
+                report.entities.append(.init(.policy, name, .skipped, reasons: reasons))
+            } else {
+                record(
+                    .policy, name, isChanged: isChanged, losses: translation.losses,
+                    remarks: names == [name] ? [] : ["its name here is \(names.abridged)"])
+            }
+        }
+        guard !protected.isEmpty else { return }
+        report.warnings.append(
+            "no migration copied these buckets, so wildcards do not reach them without "
+                + "--allow-bucket: \(protectedBuckets.abridged)")
+        guard !named.isEmpty else { return }
+        report.warnings.append(
+            "policies grant access by name to these buckets, which no migration copied: "
+                + named.sorted().abridged)
+    }
+
+    private func set(_ document: String, of policy: inout IAMEntity) {
+        guard policy.defaultDocument?.utf8.elementsEqual(document.utf8) != true else { return }
+        var version = ProtoPolicyVersion()
+        (version.number, version.document) = (policy.lastVersion + 1, document)
+        version.createdMs = target.now.milliseconds
+        policy.versions = [version]
+        (policy.defaultVersion, policy.lastVersion) = (version.number, version.number)
+    }
+
+    private mutating func addGroups() {
+        for (name, source) in archive.groups.sorted(by: { $0.key < $1.key }) {
+            var group = entity(.group, for: name)
+            var remarks = Self.remarks(on: group, named: name)
+            if !source.isEnabled {
+                remarks.append("it is disabled in MinIO, so it gets no policies")
+            }
+            let rights = rights(of: source.isEnabled ? archive.groupPolicies[name] ?? [] : [])
+            group.attachedPolicies += rights.policyIDs
+            groupIDs[name] = group.id
+            for member in Set(source.members) { groupsByMember[member, default: []].append(name) }
+            record(.group, name, isChanged: put(group), losses: rights.losses, remarks: remarks)
+        }
+    }
+
+    private mutating func reportUnusedMappings() {
+        let users = Array(archive.userPolicies) + Array(archive.externalPolicies)
+        let unused =
+            users.filter { archive.users[$0.key] == nil }
+            + Array(archive.groupPolicies).filter { archive.groups[$0.key] == nil }
+        for (name, policies) in unused.sorted(by: { $0.key < $1.key }) where !policies.isEmpty {
+            let reason =
+                "the archive has no such user or group; for an LDAP or OIDC identity, map a claim "
+                + "to \(policies.abridged) with `dstnode iam provider`"
+            report.entities.append(.init(.mapping, name, .skipped, reasons: [reason]))
+        }
+    }
+}
