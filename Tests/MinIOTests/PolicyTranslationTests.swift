@@ -42,7 +42,7 @@ struct PolicyTranslationTests {
         let allow = try translate(#"{"Effect":"Allow","Action":"s3:*",\#(rest)}"#)
         let deny = try translate(Self.all, #"{"Effect":"Deny","Action":"s3:*",\#(rest)}"#)
         #expect(try !reads("data", by: allow) && !reads("data", by: deny))
-        #expect(allow.losses.count == 1 && deny.losses.count == 1)
+        #expect(allow.losses.count == 1 && deny.losses.last?.contains("widened") == true)
     }
 
     @Test func wildcardsStayOutOfOtherBuckets() throws {
