@@ -261,7 +261,7 @@ let package = Package(
         module(
             "Gateway",
             [
-                "IAMAPI",
+                "IAMAPI", "Migration",
                 "CConsole", "Core", "Messages", "AdminAPI", "Placement", "S3", "S3Lifecycle",
                 "Provisioning", "Wire", "ClusterView", "ObjectStore", "ClusterClient", "Access",
                 "HTTPServer", "Audit", "Jobs", "AdminServer", httpTypes, nioCore, nioHTTP1, logging,

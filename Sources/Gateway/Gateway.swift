@@ -184,7 +184,7 @@ package final class Gateway: Service {
             context, keys: keys, jobs: jobs, traffic: traffic,
             keyRing: keyRing, provisioner: provisioner)
         let application = S3Application(
-            configuration: Self.settings(configuration, traffic, refusals, kms, limiter),
+            configuration: Self.settings(configuration, traffic, refusals, kms, limiter, follower),
             objects: objects,
             authenticator: Authenticator(
                 keys: keys, region: configuration.region, clocks: base.clocks),
@@ -212,7 +212,7 @@ package final class Gateway: Service {
 
     private static func settings(
         _ configuration: Configuration, _ traffic: TrafficCounters, _ refusals: RefusalReporter,
-        _ kms: KMSService?, _ limiter: AccountLimiter
+        _ kms: KMSService?, _ limiter: AccountLimiter, _ follower: ClusterFollower
     ) -> S3Application.Configuration {
         S3Application.Configuration(
             region: configuration.region, domain: configuration.domain,
@@ -221,7 +221,7 @@ package final class Gateway: Service {
             requestsInFlightMax: configuration.requestsInFlightMax,
             accessLogLevel: configuration.accessLogLevel, audit: configuration.audit,
             servesConsole: configuration.servesConsole, traffic: traffic, refusals: refusals,
-            limiter: limiter)
+            limiter: limiter, cluster: { follower.state.cluster })
     }
 
     private static func heartbeats(

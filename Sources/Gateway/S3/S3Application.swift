@@ -6,6 +6,7 @@ import AdminAPI
 import Core
 import HTTPTypes
 import Logging
+import Migration
 import NIOCore
 import OIDC
 import ObjectStore
@@ -38,6 +39,7 @@ final class S3Application: HTTPApplication {
         var traffic: TrafficCounters?
         var refusals: RefusalReporter?
         var limiter: AccountLimiter?
+        var cluster: @Sendable () -> ClusterID? = { nil }
     }
 
     private static let statusRequestsReserved = 4
@@ -139,6 +141,7 @@ final class S3Application: HTTPApplication {
         _ exchange: Exchange, _ operation: inout String, _ audit: RequestAudit?
     ) async -> Reply {
         let head = exchange.head
+        if let reply = loopRefusal(exchange) { return reply }
         do {
             if head.method != "OPTIONS", head.headers.has("origin") { await prepareCORS(exchange) }
             try exchange.checkTLS()
@@ -182,6 +185,19 @@ final class S3Application: HTTPApplication {
             if let error = error as? S3Error { audit?.failed(with: error) }
             return reply(to: error, exchange)
         }
+    }
+
+    /// Refuses this cluster's own requests to its migration's source, which would read through to
+    /// themselves. Their key may be unknown here, so this precedes authentication.
+    private func loopRefusal(_ exchange: Exchange) -> Reply? {
+        guard let sender = exchange.head.headers[SourceConfiguration.loopHeader],
+            sender == configuration.cluster()?.description,
+            let name = HTTPField.Name(SourceConfiguration.loopHeader)
+        else { return nil }
+        var reply = refusal(S3Error(.migrationLoop), exchange)
+        // The response to a HEAD has no error document.
+        reply.fields[name] = "loop"
+        return reply
     }
 
     /// The operations whose credentials, if any, are not in an S3 signature of the request's head.
