@@ -2,6 +2,7 @@ import Core
 import Foundation
 import Messages
 import ObjectStore
+import S3
 
 extension RemoteBucket {
     func list(_ request: SourceListRequest) async throws(SourceError) -> SourcePage {
@@ -10,20 +11,51 @@ extension RemoteBucket {
         let cursor = try ListingCursor(request.start, in: scope)
         guard !scope.ends(before: cursor.position) else { return SourcePage() }
         if connection.product == .seaweedFS {
-            var walk = DirectoryWalk(
-                scope, after: cursor.position, isVersioned: try await mayHaveVersions(),
-                fetch: fetch)
-            return try await walk.page()
+            return try await walk(scope, after: cursor.position)
         }
         var listing = OrderedListing(
             scope: scope, cursor: cursor, isMinIO: connection.product == .minIO)
         if scope.withVersions, cursor.token == nil, !lacks(.listVersions),
             let document = try await versions(listing.query)
         {
-            return try listing.page(of: document)
+            return try await page(of: listing, from: document)
         }
         listing.scope.withVersions = false
-        return try listing.page(of: try await fetch(listing.query))
+        return try await page(of: listing, from: try await fetch(listing.query))
+    }
+
+    private func walk(_ scope: ListingScope, after position: [UInt8]) async throws(SourceError)
+        -> SourcePage
+    {
+        let isVersioned = try await mayHaveVersions()
+        var walk = DirectoryWalk(scope, after: position, isVersioned: isVersioned, fetch: fetch)
+        var page = try await walk.page()
+        guard isVersioned else { return page }
+        // SeaweedFS derives a null version's listed ETag from its internal chunks.
+        for (index, entry) in page.versions.enumerated()
+        where entry.version.isEmpty && entry.size > 0 {
+            var request = SourceRequest(method: .head, bucket: name, key: Array(entry.key))
+            request.add("versionId", "null")
+            // If it has just been deleted, reading it will say so.
+            if case .success(let etag?) = try await connection.send(
+                request, receive: { $0.headers["etag"] })
+            {
+                page.versions[index].etag = ETag.withoutQuotes(etag)
+            }
+        }
+        if !scope.withVersions {
+            for index in page.versions.indices { page.versions[index].version = Data() }
+        }
+        return page
+    }
+
+    private func page(of listing: OrderedListing, from document: ListingDocument)
+        async throws(SourceError) -> SourcePage
+    {
+        guard let query = listing.replacement(for: document) else {
+            return try listing.page(of: document)
+        }
+        return try listing.page(of: try await fetch(query))
     }
 
     /// The listing's entry for a version, or for the newest one.

@@ -5,6 +5,7 @@ import Synchronization
 
 package struct SourceBucket: Equatable, Sendable {
     package let name: String
+    /// 0 if the source gives no date.
     package let created: WallTime
 }
 
@@ -71,7 +72,8 @@ package final class SourceStore: Sendable {
                 guard let name = element.text(of: "Name") else { throw .malformedListing("Name") }
                 let created = element.text(of: "CreationDate").flatMap(
                     ISODate.parseWithMilliseconds)
-                buckets.append(SourceBucket(name: name, created: created ?? SystemClocks().wall))
+                buckets.append(
+                    SourceBucket(name: name, created: created ?? WallTime(milliseconds: 0)))
             }
             guard let token = root.text(of: "ContinuationToken"), !token.isEmpty else {
                 return buckets.sorted { $0.name < $1.name }

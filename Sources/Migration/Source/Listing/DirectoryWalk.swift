@@ -31,7 +31,7 @@ struct DirectoryWalk {
     init(_ scope: ListingScope, after position: [UInt8], isVersioned: Bool, fetch: @escaping Fetch)
     {
         self.scope = scope
-        self.position = position
+        self.position = position.precedes(scope.prefix) ? [] : position
         self.isVersioned = isVersioned
         self.fetch = fetch
     }
@@ -91,9 +91,8 @@ struct DirectoryWalk {
         }
         for index in versions.indices { versions[index].isLatest = index == 0 }
         advance(to: name)
-        if !scope.withVersions, var current = versions.first {
+        if !scope.withVersions, let current = versions.first {
             if current.isMarker { return true }
-            current.version.removeAll()
             versions = [current]
         }
         if let common {

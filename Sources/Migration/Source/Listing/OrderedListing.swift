@@ -13,6 +13,7 @@ struct OrderedListing {
     private static let extraEntries = 3
     /// MinIO appends the id of its cached listing to markers, which saves it a scan for each page.
     private static let minIOTag = Array("[minio_cache:v2".utf8)
+    private static let newListingTag = minIOTag + ",return:]".utf8
 
     var scope: ListingScope
     let cursor: ListingCursor
@@ -31,6 +32,33 @@ struct OrderedListing {
             if start.isEmpty { start = scope.prefix }
         }
         if cursor.token == nil { query.marker = cursor.marker ?? marker(at: start) }
+        return query
+    }
+
+    /// MinIO's drives stop after about a page of entries, and count some that it then filters out:
+    /// expired objects, and `a-1` after the marker `a/b`. The page then claims to be the last, or
+    /// skips to keys in parent directories. A new cached listing has no such limit, but costs a scan.
+    ///
+    /// - Returns: A request to send instead, if `document` may be affected.
+    func replacement(for document: ListingDocument) -> ListingQuery? {
+        var query = query
+        guard isMinIO, query.token == nil else { return nil }
+        let tag = Self.tag(of: query.marker)
+        let isNested = query.marker.dropFirst(query.prefix.count).contains(.slash)
+        let isWholeBucket =
+            scope.prefix.isEmpty && scope.delimiter.isEmpty && scope.limit == S3Limits.pageMax
+        guard isNested || isWholeBucket, !tag.elementsEqual(Self.newListingTag) else { return nil }
+        if document.isTruncated {
+            guard query.delimiter != [.slash] else { return nil }
+            func depth(_ key: [UInt8]) -> Int { key.dropLast().count { $0 == .slash } }
+            let names = document.entries.map(\.name).sorted { $0.precedes($1) }
+            if let last = names.last, query.delimiter.isEmpty,
+                depth(last) >= depth(names.last { $0 != last } ?? cursor.position.prefixEnd)
+            {
+                return nil
+            }
+        }
+        query.marker = query.marker.dropLast(tag.count) + Self.newListingTag
         return query
     }
 
@@ -127,14 +155,8 @@ struct OrderedListing {
 
     private func after(_ entry: ListingEntry, in document: ListingDocument) -> ListingCursor {
         let position = scope.position(after: entry.name)
-        var tag: [UInt8] = []
-        if isMinIO, let next = document.nextMarker,
-            let start = next.lastIndex(of: Self.minIOTag[0]),
-            next[start...].starts(with: Self.minIOTag), scope.limit == S3Limits.pageMax
-        {
-            // Only for full pages: the tag makes MinIO scan and cache the whole prefix.
-            tag = Array(next[start...])
-        }
+        // Only for full pages: the tag makes MinIO scan and cache the whole prefix.
+        let tag = scope.limit == S3Limits.pageMax ? Self.tag(of: document.nextMarker ?? []) : []
         return ListingCursor(position: position, marker: marker(at: position, tag: tag))
     }
 
@@ -155,6 +177,12 @@ struct OrderedListing {
             versionMarker: document.nextVersionMarker, token: document.nextToken)
         guard next != cursor, next.marker != nil || next.token != nil else { throw .listingStuck }
         return next
+    }
+
+    private static func tag(of marker: [UInt8]) -> [UInt8] {
+        guard let start = marker.lastIndex(of: minIOTag[0]), marker[start...].starts(with: minIOTag)
+        else { return [] }
+        return Array(marker[start...])
     }
 
     private func marker(at position: [UInt8], tag: [UInt8] = []) -> [UInt8] {
