@@ -21,12 +21,24 @@ final class ScriptedServer: ChannelInboundHandler, Sendable {
     private let responses: [Response]
     private let received = Mutex<[NIOHTTPServerRequestFull]>([])
 
+    /// Responses that the socket has taken in full, or whose connection has closed.
+    let finished = Atomic(0)
+
     init(_ responses: Response...) { self.responses = responses }
 
     var requests: [NIOHTTPServerRequestFull] { received.withLock { $0 } }
 
     /// Listens while `body` runs. Its client retries twice.
     func run(limit: Duration = .seconds(60), _ body: (S3Client) async throws -> Void) async throws {
+        try await listen { endpoint in
+            try await body(
+                S3Client(
+                    .key(endpoint, SigV4Signer(accessKey: "a", secret: "s", region: "r")),
+                    transport: TimedTransport(limit: limit, tls: nil), retryPauses: [.zero, .zero]))
+        }
+    }
+
+    func listen(_ body: (CloudEndpoint) async throws -> Void) async throws {
         let listener = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
@@ -39,10 +51,7 @@ final class ScriptedServer: ChannelInboundHandler, Sendable {
         defer { listener.close(promise: nil) }
         let endpoint = CloudEndpoint(
             isSecure: false, host: "127.0.0.1", port: listener.localAddress?.port)
-        try await body(
-            S3Client(
-                .key(endpoint, SigV4Signer(accessKey: "a", secret: "s", region: "r")),
-                transport: TimedTransport(limit: limit, tls: nil), retryPauses: [.zero, .zero]))
+        try await body(endpoint)
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
@@ -59,6 +68,7 @@ final class ScriptedServer: ChannelInboundHandler, Sendable {
             + "content-length: \(length)\r\n\r\n\(response.body)"
         let channel = context.channel
         channel.writeAndFlush(ByteBuffer(string: text)).whenComplete { _ in
+            self.finished.add(1, ordering: .relaxed)
             if response.closes { channel.close(promise: nil) }
         }
     }
