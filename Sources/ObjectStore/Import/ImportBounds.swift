@@ -14,8 +14,9 @@ package enum ImportBounds {
     static let retryPause = Duration.milliseconds(100)
     /// Times that a broken download continues from the byte that it had reached.
     static let resumptionsMax = 8
-    /// A download is charged for so much before it starts, and for the rest as it arrives.
-    static let prepaidBytes = 1 << 20
+    /// A download is charged for so much before it starts, and for the rest as it arrives. Less
+    /// than a chunk's first piece, whose pace decides the length of the chunk.
+    static let prepaidBytes = 128 << 10
     /// What the source's client buffers of one download.
     static let downloadBytes = 1 << 20
     static let hiddenPartBytes = 256 << 20

@@ -32,7 +32,7 @@ package struct ImportContext: Sendable {
 
     // MARK: Memory
 
-    /// Pays for the start of a download, then takes memory: a throttled copy waits without any.
+    /// Pays for the start of a download, then takes memory: a small copy waits without any.
     func admit(download length: Int) async throws -> [MemoryBudget.Reservation] {
         try await charge(min(length, ImportBounds.prepaidBytes))
         let profile = objects.cluster.snapshot.erasureProfile(of: bucket.id)
@@ -49,7 +49,8 @@ package struct ImportContext: Sendable {
         while true {
             // The share has no timer. It refuses only when its queue is full of other copies.
             if let held = try? await share.reserveInTurn(counted, isLarge: isLarge) {
-                return [held, try await objects.budget.reserve(bytes)]
+                // The share is released last.
+                return [try await objects.budget.reserve(bytes), held]
             }
             try await objects.clocks.sleep(for: ImportBounds.retryPause)
         }

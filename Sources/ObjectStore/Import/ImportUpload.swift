@@ -142,9 +142,10 @@ struct ImportUpload: Sendable {
     // MARK: Closing
 
     /// Commits the version, with the metadata that it has at the source by now.
-    func complete(_ parts: [PartInfo], hidesParts: Bool) async throws {
+    func complete(_ parts: [PartInfo], checksum: ObjectChecksum?, hidesParts: Bool) async throws {
         var command = copy.command(try await copy.describe())
         guard command.head.checksum == object.head.checksum else { throw ImportFault.changed }
+        if let checksum { command.head.checksum = checksum.proto }
         command.head.partCount = hidesParts ? 0 : UInt32(parts.count)
         // Without a part count, clients would take it for a checksum of the whole object.
         if hidesParts, command.head.checksum.isComposite { command.head.clearChecksum() }

@@ -10,7 +10,6 @@ struct MultipartCopy: Sendable {
     private let isGuess: Bool
 
     private var context: ImportContext { copy.context }
-    private var checksum: ObjectChecksum? { ObjectChecksum(object.head.checksum) }
     private var hasPartsETag: Bool { PartLayout.count(inETag: object.head.etag) != nil }
 
     init(_ copy: VersionCopy) async throws {
@@ -53,7 +52,8 @@ struct MultipartCopy: Sendable {
                 return match
             }
             try await context.retrying {
-                try await upload.complete(parts, hidesParts: shown == nil)
+                try await upload.complete(
+                    parts, checksum: checksum(given: parts), hidesParts: shown == nil)
             }
             return nil
         } catch {
@@ -66,14 +66,22 @@ struct MultipartCopy: Sendable {
         }
     }
 
+    /// Garage does not report a checksum's type, so one that seems composite may cover the whole.
+    private func checksum(given parts: [PartInfo]) -> ObjectChecksum? {
+        let (declared, whole) = (ObjectChecksum(object.head.checksum), Self.combinedCRC(parts))
+        return declared?.value == whole?.value ? whole : declared
+    }
+
+    private static func combinedCRC(_ parts: [PartInfo]) -> ObjectChecksum? {
+        guard let algorithm = parts.first?.checksum?.algorithm else { return nil }
+        return .ofParts(parts.map { ($0.checksum?.value ?? [], $0.size) }, algorithm, .fullObject)
+    }
+
     /// Checks the digests that do not depend on part boundaries.
     private func verifyWhole(_ upload: ImportUpload, _ parts: [PartInfo]) async throws {
         let md5 = hasPartsETag ? nil : object.etagDigest
-        let expected = checksum.flatMap { $0.isComposite ? nil : $0 }
-        var actual = expected.flatMap {
-            ObjectChecksum.ofParts(
-                parts.map { ($0.checksum?.value ?? [], $0.size) }, $0.algorithm, .fullObject)
-        }
+        let expected = checksum(given: parts).flatMap { $0.isComposite ? nil : $0 }
+        var actual = Self.combinedCRC(parts)
         if md5 != nil || (expected != nil && actual == nil) {
             let whole = try await context.retrying { try await upload.digests(of: [copy.size])[0] }
             if let md5, md5 != whole.md5 { throw ImportFault.mismatch("ETag") }
@@ -90,7 +98,7 @@ struct MultipartCopy: Sendable {
         among layouts: [[SourcePart]], _ upload: ImportUpload, _ parts: [PartInfo]
     ) async throws -> [SourcePart]? {
         let md5 = hasPartsETag ? object.etagDigest : nil
-        let composite = checksum.flatMap { $0.isComposite ? $0 : nil }
+        let composite = checksum(given: parts).flatMap { $0.isComposite ? $0 : nil }
         guard md5 != nil || composite != nil else { return layouts.first }
         for layout in layouts {
             var digests = parts.map { (md5: Hex.decode($0.etag) ?? [], checksum: $0.checksum) }
