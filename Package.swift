@@ -338,7 +338,7 @@ let package = Package(
         .target(
             name: "ObjectStoreModel", dependencies: ["Core", "Messages", "ObjectStore", nioCore],
             path: "Tests/ObjectStoreModel", swiftSettings: settings),
-        tests("ObjectStore", ["ObjectStore", "ObjectStoreModel", "Catalogue"]),
+        tests("ObjectStore", ["ObjectStore", "ObjectStoreModel", "Catalogue", "Migration"]),
         tests(
             "Gateway",
             [
