@@ -19,7 +19,7 @@ extension S3Application {
         if page.isTruncated && !parameters.delimiter.isEmpty {
             xml.element("NextMarker", utf8: parameters.shown(page.nextMarker))
         }
-        Self.write(page, parameters, bucketOwner: bucket.owner, to: &xml)
+        Self.write(page, in: bucket.info, parameters, bucketOwner: bucket.owner, to: &xml)
         xml.close("ListBucketResult")
         return .xml(200, xml.bytes)
     }
@@ -44,7 +44,9 @@ extension S3Application {
         if let token { xml.element("ContinuationToken", token) }
         if let next = page.continuationToken { xml.element("NextContinuationToken", next) }
         if let startAfter { xml.element("StartAfter", utf8: parameters.shown(startAfter.utf8)) }
-        Self.write(page, parameters, bucketOwner: withOwners ? bucket.owner : nil, to: &xml)
+        Self.write(
+            page, in: bucket.info, parameters, bucketOwner: withOwners ? bucket.owner : nil,
+            to: &xml)
         xml.close("ListBucketResult")
         return .xml(200, xml.bytes)
     }
@@ -81,7 +83,7 @@ extension S3Application {
         let isEnforced = try bucket.ownership == .bucketOwnerEnforced
         for entry in page.versions {
             let owner = isEnforced ? bucket.owner : entry.object.owner ?? bucket.owner
-            Self.write(entry, parameters, owner: owner, to: &xml)
+            Self.write(entry, in: bucket.info, parameters, owner: owner, to: &xml)
         }
         Self.write(prefixes: page.commonPrefixes, parameters, to: &xml)
         xml.close("ListVersionsResult")
@@ -115,20 +117,20 @@ extension S3Application {
 
     /// - Parameter bucketOwner: `nil` for a listing without owners.
     private static func write(
-        _ page: ListPage, _ parameters: ListParameters, bucketOwner: String?,
+        _ page: ListPage, in bucket: BucketInfo, _ parameters: ListParameters, bucketOwner: String?,
         to xml: inout XMLWriter
     ) {
         for object in page.objects {
             xml.open("Contents")
             write(key: object.key, parameters, to: &xml)
-            write(object, owner: bucketOwner.map { object.owner ?? $0 }, to: &xml)
+            write(object, in: bucket, owner: bucketOwner.map { object.owner ?? $0 }, to: &xml)
             xml.close("Contents")
         }
         write(prefixes: page.commonPrefixes, parameters, to: &xml)
     }
 
     private static func write(
-        _ entry: ListedVersion, _ parameters: ListParameters, owner: String,
+        _ entry: ListedVersion, in bucket: BucketInfo, _ parameters: ListParameters, owner: String,
         to xml: inout XMLWriter
     ) {
         let name = entry.isDeleteMarker ? "DeleteMarker" : "Version"
@@ -137,10 +139,10 @@ extension S3Application {
         xml.element("VersionId", entry.version.description)
         xml.element("IsLatest", entry.isLatest)
         if entry.isDeleteMarker {
-            xml.element("LastModified", ISODate.format(entry.object.modified))
+            xml.element("LastModified", listed(entry.object.modified, in: bucket))
             xml.owner(owner)
         } else {
-            write(entry.object, owner: owner, to: &xml)
+            write(entry.object, in: bucket, owner: owner, to: &xml)
         }
         xml.close(name)
     }
@@ -154,8 +156,18 @@ extension S3Application {
         }
     }
 
-    private static func write(_ object: ListedObject, owner: String?, to xml: inout XMLWriter) {
-        xml.element("LastModified", ISODate.format(object.modified))
+    /// A migrated bucket lists milliseconds, because its clients may have recorded the source's.
+    private static func listed(_ time: WallTime, in bucket: BucketInfo) -> String {
+        let text = ISODate.format(time)
+        guard bucket.migration != .none else { return text }
+        let fraction = String(1_000 + time.milliseconds.magnitude % 1_000).dropFirst()
+        return "\(text.dropLast("000Z".count))\(fraction)Z"
+    }
+
+    private static func write(
+        _ object: ListedObject, in bucket: BucketInfo, owner: String?, to xml: inout XMLWriter
+    ) {
+        xml.element("LastModified", listed(object.modified, in: bucket))
         xml.element("ETag", ETag.quoted(object.etag))
         if let algorithm = object.checksumAlgorithm {
             xml.element("ChecksumAlgorithm", algorithm.named.rawValue)
