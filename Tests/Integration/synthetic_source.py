@@ -44,6 +44,9 @@ class SyntheticSource(ThreadingTCPServer):
             return 200, "", f"<ListAllMyBucketsResult><Buckets>{entry}</Buckets></ListAllMyBucketsResult>"
         if "versions" in query:
             return 200, "", self.listing(query)
+        if "list-type" in query:
+            # A migration requests only the start of this listing, to identify the product.
+            return 200, "", "<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>"
         if "versioning" in query:
             return 200, "", "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
         status, code = (404, "NoSuchKey") if key and "tagging" not in query else (501, "NotImplemented")

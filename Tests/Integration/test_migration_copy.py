@@ -157,7 +157,12 @@ class Formats(CopyCase):
             self.old.copy_object(Bucket=bucket, Key=key, CopySource=f"{bucket}/{key}", MetadataDirective="REPLACE")
         self.copy(bucket)
         self.migrate("finish")
-        self.assert_same(bucket)
+        expected = record(self.old, bucket)
+        for entry in expected:
+            # MinIO's copies have no parts, yet keep the checksum of the original's.
+            if "parts" not in entry and "-" in entry.get("x-amz-checksum-crc32", ""):
+                del entry["x-amz-checksum-crc32"]
+        self.assert_same(bucket, expected)
 
 
 class FromGarage(CopyCase):
@@ -178,7 +183,10 @@ class FromGarage(CopyCase):
         plain.put_object(Bucket=bucket, Key="a/b", Body=b"new")
         self.migrate("finish")
         expected = sorted(record(self.old, bucket, versions=False), key=lambda entry: entry["Key"])
-        self.assert_same(bucket, expected, versions=False, ignore=["content-type"])
+        self.assert_same(bucket, expected, versions=False, ignore=["content-type", "parts"])
+        # SeaweedFS reports the whole size in a HEAD for a part.
+        sizes = [self.new.head_object(Bucket=bucket, Key="parts", PartNumber=n)["ContentLength"] for n in (1, 2, 3)]
+        self.assertEqual(sizes, [2 * len(PARTS[0]), *map(len, PARTS)])
 
 
 class FromSeaweedFS(FromGarage):

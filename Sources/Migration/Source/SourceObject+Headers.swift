@@ -110,6 +110,8 @@ extension SourceObject {
             guard let named = ChecksumAlgorithm(headerName: field.name),
                 let value = ChecksumValue(algorithm: named, text: field.value)
             else { continue }
+            // MinIO's CopyObject joins the parts, but keeps the checksum that described them.
+            if value.isComposite, head.partCount == 0 { continue }
             // Garage sends neither the type nor the part count, so S3's default applies.
             let isComposite =
                 headers["x-amz-checksum-type"].map { $0 == "COMPOSITE" } ?? (named != .crc64nvme)
