@@ -82,6 +82,7 @@ CONSOLE_TOOLS=$ROOT/.build/console-tests
 
 console_setup() {
     local requirements=Tests/Console/requirements.txt
+    install_sources
     install_chromium
     install_vault
     if ! command -v chromium >/dev/null; then

@@ -51,3 +51,46 @@ interface BackupList {
 	backups: Backup[]
 	configuredTarget?: string
 }
+
+type MigrationSize = {versions: number; bytes: number}
+
+interface MigrationPass {
+	number: number
+	compared: MigrationSize
+	changes: number
+	failures: number
+}
+
+interface MigrationBucket {
+	name: string
+	isOpen: boolean
+	total?: MigrationSize
+	compared: MigrationSize
+	copied: MigrationSize
+	failures: number
+	problem?: string
+	omissions: {subject: string; reason: string}[]
+}
+
+/** The response of `GET /migration`. In the state `none`, nothing else counts. */
+interface Migration {
+	state: 'none' | 'starting' | 'running' | 'finishing' | 'cancelling' | 'finished' | 'cancelled'
+	summary: string
+	source: string
+	isPaused: boolean
+	waitingReason?: string
+	bytesPerSecondLimit?: number
+	total?: MigrationSize
+	copied: MigrationSize
+	rate: MigrationSize
+	pass?: MigrationPass
+	lastPass?: MigrationPass
+	completeAsOfMilliseconds?: number
+	failures: number
+	buckets?: MigrationBucket[]
+}
+
+interface MigrationFailures {
+	count: number
+	failures: {bucket: string; key?: string; version?: string; reason: string}[]
+}

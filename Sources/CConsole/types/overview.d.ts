@@ -51,6 +51,7 @@ interface Status {
 		skippedObjects: number
 	}
 	backup?: {ageSeconds?: number; lastGood?: {bytes: number}; problems: string[]}
+	migration?: Migration
 	isStale?: boolean
 }
 

@@ -1,8 +1,9 @@
-// Operations: nodes, verification, backups and upgrades.
+// Operations: nodes, migration, verification, backups and upgrades.
 
 import {can, div, pageHeader, replace} from '../../lib/index.js'
 import {backupsCard} from './backups.js'
 import {fsckCard} from './fsck.js'
+import {migrationCard} from './migration.js'
 import {nodesCard} from './nodes.js'
 import {scrubCard} from './scrub.js'
 import {upgradeCard} from './upgrade.js'
@@ -11,8 +12,12 @@ import {upgradeCard} from './upgrade.js'
 export function render(main, {signal}) {
 	replace(
 		main,
-		pageHeader({title: 'Operations', subtitle: 'Retire nodes, verify data, back up and upgrade.'}),
+		pageHeader({
+			title: 'Operations',
+			subtitle: 'Retire nodes, migrate, verify data, back up and upgrade.'
+		}),
 		nodesCard(signal),
+		migrationCard(signal),
 		div('grid wide', scrubCard(signal), fsckCard(signal)),
 		can('admin:ListBackups') && backupsCard(signal),
 		upgradeCard(signal)

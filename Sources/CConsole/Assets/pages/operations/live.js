@@ -13,7 +13,7 @@ const POLL_MILLISECONDS = 3000
  * @returns {{element: HTMLElement, refresh: Reload}}
  */
 export function live(signal, path, view) {
-	const element = div('operations-live', loadingState())
+	const element = div('stack', loadingState())
 	let shown = ''
 	let latest = 0
 	const refresh = async () => {

@@ -58,7 +58,7 @@ function state({label, state, percent = 0, last}) {
 	if (state === 'unsupported') return badge('needs an upgrade', 'warn')
 	if (state === 'idle') return last ? `Finished ${ago(last.finishedMilliseconds)}` : 'Not run yet'
 	const bar = progress({label: `Scrub of ${label}`, value: percent})
-	return div('line operations-progress', bar, `${percent} %`)
+	return div('line nowrap', bar, `${percent} %`)
 }
 
 /** @type {(scrub: Scrub) => Child} */

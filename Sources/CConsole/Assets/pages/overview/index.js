@@ -3,15 +3,18 @@
 import {
 	admin,
 	ApiError,
+	card,
 	div,
 	errorState,
 	h,
+	link,
 	loadingState,
 	pageHeader,
 	plural,
 	poll,
 	replace,
-	userText
+	userText,
+	withCommands
 } from '../../lib/index.js'
 import {figures, healthPanel} from './health.js'
 import {maintenanceCard} from './maintenance.js'
@@ -30,13 +33,22 @@ async function fetchStatus(signal) {
 	throw new ApiError(200, 'OldGateway', message, 'Finish the upgrade, or run "dstnode status".')
 }
 
+/** @param {Status} status */
+function migrationNote({migration}) {
+	const actions = h('a', {href: link(['operations'])}, 'Details')
+	return (
+		migration &&
+		card({title: 'Migration', actions}, div('hint prose', withCommands(migration.summary)))
+	)
+}
+
 /** @type {(main: HTMLElement, route: Route) => void} */
 export function render(main, {signal}) {
 	const subtitle = h('span', null, 'Cluster status')
 	const health = h('div', {'aria-live': 'polite'}, loadingState())
 	const stats = div('stats')
 	const nodes = h('div')
-	const redundancy = h('div')
+	const redundancy = div('stack')
 	const side = div('stack', maintenanceCard(signal), redundancy)
 	const columns = div('overview-columns', nodes, side)
 	const details = h('div', {class: 'stack', hidden: true}, stats, trafficCard(signal), columns)
@@ -53,7 +65,7 @@ export function render(main, {signal}) {
 			redraw(health, healthPanel(status))
 			redraw(stats, figures(status))
 			redraw(nodes, nodesCard(present, status))
-			redraw(redundancy, redundancyCard(status))
+			redraw(redundancy, migrationNote(status), redundancyCard(status))
 			details.hidden = false
 		} catch (error) {
 			if (signal.aborted) return
