@@ -63,7 +63,6 @@ interface MigrationPass {
 
 interface MigrationBucket {
 	name: string
-	isOpen: boolean
 	total?: MigrationSize
 	compared: MigrationSize
 	copied: MigrationSize

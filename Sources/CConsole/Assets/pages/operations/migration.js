@@ -18,7 +18,6 @@ import {
 	pagedTable,
 	plural,
 	progress,
-	span,
 	strong,
 	table,
 	userText,
@@ -53,6 +52,14 @@ function compared(label, done, total) {
 async function showFailures(signal) {
 	/** @type {MigrationFailures} */
 	const {count: total, failures: rows} = await admin('GET', '/migration/failures', {signal})
+	/** @param {(typeof rows)[0]} row */
+	const describe = ({bucket, key, version, reason}) =>
+		div(
+			'lines',
+			strong(userText(key ? `${bucket}/${key}` : `All of ${bucket}`)),
+			version && div('hint', 'Version ', userText(version)),
+			userText(reason)
+		)
 	dialog(
 		{title: 'Not copied', wide: true},
 		total > rows.length && muted('p', `${count(total - rows.length)} more are not listed.`),
@@ -61,12 +68,7 @@ async function showFailures(signal) {
 			rows,
 			view: {filter: '', page: 0},
 			text: row => Object.values(row).join(' '),
-			columns: [
-				['Bucket', row => userText(row.bucket)],
-				['Key', row => userText(row.key ?? '—')],
-				['Version', row => userText(row.version ?? '—'), 'secondary'],
-				['Reason', row => userText(row.reason)]
-			]
+			columns: [['Object', describe]]
 		})
 	)
 }
@@ -113,10 +115,11 @@ export function migrationCard(signal) {
 		const onclick = () => admin('POST', `/migration/${verb.toLowerCase()}`).then(refresh)
 		return [
 			div(
-				'row',
+				'row setting-state',
 				badge(isCopying && isPaused ? 'paused' : state, isPaused || failures ? 'warn' : 'info'),
-				span('spacer', 'from ', userText(rest.source)),
+				userText(`from ${rest.source}`),
 				failures > 0 &&
+					can() &&
 					button(`Show ${plural(failures, 'failure')}`, {
 						icon: 'alert',
 						onclick: () => showFailures(signal)
