@@ -39,7 +39,7 @@ def sections(command, settings):
     text = help_of(command)
     if command != ["start"]:
         text = text.replace(settings, "  (and the settings flags of dstnode start)\n")
-    if command[:1] == ["iam"]:
+    if command[:1] in (["iam"], ["migrate"]):
         text = re.sub(r"(?ms)^  --endpoint .*?(?=^  --version)", "  (and the connection flags of dstnode status)\n", text)
     yield " ".join(["dstnode", *command]), text
     for name in re.findall(

@@ -7,6 +7,7 @@ import subprocess
 import termios
 
 from cluster import DSTNODE, wait_until
+from iam_case import aws_client, create_user
 from migration_case import MigrationCase
 from source_stores import SourceProxy
 
@@ -74,6 +75,11 @@ class MigrateCommand(MigrationCase):
         self.assertRegex(self.migrate("failures").stdout, listed)
         self.assertIn(f"migration from {self.proxy.url}", self.cluster.dstnode("status").stdout)
 
+        iam = aws_client("iam", self.cluster.endpoint, (self.cluster.access_key, self.cluster.secret_key))
+        key, secret = create_user(iam, attach=["viewer"])["Key"]
+        done = self.migrate("status", "--wait", code=2, AWS_ACCESS_KEY_ID=key, AWS_SECRET_ACCESS_KEY=secret)
+        self.assertIn("cannot list the failures", done.stderr)
+
         done = self.migrate("finish", "--json", code=2)
         self.assertEqual(json.loads(done.stdout)["state"], "running")
         self.assertRegex(done.stderr, listed)
@@ -106,6 +112,13 @@ class MigrateCommand(MigrationCase):
         self.assertEqual(process.wait(60), 0)
         rewritten = [line.decode() for line in output.split(b"\r\x1b[K") if b"\n" not in line]
         self.assertEqual(max(map(len, rewritten)), 39)
+
+    def test_a_revoked_key_fails_the_finish_with_its_remedy(self):
+        self.begin("--wait")
+        self.proxy.fail("", 403, "InvalidAccessKeyId")
+        output = self.migrate("finish", code=2).stdout
+        self.assertRegex(output, "next: .*replaces the source's key")
+        self.assertNotIn("--accept-failures", output)
 
     def test_cancel_needs_a_confirmation(self):
         self.begin()

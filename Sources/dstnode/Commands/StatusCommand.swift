@@ -159,7 +159,9 @@ enum StatusText {
         if let conversion = report.conversion, !conversion.isComplete || conversion.isPaused {
             notes.append(conversion.summary.printable)
         }
-        if let migration = report.migration { notes.append(migration.summary.printable) }
+        if let migration = report.migration {
+            notes.append("migration " + migration.summary.printable)
+        }
         return notes + (report.notes ?? []).map(\.printable) + ZoneText.notes(on: report)
     }
 

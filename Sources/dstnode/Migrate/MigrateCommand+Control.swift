@@ -81,7 +81,7 @@ extension MigrateCommand {
                 Exits with code 0 once it is finished, \(MigrationWait.exitCodeHelp).
                 """)
 
-        @Flag(help: "Finish without the versions that cannot be copied.")
+        @Flag(help: "Finish without the versions and buckets that cannot be copied.")
         var acceptFailures = false
         @OptionGroup var waiting: MigrationWait.Options
         @OptionGroup var options: Options

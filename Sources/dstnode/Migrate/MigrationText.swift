@@ -105,7 +105,7 @@ enum MigrationText {
         case .finished where status.failures > 0:
             "keep the source until you have saved what `dstnode migrate failures` lists"
         case .finished:
-            "the source is no longer read; revoke its key, and run `dstnode backup create`"
+            "the source is no longer read; run `dstnode backup create` before you retire it"
         case .cancelling:
             "wait with `dstnode migrate status --wait`"
         case _ where status.isPaused:
@@ -119,6 +119,9 @@ enum MigrationText {
         case .running where !status.closedBuckets.isEmpty:
             "do not switch the clients of these buckets yet: "
                 + status.closedBuckets.map(\.name.printable).joined(separator: ", ")
+        case .running where status.buckets?.contains { $0.problem != nil } == true:
+            "fix the problems, and the next pass retries those buckets. `dstnode migrate start` "
+                + "with the same URL replaces the source's key"
         case .running where status.failures > 0:
             "fix what `dstnode migrate failures` lists, and the next pass retries it. "
                 + "`dstnode migrate finish --accept-failures` ends without it"

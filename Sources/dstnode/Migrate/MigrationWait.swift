@@ -43,14 +43,23 @@ struct MigrationWait {
         try MigrationText.show(status, isJSON: isJSON)
         if case .stopped(let text) = outcome { throw CommandFailure(text) }
         if outcome != .reached || status.state == .finished && status.failures > 0 {
-            let list = try await client.json(
-                "GET", AdminPaths.migrationFailures, as: MigrationFailureList.self)
-            let text = MigrationText.text(of: list, atMost: Self.failuresShown)
-            if isJSON { Terminal.complain(text) } else { Terminal.say("\n" + text) }
+            await listFailures()
         }
         guard case .failures(let text) = outcome else { return }
         Terminal.complain("Error: \(text)")
         throw ExitCode(2)
+    }
+
+    /// The outcome stands without the list, which only an administrator may read.
+    private mutating func listFailures() async {
+        do {
+            let list = try await client.json(
+                "GET", AdminPaths.migrationFailures, as: MigrationFailureList.self)
+            let text = MigrationText.text(of: list, atMost: Self.failuresShown)
+            if isJSON { Terminal.complain(text) } else { Terminal.say("\n" + text) }
+        } catch {
+            Terminal.complain("cannot list the failures: \(error)")
+        }
     }
 
     private mutating func wait(for goal: MigrationGoal) async throws -> MigrationGoal.Outcome {
