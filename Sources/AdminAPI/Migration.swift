@@ -18,7 +18,7 @@ package struct MigrationStart: Codable, Sendable, Equatable {
     package var region: String?
     /// PEM.
     package var caCertificates: String?
-    /// `nil` or empty: all, including those that appear later.
+    /// `nil` or empty: all, including those that appear later; or those of the running migration.
     package var buckets: [String]?
     /// `nil`: the built-in account.
     package var account: String?

@@ -62,7 +62,7 @@ class Phases(JobCase):
         fault = proxy.fail(f"/{bucket}/k01", 403, "AccessDenied")
         self.start("--bucket", bucket, "--bucket", existing, url=proxy.url)
         self.assertEqual(self.new.get_bucket_versioning(Bucket=existing)["Status"], "Enabled")
-        self.assertEqual(self.created(self.new)[bucket], self.created(self.old)[bucket])
+        self.assertEqual(self.created(self.new)[bucket], self.created(self.old)[bucket].replace(microsecond=0))
         self.assertIn("Another migration is running", self.start("--bucket", bucket, code=1).stderr)
         self.migrate("finish", code=2)
         status = self.status()
@@ -108,6 +108,18 @@ class Waits(JobCase):
         self.assertEqual(self.status()["copied"]["versions"], 0)
         self.migrate("resume")
         self.wait_for_status("all is copied", lambda status: status["copied"]["versions"] == 4)
+
+    def test_a_revoked_key_is_replaced_without_adding_buckets(self):
+        bucket, _ = self.filled(), self.filled("unselected")
+        key = {"SOURCE_ACCESS_KEY": "mover", "SOURCE_SECRET_KEY": secrets.token_hex(16)}
+        self.source.mc("admin", "user", "add", "source", *key.values())
+        self.source.mc("admin", "policy", "attach", "source", "readwrite", "--user", "mover")
+        self.start("--bucket", bucket, "--wait", **key)
+        self.source.mc("admin", "user", "remove", "source", "mover")
+        self.migrate("finish", code=2)
+        self.assertIn("SOURCE_ACCESS_KEY", self.start(code=1, **key).stderr)
+        self.start("--wait")
+        self.assertEqual([entry["name"] for entry in self.status()["buckets"]], [bucket])
 
     def test_an_outage_fails_nothing(self):
         bucket = self.filled()

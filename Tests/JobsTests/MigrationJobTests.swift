@@ -30,7 +30,7 @@ struct MigrationJobTests {
     @Test func aSecondStartKeepsWhatItDoesNotName() throws {
         var (first, second) = (request, request)
         (first.account, first.concurrency, first.buckets) = ("team", 3, ["a"])
-        (second.intervalSeconds, second.buckets) = (5, ["b"])
+        second.intervalSeconds = 5
         let migration = try started(second, over: started(first))
         #expect(migration.id == 1 && migration.request == 2 && !migration.takesAllBuckets)
         #expect(migration.account == "team" && migration.concurrency == 3)

@@ -75,6 +75,8 @@ struct MigrationLedger {
             return
         }
         var row = self[name]
+        // The problem of its last pass has ended, and this one may take days.
+        row.problem = ""
         row.counts.copied += UInt64(delta.copiedVersions)
         row.counts.copiedBytes += UInt64(delta.copiedBytes)
         row.counts.updated += UInt64(delta.updatedVersions)

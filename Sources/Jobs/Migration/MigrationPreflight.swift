@@ -18,23 +18,31 @@ struct MigrationPreflight: Sendable {
         var refusals = clusterRefusals
         do {
             let store = try context.sources.store(for: request)
-            let names =
-                request.takesAllBuckets
-                ? Set(try await store.buckets().map(\.name)) : Set(request.buckets ?? [])
-            let rows = running.isActive ? try await context.catalogue.buckets().buckets : []
-            let count = names.union(rows.map(\.name)).count
+            let isRepeated = running.isActive && running.source.url == request.url
+            let rows = isRepeated ? try await context.catalogue.buckets().buckets : []
+            let joined = Set(rows.map(\.name))
+            var names = Set(request.buckets ?? [])
+            if names.isEmpty {
+                let keepsSelection = isRepeated && !running.takesAllBuckets
+                names = keepsSelection ? joined : Set(try await store.buckets().map(\.name))
+            }
+            let count = names.union(joined).count
             guard count <= MigrationRecordLimits.bucketsMax else {
                 throw MigrationFault(
                     .permanent,
                     "a migration takes up to \(MigrationRecordLimits.bucketsMax) buckets, not "
                         + "\(count). Name some of them with --bucket")
             }
-            // The problems of buckets that have joined must not keep a key from being replaced.
-            let joined = Set(running.source.url == request.url ? rows.map(\.name) : [])
             let found = try await context.each(of: names.sorted()) {
-                try await refusal(of: $0, at: store, hasJoined: joined.contains($0))
+                (
+                    name: $0,
+                    text: try await refusal(of: $0, at: store, hasJoined: joined.contains($0))
+                )
             }
-            refusals += Set(found.compactMap { $0 }).sorted()
+            // The problem of one bucket that has joined must not keep a key from being replaced.
+            let isKeyValid = found.contains { $0.text == nil }
+            let causes = found.filter { !isKeyValid || !joined.contains($0.name) }
+            refusals += Set(causes.compactMap(\.text)).sorted()
             return (names.sorted(), refusals)
         } catch {
             let fault = MigrationFault(error)
@@ -72,7 +80,6 @@ struct MigrationPreflight: Sendable {
     private func refusal(
         of name: String, at store: SourceStore, hasJoined: Bool
     ) async throws -> String? {
-        if hasJoined, request.takesAllBuckets { return nil }
         do {
             try Self.check(name: name)
             try await store.check(bucket: name)

@@ -50,6 +50,7 @@ extension ProtoMigration {
             self = .with { [revision] in
                 ($0.id, $0.revision, $0.startedMs) = (newID, revision, now.milliseconds)
                 $0.account = request.owner
+                $0.takesAllBuckets = request.buckets?.isEmpty ?? true
                 $0.concurrency = UInt32(MigrationStart.defaultConcurrency)
                 $0.intervalSeconds = UInt32(MigrationStart.defaultIntervalSeconds)
             }
@@ -57,7 +58,6 @@ extension ProtoMigration {
         self.source = source
         (phase, acceptsFailures) = (.copying, false)
         self.request += 1
-        if request.takesAllBuckets { takesAllBuckets = true }
         if let seconds = request.intervalSeconds { intervalSeconds = UInt32(clamping: seconds) }
         try resume(request.limits)
     }
@@ -109,7 +109,6 @@ extension ProtoMigrationPass {
 
 extension MigrationStart {
     var owner: String { account ?? UserName.builtIn }
-    var takesAllBuckets: Bool { buckets?.isEmpty ?? true }
     var limits: MigrationResume { .init(bytesPerSecond: bytesPerSecond, concurrency: concurrency) }
 
     /// An option that is out of range.
