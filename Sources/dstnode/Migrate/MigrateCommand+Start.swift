@@ -13,6 +13,8 @@ extension MigrateCommand {
                 change options or add buckets.
 
                 With --wait, exits with code 0 after a whole pass, \(MigrationWait.exitCodeHelp).
+
+                With --dry-run, exits with code 1 if it would be refused or the data does not fit.
                 """)
 
         @OptionGroup var source: SourceOptions
@@ -26,11 +28,22 @@ extension MigrateCommand {
         var interval: DurationOption?
         @Flag(help: "Wait until a pass has been through all buckets.")
         var wait = false
+        @Flag(help: "Only report sizes, whether they fit, and what cannot be carried over.")
+        var dryRun = false
         @OptionGroup var waiting: MigrationWait.Options
         @OptionGroup var options: Options
 
+        func validate() throws {
+            if dryRun, wait { throw ValidationError("--dry-run and --wait exclude each other") }
+        }
+
         func run() async throws {
             let request = try request()
+            if dryRun {
+                var survey = MigrateDryRun(
+                    client: try options.connection.client(), request: request, isJSON: options.json)
+                return try await survey.run()
+            }
             try await options.post(
                 AdminPaths.startMigration, request, until: wait ? [.open, .pass] : [.open], waiting)
         }

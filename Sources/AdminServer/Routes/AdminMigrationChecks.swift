@@ -1,0 +1,143 @@
+import Access
+import AdminAPI
+import ClusterView
+import Core
+import Foundation
+import HTTPServer
+import Jobs
+import Messages
+import Migration
+import ObjectStore
+import Placement
+import S3
+
+/// The steps of a migration's dry run and of `verify`. Each request may reach another gateway.
+struct AdminMigrationChecks: AdminRoute {
+    let context: AdminContext
+    let migration: MigrationService
+
+    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? {
+        guard exchange.head.method == "POST" else { return nil }
+        do {
+            guard let result = try await result(of: exchange.head.path, body) else { return nil }
+            return try AdminApplication.json(result)
+        } catch SourceError.unavailable(let reason) {
+            throw S3Error(.serviceUnavailable, "The source is unavailable: \(reason.printable).")
+        } catch let error as SourceError {
+            throw S3Error(.invalidRequest, "The source cannot be read: \(error.reason.printable).")
+        }
+    }
+
+    private func result(of path: String, _ body: [UInt8]) async throws -> (any Encodable)? {
+        func request<Value: Decodable>(_ fields: [String]) async throws -> Value {
+            try await context.require(FeatureVersion.interoperability, for: "A migration")
+            return try AdminBody.decode(Value.self, from: body, fields: fields)
+        }
+        switch path {
+        case AdminPaths.migrationSurvey:
+            return try await surveyScope(request(MigrationStart.fields))
+        case AdminPaths.migrationSurveyBucket:
+            return try await survey(request(MigrationSliceRequest.fields))
+        case AdminPaths.migrationSurveySpace:
+            return try await space(request(["account", "demand"]))
+        case AdminPaths.migrationVerify:
+            return try await verifyScope(request(["source", "buckets"]))
+        case AdminPaths.migrationVerifyBucket:
+            return try await verify(request(MigrationSliceRequest.fields))
+        default: return nil
+        }
+    }
+
+    private func store(_ source: MigrationStart?) async throws -> SourceStore {
+        if let source { return try await migration.store(for: source) }
+        guard try await migration.current().isActive else {
+            throw S3Error(
+                .invalidRequest,
+                "No migration is running. Name the source with --from, and its key in "
+                    + "SOURCE_ACCESS_KEY and SOURCE_SECRET_KEY.")
+        }
+        return try await migration.store()
+    }
+
+    private func bucket(_ name: String) async throws -> BucketInfo? {
+        guard BucketName.isValid(name) else { return nil }
+        return try await context.access.bucket(named: name, isCurrent: true)?.info
+    }
+
+    // MARK: The dry run
+
+    private func surveyScope(_ request: MigrationStart) async throws -> MigrationScope {
+        var scope = MigrationScope()
+        (scope.buckets, scope.refusals) = try await migration.check(request)
+        // Each of the others has a refusal.
+        scope.buckets = scope.buckets.filter { BucketName.isValid($0) }
+        return scope
+    }
+
+    private func survey(_ request: MigrationSliceRequest) async throws -> MigrationSurveyPage {
+        guard BucketName.isValid(request.bucket) else { throw S3Error(.invalidBucketName) }
+        let state = context.follower.state
+        let survey = BucketSurvey(
+            store: try await store(request.source), target: migration.settingsTarget,
+            objects: context.objects, clocks: context.clocks)
+        return try await survey.page(
+            request, of: try await bucket(request.bucket),
+            profile: state.erasureProfile(of: state.bucketsByName[request.bucket] ?? ProtoBucket()))
+    }
+
+    private func space(_ request: MigrationSpaceRequest) async throws -> MigrationSpace {
+        let state = try await context.surveyWithLeader().state
+        func free(_ node: ClusterState.Node) -> UInt64 { state.liveness[node.id]?.freeBytes ?? 0 }
+        // A node that is down counts with its last report: it gets its copies when it returns.
+        let disks = state.nodes(of: .storage).filter(\.isMember).map {
+            LayoutNode(
+                id: $0.id, zone: $0.zone, machine: $0.machine,
+                capacityBytes: free($0) - min(free($0), UInt64(PlacementLimits.refusalBytes)))
+        }
+        var capacity = ClusterCapacity(disks: disks, copies: state.targetReplicationFactor)
+        capacity.coordinatorFreeBytes =
+            state.nodes(of: .coordinator).filter(\.isMember).map(free).filter { $0 > 0 }.min()
+        let running = try await migration.current()
+        let account = UserName.user(
+            ofOwner: request.account ?? (running.isActive ? running.account : ""))
+        if let quota = state.accountLimits[account]?.quota {
+            let buckets = state.bucketsByName.values.map { BucketInfo($0) }.filter {
+                $0.user == account
+            }
+            let used = try await context.objects.usage(of: buckets).reduce(0) {
+                $0 + $1.storedBytes
+            }
+            capacity.quotaLeftBytes = quota - min(quota, UInt64(used))
+        }
+        return capacity.space(for: request.demand)
+    }
+
+    // MARK: Verification
+
+    private func verifyScope(_ request: MigrationVerifyRequest) async throws -> MigrationScope {
+        let (store, last) = (try await store(request.source), try await migration.current())
+        var names = request.buckets ?? []
+        if let name = names.first(where: { !BucketName.isValid($0) }) {
+            throw S3Error(.invalidBucketName, "\(name.prefix(64).printable) is not a bucket name.")
+        }
+        if names.isEmpty {
+            let isSame = last.source.url == store.url
+            if isSame { names = try await migration.buckets().map(\.name) }
+            if !isSame || last.takesAllBuckets { names += try await store.buckets().map(\.name) }
+        }
+        var scope = MigrationScope()
+        scope.buckets = Set(names).sorted()
+        return scope
+    }
+
+    private func verify(_ request: MigrationSliceRequest) async throws -> MigrationVerifyPage {
+        let verifier = BucketVerifier(
+            store: try await store(request.source), target: migration.settingsTarget,
+            objects: context.objects, access: context.access, clocks: context.clocks)
+        let bucket = try await bucket(request.bucket)
+        let needsRecord = request.cursor == nil && (bucket?.migration ?? .none) != .none
+        return try await verifier.page(
+            request, of: bucket,
+            applied: needsRecord ? try await migration.appliedSettings(of: request.bucket) : Data())
+    }
+}

@@ -1,0 +1,115 @@
+import AdminAPI
+import Core
+import Messages
+import ObjectStore
+import S3
+
+/// One request of a dry run: a bucket's settings, then slices of its versions.
+package struct BucketSurvey: Sendable {
+    private let store: SourceStore
+    private let target: SettingsTarget
+    private let objects: ObjectService
+    private let clocks: any Clocks
+
+    package init(
+        store: SourceStore, target: SettingsTarget, objects: ObjectService, clocks: any Clocks
+    ) {
+        (self.store, self.target, self.objects, self.clocks) = (store, target, objects, clocks)
+    }
+
+    /// - Parameters:
+    ///   - bucket: The one of that name here.
+    ///   - profile: For its new objects.
+    package func page(
+        _ request: MigrationSliceRequest, of bucket: BucketInfo?, profile: ErasureProfile?
+    ) async throws -> MigrationSurveyPage {
+        var cursor = try SliceCursor(request.cursor)
+        var page = MigrationSurveyPage()
+        do {
+            if request.cursor == nil {
+                let settings = try await SourceSettings.read(
+                    store, bucket: request.bucket, for: target)
+                page.omissions = SourceSettings.omissions(of: store) + settings.omissions
+                page.omissions += try await openUploads(in: request.bucket)
+                cursor.readsACLs = settings.hasObjectACLs
+            }
+            let (parts, next) = try await versions(request, from: cursor, bucket, profile)
+            for part in parts {
+                page.inventory.add(part.inventory)
+                page.demand.add(part.demand)
+                page.findings += part.findings
+                page.omissions += part.omissions.filter { !page.omissions.contains($0) }
+            }
+            page.next = try next?.text()
+        } catch SourceError.refused(let reason), SourceError.unreadable(let reason) {
+            page.refusal = reason
+        }
+        if page.next == nil, let bucket { page.quotaLeft = try await quotaLeft(in: bucket) }
+        return page
+    }
+
+    private func versions(
+        _ request: MigrationSliceRequest, from cursor: SliceCursor, _ bucket: BucketInfo?,
+        _ profile: ErasureProfile?
+    ) async throws -> ([MigrationSurveyPage], SliceCursor?) {
+        let (name, after) = (request.bucket, Array(cursor.after))
+        let wanted = request.source?.concurrency ?? MigrationStart.defaultConcurrency
+        let slice = BucketSlice(
+            clocks: clocks,
+            concurrency: max(1, min(wanted, MigrationStart.concurrencyRange.upperBound)))
+        let source = store.bucket(name)
+        var survey = VersionSurvey(
+            bucket: name, source: source, slice: slice,
+            layout: StorageLayout(inlineBytesMax: objects.inlineBytesMax, profile: profile),
+            kms: target.kms)
+        if cursor.readsACLs {
+            survey.readACL = { try await store.document("acl", of: name, key: $0, version: $1) }
+        }
+        var listing = VersionStream(source, after: after)
+        // What a running migration has copied needs no more space.
+        var merged = bucket.flatMap { $0.migration == .active ? $0 : nil }.map {
+            KeyHistories(
+                objects, BucketImport(bucket: $0, migration: 0, source: source), after: after)
+        }
+        var last = after
+        func nextKey() async throws -> KeyHistory? {
+            if merged != nil { return try await merged?.next() }
+            guard let key = try await listing.peek() else { return nil }
+            guard last.isEmpty || last.lexicographicallyPrecedes(key) else {
+                throw SourceError.unavailable("the source's listing is out of order")
+            }
+            last = key
+            return KeyHistory(key: key, source: try await listing.take(key), local: nil)
+        }
+        return try await slice.run(
+            from: cursor, keys: nextKey,
+            step: { [survey] pair, _ in try await survey.page(of: pair) })
+    }
+
+    private func openUploads(in bucket: String) async throws -> [MigrationOmission] {
+        var found = "the source's key cannot list them"
+        switch try await store.document("uploads", of: bucket) {
+        case .absent, .unsupported: return []
+        case .denied: break
+        case .found(let document):
+            guard let root = try? XMLElement(source: document) else { break }
+            let keys = root.children.filter { $0.name == "Upload" }.map { $0.text(of: "Key") ?? "" }
+            guard let first = keys.first else { return [] }
+            let bound = root.text(of: "IsTruncated") == "true" ? "over " : ""
+            found = "\(bound)\(keys.count) now, such as \(first.excerpt(ifOver: 200))"
+        }
+        let reason =
+            "Open uploads are not copied (\(found)). Complete them at the source before `finish`, "
+            + "or start them again here."
+        return [MigrationOmission(bucket: bucket, subject: "multipart uploads", reason: reason)]
+    }
+
+    private func quotaLeft(in bucket: BucketInfo) async throws -> BucketQuota? {
+        guard let usage = try await objects.usage(of: [bucket]).first else { return nil }
+        let (quota, count) = (usage.quota, usage.objectCount + usage.noncurrentCount)
+        var left = BucketQuota()
+        if quota.hasBytes { left.bytes = quota.bytes - min(quota.bytes, UInt64(usage.storedBytes)) }
+        if quota.hasObjects { left.objects = quota.objects - min(quota.objects, count) }
+        return left
+    }
+}

@@ -1,0 +1,87 @@
+import Access
+import AdminAPI
+import Core
+import Foundation
+import Messages
+import ObjectStore
+
+/// One request of `dstnode migrate verify`: a bucket's settings, then slices of its versions.
+package struct BucketVerifier: Sendable {
+    private let store: SourceStore
+    private let target: SettingsTarget
+    private let objects: ObjectService
+    private let sync: SettingsSync
+    private let clocks: any Clocks
+
+    package init(
+        store: SourceStore, target: SettingsTarget, objects: ObjectService, access: AccessStore,
+        clocks: any Clocks
+    ) {
+        (self.store, self.target, self.objects, self.clocks) = (store, target, objects, clocks)
+        sync = SettingsSync(objects: objects, access: access)
+    }
+
+    /// - Parameters:
+    ///   - bucket: The one of that name here.
+    ///   - applied: From ``SettingsSync``. If it is empty, no setting counts as a local change.
+    package func page(
+        _ request: MigrationSliceRequest, of bucket: BucketInfo?, applied: Data
+    ) async throws -> MigrationVerifyPage {
+        let cursor = try SliceCursor(request.cursor)
+        var page = MigrationVerifyPage()
+        func finding(_ kind: MigrationFinding.Kind, _ detail: String) -> MigrationFinding {
+            MigrationFinding(bucket: request.bucket, kind: kind, detail: detail)
+        }
+        do {
+            // All versions of any other bucket would pass as local changes.
+            guard let bucket, bucket.migration != .none else {
+                try await store.check(bucket: request.bucket)
+                page.differences = [
+                    bucket == nil
+                        ? finding(.missing, "the bucket is missing here")
+                        : finding(.notCompared, "the bucket here has not been migrated")
+                ]
+                return page
+            }
+            page.hasEnded = bucket.migration == .ended
+            if request.cursor == nil {
+                let settings = try await SourceSettings.read(
+                    store, bucket: bucket.name, for: target)
+                let local = try await sync.digests(of: bucket)
+                let base = applied.isEmpty ? local : SettingsDigests(stored: applied)
+                Self.compare(settings, local, applied: base, into: &page)
+            }
+            let verifier = VersionVerifier(
+                objects, bucket, source: store.bucket(bucket.name),
+                slice: BucketSlice(clocks: clocks))
+            try await verifier.run(from: cursor, isDeep: request.deep == true, into: &page)
+        } catch SourceError.refused(let reason), SourceError.unreadable(let reason) {
+            page.differences.append(finding(.notCompared, "cannot be compared: \(reason)"))
+        }
+        return page
+    }
+
+    static func compare(
+        _ source: SourceSettings, _ local: SettingsDigests, applied: SettingsDigests,
+        into page: inout MigrationVerifyPage
+    ) {
+        let wanted = SettingsDigests(source)
+        page.omissions = source.omissions
+        for setting in SettingsDigests.settings {
+            func add(_ kind: MigrationFinding.Kind, _ text: String) {
+                page.differences.append(
+                    MigrationFinding(
+                        bucket: source.bucket, kind: kind, detail: "\(setting.subject): \(text)"))
+            }
+            switch local.state(of: setting, source: wanted, applied: applied) {
+            case .changedLocally: page.localChanges += 1
+            case _ where source.unknown.contains(setting):
+                add(.notCompared, "the setting cannot be read at the source")
+            case .equal: continue
+            case .outdated where !local.has(setting): add(.setting, "the setting is missing here")
+            case .outdated where !wanted.has(setting): add(.setting, "the setting is only here")
+            case .outdated: add(.setting, "the setting differs from the source's")
+            }
+        }
+    }
+}
