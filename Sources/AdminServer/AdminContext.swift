@@ -95,6 +95,7 @@ extension AdminApplication {
                 AdminFsck(context), AdminScrub(context), AdminRepair(context),
                 AdminSettings(context), AdminEncryption(context: context, controller: keyRing),
                 AdminErasure(context: context, conversion: jobs.conversion),
+                AdminMigrationChecks(context: context, migration: jobs.migration),
                 AdminMigration(context: context, migration: jobs.migration),
                 AdminUsers(context: context, keys: keys),
                 AdminTraffic(context: context, counters: traffic),

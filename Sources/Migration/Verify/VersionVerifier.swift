@@ -25,7 +25,9 @@ struct VersionVerifier: Sendable {
     ) {
         (self.objects, self.source, self.slice) = (objects, source, slice)
         // Reading through would compare the source with itself.
-        self.bucket = bucket.local
+        var local = bucket
+        local.migration = .ended
+        self.bucket = local
     }
 
     func run(from start: SliceCursor, isDeep: Bool, into page: inout MigrationVerifyPage)
