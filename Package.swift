@@ -254,7 +254,7 @@ let package = Package(
             [
                 "Core", "Messages", "AdminAPI", "Placement", "S3", "Provisioning", "Wire", "Backup",
                 "ClusterView", "ObjectStore", "ClusterClient", "Access", "HTTPServer", "Audit",
-                "Jobs", "IAM", "IAMAPI", "MinIO", "Vault", httpTypes, nioCore, logging, protobuf,
+                "Migration", "Jobs", "IAM", "IAMAPI", "MinIO", "Vault", httpTypes, nioCore, logging, protobuf,
             ]),
 
         // 5: the roles.

@@ -73,8 +73,9 @@ struct AdminMigrationChecks: AdminRoute {
             let store = try await migration.store(for: request)
             var names = request.buckets ?? []
             if let first = names.first(where: { BucketName.isValid($0) }) {
-                do { try await store.check(bucket: first) } catch .refused {
-                    // The source is up, and the other buckets may be readable.
+                do { try await store.check(bucket: first) } catch {
+                    // If the source is up, the other buckets may be readable.
+                    guard case .refused = error else { throw error }
                 }
             } else if names.isEmpty {
                 names = try await store.buckets().map(\.name)

@@ -136,9 +136,9 @@ struct VersionVerifier: Sendable {
         do {
             _ = try await source.head(key, version: version)
             return !asMarker
-        } catch SourceError.deleteMarker(let id, _) {
-            return asMarker && id == version
-        } catch SourceError.notFound {
+        } catch {
+            if case .deleteMarker(let id, _) = error { return asMarker && id == version }
+            guard error == .notFound else { throw error }
             return false
         }
     }
