@@ -2,9 +2,11 @@
 
 import os
 import secrets
+import shutil
+import subprocess
 
 from bucket_record import record
-from cluster import Cluster, http_get, wait_until
+from cluster import DSTNODE, Cluster, http_get, wait_until
 from content import MIB
 from migration_case import MigrationCase
 from source_proxy import SourceProxy
@@ -222,6 +224,24 @@ class Gateways(JobCase):
             self.cluster.start()
             done = self.cluster.dstnode("key", "reseal")
             self.assertEqual((done.returncode, done.stdout), (0, f"{count} re-encrypted\n"))
+        self.finish(bucket)
+
+
+class Restore(JobCase):
+    def test_a_restored_migration_waits_for_the_release_of_the_hold(self):
+        bucket, node, backups = self.filled(), self.cluster.nodes[0], str(self.cluster.directory / "backups")
+        self.start("--bucket", bucket, "--wait", "--interval", "1h")
+        self.assertEqual(self.cluster.dstnode("backup", "create", "--to", backups).returncode, 0)
+        self.old.put_object(Bucket=bucket, Key="later")
+        self.finish()
+        node.kill()
+        shutil.rmtree(node.data / "coordinator")
+        restore = [DSTNODE, "restore", "--from", backups, "--yes"]
+        subprocess.run(restore, env={**os.environ, **node.environment}, capture_output=True, check=True)
+        self.cluster.start()
+        self.assertEqual(self.waits_for("on hold")["copied"]["versions"], 3)
+        self.assertEqual(self.cluster.dstnode("hold", "release").returncode, 0)
+        self.wait_for_status("a new pass runs", lambda status: status["copied"]["versions"] == 4)
         self.finish(bucket)
 
 
