@@ -27,7 +27,7 @@ extension BucketChange {
         let current = try find(key)
         let object = current?.isMarker == true ? nil : current
         if table.hasVersions {
-            if precondition.hasExpected, try !table.matches(object, precondition.expected) {
+            if precondition.hasExpected, try !table.matches(current, precondition.expected) {
                 return .refused(RangeResult(.versionChanged))
             }
             if !precondition.ifNoneMatch.isEmpty, precondition.ifNoneMatch == object?.etag {

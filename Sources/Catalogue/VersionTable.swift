@@ -107,6 +107,10 @@ struct VersionTable {
     func matches(
         _ version: StoredVersion?, _ expected: ProtoExpectedVersion
     ) throws(SQLiteError) -> Bool {
+        // During a migration, a delete marker may cover a version that only the source has.
+        if expected.isAbsent, expected.modifiedMs != 0, version?.isSame(as: expected) != true {
+            return false
+        }
         guard let version, !version.isMarker else { return expected.isAbsent }
         guard !expected.isAbsent, version.isSame(as: expected) else { return false }
         if expected.hasTags, try tags(of: version) != expected.tags { return false }

@@ -3,6 +3,8 @@ import ObjectStore
 extension Gateway {
     package var memoryUsage: MemoryUsage { objects.memoryUsage }
 
+    package var readThroughCounts: ReadThroughCounts { objects.readThroughCounts }
+
     package var erasureCounts: ErasureCounters.Values { objects.erasureCounters.values }
 
     /// Open HTTP connections, idle ones included.

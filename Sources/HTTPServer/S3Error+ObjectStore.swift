@@ -58,6 +58,8 @@ extension S3Error {
             self.init(.slowDown, ObjectStoreError.clusterFull)
         case .slowDown(ObjectStoreError.coordinatorsFull):
             self.init(.slowDown, ObjectStoreError.coordinatorsFull)
+        case .slowDown where error.isSourceFailure:
+            self.init(.serviceUnavailable, ObjectStoreError.sourceFailed)
         case .slowDown: self.init(.slowDown)
         case .uncertain, .damaged: self.init(.internalError)
         }

@@ -136,12 +136,18 @@ extension ObjectService {
     }
 
     /// Runs `body` with the bucket; once more if it is not pinned and its name now means another.
+    /// During a migration, also again if the source replaces an object before it is opened.
     func withBucket<Value>(
         _ reference: BucketReference,
         _ body: (BucketInfo) async throws(ObjectStoreError) -> Value
     ) async throws(ObjectStoreError) -> Value {
         let bucket = try await resolve(reference)
-        do {
+        do throws(ObjectStoreError) {
+            for _ in 0..<(bucket.readsThrough ? ReadThroughLimits.reopeningsMax : 0) {
+                do { return try await body(bucket) } catch {
+                    guard error == .changedAtSource else { throw error }
+                }
+            }
             return try await body(bucket)
         } catch .noSuchBucket {
             guard case .named = reference else { throw .noSuchBucket }

@@ -9,6 +9,9 @@ struct FoundVersion: Sendable {
     /// Empty unless it was asked for.
     let body: ProtoBody
     private(set) var encryption = BodyEncryption.standard
+    /// In place of ``body``, if a migration has not copied the version yet.
+    var remote: RemoteVersion?
+    private(set) var remoteParts: [ProtoPart] = []
 
     /// - Throws: Why the response has no version.
     init(_ answer: ProtoRangeAnswer, to query: ProtoGetObject) throws(ObjectStoreError) {
@@ -30,6 +33,12 @@ struct FoundVersion: Sendable {
         info.isCurrent = found.noncurrentMs == 0
         self.info = info
         body = found.body
+    }
+
+    mutating func loadRemoteParts() async throws(ObjectStoreError) {
+        guard let remote else { return }
+        remoteParts = try await remote.parts()
+        info.head.partCount = UInt32(remoteParts.count)
     }
 
     /// Checks a request's key for SSE-C, or that it rightly has none, and fetches the key of

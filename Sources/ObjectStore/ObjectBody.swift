@@ -10,6 +10,8 @@ package struct ObjectBody: AsyncSequence, Sendable {
     /// The first bytes, read before the operation answered.
     private let first: ByteBuffer?
     private let rest: Rest?
+    /// In place of ``rest``, for a version that a migration has not copied yet.
+    private let download: RemoteDownload?
     /// Of memory, for as long as somebody has the body: a slow client may take long with its bytes.
     private let reservation: MemoryBudget.Reservation?
 
@@ -21,25 +23,29 @@ package struct ObjectBody: AsyncSequence, Sendable {
     }
 
     init(
-        length: Int, first: ByteBuffer?, rest: Rest?, reservation: MemoryBudget.Reservation? = nil
+        length: Int, first: ByteBuffer?, rest: Rest?, download: RemoteDownload? = nil,
+        reservation: MemoryBudget.Reservation? = nil
     ) {
         self.length = length
         self.first = first
         self.rest = rest
+        self.download = download
         self.reservation = reservation
     }
 
     /// All of the body, when it is here already: no iteration needed.
-    package var whole: ByteBuffer? { rest == nil ? first ?? ByteBuffer() : nil }
+    package var whole: ByteBuffer? { rest == nil && download == nil ? first ?? ByteBuffer() : nil }
 
     package struct AsyncIterator: AsyncIteratorProtocol {
         private var first: ByteBuffer?
         private let reader: BodyReader?
+        private var download: RemoteDownload?
         /// Held as long as the reader reads.
         private let reservation: MemoryBudget.Reservation?
 
         fileprivate init(_ body: ObjectBody) {
             first = body.first
+            download = body.download
             reader = body.rest.map {
                 BodyReader($0.reading, $0.cursor, blocksMax: $0.blocksMax, stray: $0.stray)
             }
@@ -54,6 +60,7 @@ package struct ObjectBody: AsyncSequence, Sendable {
                 try await reader?.lookAhead()
                 if first.readableBytes > 0 { return first }
             }
+            if download != nil { return try await download?.next() }
             return try await reader?.next()
         }
     }

@@ -42,7 +42,10 @@ extension ObjectService {
         for _ in 0..<ObjectStoreLimits.headAttemptsMax {
             let (bucket, info) = try await withBucket(address.reference) {
                 bucket throws(ObjectStoreError) in
-                (bucket, try await find(address, bucket, withTags: checksTags, authorize).info)
+                try await importForChange(address, in: bucket, withTags: checksTags, authorize)
+                return (
+                    bucket, try await find(address, bucket, withTags: checksTags, authorize).info
+                )
             }
             var command = ProtoSetObjectAccess()
             command.bucket = bucket.id.rawValue
@@ -104,6 +107,8 @@ extension ObjectService {
             command.key = address.key.data
             if let version = address.version { command.version = version.data }
             for _ in 0..<ObjectStoreLimits.headAttemptsMax {
+                try await importForChange(
+                    address, in: bucket, withTags: checksTags, needsLock: needsLock, authorize)
                 let info = try await find(
                     address, bucket, withTags: checksTags, needsLock: needsLock, authorize
                 ).info

@@ -98,7 +98,7 @@ extension ObjectService {
         }
         let head = command.head
         let result = try await commit(
-            .completeUpload(command), bucket: bucket.id, conditions: request.conditions)
+            write: .completeUpload(command), in: bucket, conditions: request.conditions)
         return encryption.decrypt(try ObjectInfo(written: head, tags: upload.tags.tags, result))
     }
 
@@ -132,7 +132,7 @@ extension ObjectService {
         guard let etag = MultipartETag.of(request.parts.map(\.etag)) else { return nil }
         do throws(ObjectStoreError) {
             let found = try await find(
-                request.address.object, bucket, withBody: true, withTags: true)
+                request.address.object, bucket.local, withBody: true, withTags: true)
             guard case .multipart(let body) = found.body.kind,
                 body.upload == request.address.upload.data,
                 found.info.etag == etag

@@ -34,7 +34,7 @@ extension ObjectService {
 
 extension ProtoRangeCommand.OneOf_Kind {
     /// The key of a conditional write.
-    fileprivate var key: Data {
+    var key: Data {
         switch self {
         case .putObject(let command): command.key
         case .completeUpload(let command): command.key
@@ -43,7 +43,7 @@ extension ProtoRangeCommand.OneOf_Kind {
         }
     }
 
-    fileprivate func requiring(_ precondition: ProtoPrecondition) -> Self {
+    func requiring(_ precondition: ProtoPrecondition) -> Self {
         switch self {
         case .putObject(var command):
             command.precondition = precondition

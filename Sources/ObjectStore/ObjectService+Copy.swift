@@ -69,6 +69,12 @@ extension ObjectService {
     /// - Parameter replacesSource: What is written takes the place of what was read, and of nothing
     ///   that came between.
     private func rewrite(_ request: CopyRequest, replacesSource: Bool) async throws -> ObjectInfo {
+        let bucket = try await resolve(request.destination.reference)
+        if replacesSource {
+            try await importSource(of: request, in: bucket)
+        } else {
+            try await importForWrite(request.destination.key, if: request.conditions, in: bucket)
+        }
         let (info, body) = try await openSource(
             request.source, request.sourceConditions, range: nil,
             keys: RequestKeys(customer: request.sourceKey, kms: request.kmsKeys),
@@ -90,7 +96,7 @@ extension ObjectService {
             try request.conditions.check(info)
             put.conditions = WriteConditions(ifMatch: info.etag)
             if cluster.snapshot.hasVersions { put.conditions.expected = info.expected }
-        } else {
+        } else if !bucket.readsThrough {
             try await checkDestination(of: request)
         }
         do {
@@ -154,6 +160,7 @@ extension ObjectService {
         _ request: CopyRequest, in bucket: BucketInfo
     ) async throws(ObjectStoreError) -> ObjectInfo? {
         let key = request.source.key
+        try await importSource(of: request, in: bucket)
         let info = try await findSource(
             request.source, bucket, withBody: false, request.authorizeSource
         ).unlocked(by: RequestKeys(), at: request.source).info
@@ -197,6 +204,19 @@ extension ObjectService {
         var copy = ObjectInfo(head)
         copy.tags = command.hasTags ? command.tags.tags : info.tags
         return copy
+    }
+
+    /// For a copy onto itself during a migration.
+    private func importSource(
+        of request: CopyRequest, in bucket: BucketInfo
+    ) async throws(ObjectStoreError) {
+        try await importForChange(
+            request.source, in: bucket, withTags: true, request.authorizeSource
+        ) { info throws(ObjectStoreError) in
+            try request.sourceConditions.checkSource(info)
+            try Self.checkSourceSize(info)
+            try request.conditions.check(info)
+        }
     }
 
     private func findSource(

@@ -16,6 +16,9 @@ extension ObjectService {
             key: address.key, version: address.version, conditions: conditions,
             bypassesGovernance: bypassesGovernance)
         return try await withBucket(address.reference) { bucket throws(ObjectStoreError) in
+            if let outcomes = try await deleteVisible([entry], in: bucket, owner: owner) {
+                return try outcomes[0].get()
+            }
             guard try await usesVersions(for: [entry], in: bucket) else {
                 return try await deleteUnversioned(entry, in: bucket)
             }
@@ -42,6 +45,9 @@ extension ObjectService {
         }
         guard !entries.isEmpty else { return [] }
         return try await withBucket(bucket.bucketReference) { bucket throws(ObjectStoreError) in
+            if let outcomes = try await deleteVisible(entries, in: bucket, owner: owner) {
+                return outcomes
+            }
             guard try await usesVersions(for: entries, in: bucket) else {
                 return try await deleteUnversioned(entries, in: bucket)
             }
@@ -90,7 +96,7 @@ extension ObjectService {
     }
 
     /// - Returns: One outcome for each target; they belong to the first of `entries`.
-    private func delete(
+    func delete(
         _ entries: [DeleteEntry], as targets: [ProtoDeleteTarget], in bucket: BucketInfo,
         owner: String?
     ) async throws(ObjectStoreError) -> [DeleteOutcome] {
@@ -136,7 +142,7 @@ extension DeleteEntry {
         conditions.ifNoneMatchAny || !conditions.ifNoneMatch.isEmpty
     }
 
-    fileprivate var target: ProtoDeleteTarget {
+    var target: ProtoDeleteTarget {
         var target = ProtoDeleteTarget()
         target.key = key.data
         if let version { target.version = version.data }

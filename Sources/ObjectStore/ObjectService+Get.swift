@@ -29,7 +29,8 @@ extension ObjectService {
         _ request: GetRequest, _ bucket: BucketInfo
     ) async throws(ObjectStoreError) -> GetResult {
         let found = try await find(
-            request.address, bucket, withBody: true, withTags: request.withTags, request.authorize
+            request.address, bucket, withBody: true, withParts: request.partNumber != nil,
+            withTags: request.withTags, request.authorize
         ).unlocked(
             by: RequestKeys(customer: request.customerKey, kms: request.kmsKeys),
             at: request.address)
@@ -48,7 +49,7 @@ extension ObjectService {
         try await withBucket(request.address.reference) { bucket throws(ObjectStoreError) in
             let found = try await find(
                 request.address, bucket, withBody: request.partNumber != nil,
-                withTags: request.withTags, request.authorize
+                withParts: request.partNumber != nil, withTags: request.withTags, request.authorize
             ).unlocked(
                 by: RequestKeys(customer: request.customerKey, kms: request.kmsKeys),
                 at: request.address)
@@ -66,7 +67,8 @@ extension ObjectService {
     /// The version that `address` names, in `bucket`.
     func find(
         _ address: ObjectAddress, _ bucket: BucketInfo, withBody: Bool = false,
-        withTags: Bool = false, needsLock: Bool = false, _ authorize: ObjectAuthorizer? = nil
+        withParts: Bool = false, withTags: Bool = false, needsLock: Bool = false,
+        _ authorize: ObjectAuthorizer? = nil
     ) async throws(ObjectStoreError) -> FoundVersion {
         var question = ProtoGetObject()
         question.bucket = bucket.id.rawValue
@@ -74,9 +76,16 @@ extension ObjectService {
         if let version = address.version { question.version = version.data }
         question.withBody = withBody
         question.withTags = withTags
-        let answer = try await query(.getObject(question), bucket: bucket.id)
+        let answer: ProtoRangeAnswer
+        var remote: RemoteVersion?
+        if bucket.readsThrough {
+            let visible = try await visibleVersion(question, in: bucket, allowsStale: true)
+            (answer, remote) = (visible.answer, visible.remote)
+        } else {
+            answer = try await query(.getObject(question), bucket: bucket.id)
+        }
         let lacksLock = needsLock && !answer.isLockEnabled
-        let found: FoundVersion
+        var found: FoundVersion
         do {
             found = try FoundVersion(answer, to: question)
         } catch {
@@ -86,6 +95,8 @@ extension ObjectService {
         }
         if let authorize, !authorize(found.info) { throw .accessDenied }
         if lacksLock { throw .objectLockNotEnabled }
+        found.remote = remote
+        if withParts { try await found.loadRemoteParts() }
         return found
     }
 
@@ -111,22 +122,28 @@ extension ObjectService {
         if let range { return (try range.resolve(size: info.size), nil) }
         guard let partNumber else { return (nil, nil) }
         guard partNumber >= 1, partNumber <= Limits.partCountMax else { throw .invalidPartNumber }
-        guard case .multipart(let multipart) = found.body.kind else {
+        guard info.partCount > 0 else {
             guard partNumber == 1 else { throw .invalidPartNumber }
             return (0..<info.size, info.checksum)
         }
-        let parts = try await parts(of: multipart, bucket, after: partNumber - 1, limit: 1).parts
+        let parts = try await parts(of: found, bucket, after: partNumber - 1, limit: 1).parts
         guard let part = parts.first, part.number == partNumber else { throw .invalidPartNumber }
         let checksum = info.checksum(of: PartInfo(part, found.encryption))
         return (Int(part.offset)..<Int(part.offset + part.size), checksum)
     }
 
     private func parts(
-        of body: ProtoMultipartBody, _ bucket: BucketInfo, after: Int, limit: Int
+        of found: FoundVersion, _ bucket: BucketInfo, after: Int, limit: Int
     ) async throws(ObjectStoreError) -> ProtoPartList {
+        if found.remote != nil {
+            let rest = found.remoteParts.drop { $0.number <= after }
+            return .with {
+                ($0.parts, $0.isTruncated) = (Array(rest.prefix(limit)), rest.count > limit)
+            }
+        }
         var question = ProtoListParts()
         question.bucket = bucket.id.rawValue
-        question.upload = body.upload
+        question.upload = found.body.multipart.upload
         question.afterNumber = UInt32(min(after, Limits.partCountMax))
         question.limit = UInt32(limit)
         return try await ask(.listParts(question), bucket: bucket.id).parts
@@ -140,14 +157,15 @@ extension ObjectService {
     ) async throws(ObjectStoreError) -> AttributesResult {
         try await withBucket(address.reference) { bucket throws(ObjectStoreError) in
             let found = try await find(
-                address, bucket, withBody: partLimit > 0, withTags: withTags, authorize
+                address, bucket, withBody: partLimit > 0, withParts: partLimit > 0,
+                withTags: withTags, authorize
             ).unlocked(by: RequestKeys(customer: customerKey, kms: kmsKeys), at: address)
             let info = found.info
             try conditions.check(info)
-            guard case .multipart(let body) = found.body.kind, partLimit > 0 else {
+            guard info.partCount > 0, partLimit > 0 else {
                 return AttributesResult(info: info)
             }
-            let list = try await parts(of: body, bucket, after: after, limit: partLimit)
+            let list = try await parts(of: found, bucket, after: after, limit: partLimit)
             return AttributesResult(
                 info: info, parts: list.parts.map { PartInfo($0, found.encryption) },
                 isTruncated: list.isTruncated)
@@ -164,6 +182,7 @@ extension ObjectService {
         isCopied: Bool = false, key: ObjectKey
     ) async throws(ObjectStoreError) -> ObjectBody {
         guard !range.isEmpty else { return ObjectBody(length: 0, first: nil, rest: nil) }
+        if let remote = found.remote { return try await remote.open(range, isCopied: isCopied) }
         let isScarce = budget.isScarce || PacedTransfer.current != nil
         let widest = found.info.size < ErasureProfile.codedBytesMin ? nil : widestProfile
         // A step costs K requests there.

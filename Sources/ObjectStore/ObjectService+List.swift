@@ -3,7 +3,8 @@ import Foundation
 import Messages
 
 extension ObjectService {
-    /// ListObjects and ListObjectsV2: one page is one question to the range.
+    /// ListObjects and ListObjectsV2: one page is one query to the range, except during a
+    /// migration.
     package func list(_ request: ListRequest) async throws(ObjectStoreError) -> ListPage {
         let after: [UInt8] =
             switch request.start {
@@ -20,7 +21,7 @@ extension ObjectService {
             question.after = Data(after)
             question.limit = UInt32(limit)
             question.withOwners = request.withOwners
-            let list = try await ask(.listObjects(question), bucket: bucket.id).objects
+            let list = try await visibleObjects(question, in: bucket)
             // S3 calls a page that was asked to be empty complete.
             let isTruncated =
                 list.isTruncated && limit > 0

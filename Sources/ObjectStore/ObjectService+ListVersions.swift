@@ -3,7 +3,7 @@ import Foundation
 import Messages
 
 extension ObjectService {
-    /// ListObjectVersions: one page is one query to the range.
+    /// ListObjectVersions: one page is one query to the range, except during a migration.
     package func listVersions(
         _ request: ListVersionsRequest
     ) async throws(ObjectStoreError) -> VersionPage {
@@ -18,7 +18,7 @@ extension ObjectService {
                 query.afterVersion = marker.data
             }
             query.limit = UInt32(limit)
-            guard let list = try await askIfKnown(.listVersions(query), bucket: bucket.id)?.versions
+            guard let list = try await visibleVersions(query, in: bucket)
             else { return try await listNullVersions(request, in: bucket) }
             var versions: [ListedVersion] = []
             for version in list.versions { versions.append(try ListedVersion(version)) }

@@ -194,6 +194,8 @@ extension ObjectService {
             throw .preconditionFailed(condition: "x-amz-if-match-initiated-time")
         }
         try await withBucket(address.object.reference) { bucket throws(ObjectStoreError) in
+            // Clients may not abort an import's upload.
+            if bucket.readsThrough { _ = try await find(address) }
             var command = ProtoAbortUpload()
             command.bucket = bucket.id.rawValue
             command.key = address.object.key.data
@@ -211,7 +213,9 @@ extension ObjectService {
             question.bucket = bucket.id.rawValue
             question.key = address.object.key.data
             question.upload = address.upload.data
-            return (bucket, try await ask(.getUpload(question), bucket: bucket.id).upload)
+            let upload = try await ask(.getUpload(question), bucket: bucket.id).upload
+            if upload.isImport, bucket.readsThrough { throw .noSuchUpload }
+            return (bucket, upload)
         }
     }
 }

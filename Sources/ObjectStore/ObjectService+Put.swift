@@ -28,6 +28,7 @@ extension ObjectService {
         let bucket = try await resolve(request.address.reference)
         try await checkLock(forBytes: request.length, request.protection, in: bucket)
         try await checkQuota(forBytes: request.length, request.address.key, in: bucket)
+        try await importForWrite(request.address.key, if: request.conditions, in: bucket)
         // A body of unknown length is buffered first, in a buffer that grows by doubling.
         let buffered = request.lengthMax.flatMap {
             $0 <= ObjectStoreLimits.chunkBytesMin / 2 ? 2 * $0 : nil

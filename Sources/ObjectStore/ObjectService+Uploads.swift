@@ -41,6 +41,7 @@ extension ObjectService {
         let parts = try await ask(.listParts(question), bucket: bucket.id).parts
         // A completed upload has its parts still, for readers: it can't be gone on with.
         guard parts.hasUpload else { throw .noSuchUpload }
+        if parts.upload.isImport, bucket.readsThrough { throw .noSuchUpload }
         return parts
     }
 

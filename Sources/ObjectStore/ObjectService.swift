@@ -24,6 +24,7 @@ package final class ObjectService: Sendable {
     let lastUpload = Mutex<UInt64>(0)
     /// The ids of the last buckets that were created here, or are being created.
     let createdBuckets = Mutex<[BucketID]>([])
+    let readThrough = Mutex(ReadThroughState())
 
     package init(
         cluster: any ClusterDoor, catalogue: any CatalogueDoor, chunks: any ChunkDoor,

@@ -11,6 +11,8 @@ import Testing
 /// A real data range that can go back to an earlier state, and salvage's view of it.
 final class ReplayedRange: CatalogueDoor, SalvageDoor {
     let losesResponses = Atomic(false)
+    /// Runs once, before the next command.
+    let beforeCommand = Mutex<(@Sendable () async throws -> Void)?>(nil)
     private let world: World
     private let state = Mutex<(store: RangeStore?, log: [CatalogueEntry])>((nil, []))
     private let directory = FileManager.default.temporaryDirectory.path + "/range-\(UUID())"
@@ -72,7 +74,10 @@ final class ReplayedRange: CatalogueDoor, SalvageDoor {
         _ command: ProtoRangeCommand, bucket: BucketID, deadline: MonotonicTime
     ) async throws(CatalogueDoorError) -> ProtoRangeResult {
         let result: ProtoRangeResult
-        do { result = try apply(command) } catch { throw .unavailable("\(error)") }
+        do {
+            try await beforeCommand.withLock { $0.take() }?()
+            result = try apply(command)
+        } catch { throw .unavailable("\(error)") }
         if losesResponses.load(ordering: .relaxed) { throw .uncertain("no response") }
         return result
     }

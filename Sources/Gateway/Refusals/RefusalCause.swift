@@ -9,6 +9,8 @@ enum RefusalCause: Hashable, Sendable {
     case peers
     /// An identity provider serves its keys, but fails to complete sign-ins.
     case signIn
+    /// The source of a migration did not serve a request that read through to it.
+    case migrationSource
 
     /// - Returns: `nil` for a client's own error, and for causes that the status derives from the
     ///   cluster's state.
@@ -26,6 +28,12 @@ enum RefusalCause: Hashable, Sendable {
         case .slowDown(ObjectStoreError.clockAhead): (.clockAhead, ObjectStoreError.clockAhead)
         case .slowDown(let text) where text.hasPrefix(ObjectStoreError.chunkTooOld):
             (.chunkTooOld, ObjectStoreError.chunkTooOld)
+        case .slowDown(let text) where error.isSourceFailure:
+            (
+                .migrationSource,
+                "the migration's source did not serve them."
+                    + text.dropFirst(ObjectStoreError.sourceFailed.count)
+            )
         case .slowDown(let text), .uncertain(let text): (.peers, text)
         default: nil
         }
@@ -36,7 +44,7 @@ enum RefusalCause: Hashable, Sendable {
         switch self {
         case .quota, .bucketLimit, .accountLimit: nil
         case .clockAhead: 0
-        case .memory, .requestLimit, .chunkTooOld, .peers, .signIn: 10_000
+        case .memory, .requestLimit, .chunkTooOld, .peers, .signIn, .migrationSource: 10_000
         }
     }
 
@@ -57,6 +65,8 @@ enum RefusalCause: Hashable, Sendable {
                 + "finish the upgrade: see `dstnode upgrade status`"
         case .chunkTooOld: "Check NTP on this gateway, upload in smaller parts, or raise SWEEP_AGE"
         case .signIn: "Check the log of the provider, and the network from this gateway to it"
+        case .migrationSource:
+            "See `dstnode migrate status`, and check the network from this gateway to the source"
         case .bucketLimit: "Delete unused buckets"
         case .accountLimit: "See or raise it with `dstnode user limit`"
         case .quota:

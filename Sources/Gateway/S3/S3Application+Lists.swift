@@ -16,7 +16,9 @@ extension S3Application {
         xml.openRoot("ListBucketResult")
         Self.writeHead(parameters, list.bucket, page.isTruncated, to: &xml)
         xml.element("Marker", utf8: parameters.shown(marker.utf8))
-        if page.isTruncated && !parameters.delimiter.isEmpty {
+        // During a migration, a page may end after keys that are not listed.
+        let endsAtLastKey = page.objects.last?.key.bytes == page.nextMarker
+        if page.isTruncated, !parameters.delimiter.isEmpty || !endsAtLastKey {
             xml.element("NextMarker", utf8: parameters.shown(page.nextMarker))
         }
         Self.write(page, in: bucket.info, parameters, bucketOwner: bucket.owner, to: &xml)

@@ -9,10 +9,10 @@ extension ObjectService {
         _ kind: ProtoRangeCommand.OneOf_Kind, in bucket: BucketInfo, conditions: WriteConditions
     ) async throws(ObjectStoreError) -> ProtoRangeResult {
         guard let account = accountQuotas.owner(of: bucket), let write = ProtoCheckQuota(kind)
-        else { return try await commit(kind, bucket: bucket.id, conditions: conditions) }
+        else { return try await commit(write: kind, in: bucket, conditions: conditions) }
         let bytes = try await admit(write, to: account)
         do {
-            let result = try await commit(kind, bucket: bucket.id, conditions: conditions)
+            let result = try await commit(write: kind, in: bucket, conditions: conditions)
             await account.meter.settle(bytes)
             return result
         } catch {

@@ -1,11 +1,12 @@
 /// A bucket that is being migrated, and its source.
 package struct BucketImport: Sendable {
+    /// Operations on it do not read through.
     package let bucket: BucketInfo
     package let migration: UInt64
     package let source: any ObjectSource
 
     package init(bucket: BucketInfo, migration: UInt64, source: any ObjectSource) {
-        self.bucket = bucket
+        self.bucket = bucket.local
         self.migration = migration
         self.source = source
     }

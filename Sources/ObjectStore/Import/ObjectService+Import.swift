@@ -57,7 +57,7 @@ extension ObjectService {
                 group.addTask { try await request.run() }
                 group.addTask {
                     try await clocks.sleep(for: ImportBounds.requestTimeout)
-                    throw ObjectStoreError.slowDown("the object is still being migrated")
+                    throw ObjectStoreError.source("the object is still being migrated")
                 }
                 defer { group.cancelAll() }
                 try await group.next()
@@ -73,7 +73,7 @@ extension ObjectService {
         }
         switch error {
         case SourceError.unavailable(let text), SourceError.refused(let text):
-            return .slowDown("the source of the migration is unavailable: \(text)")
+            return .source(text)
         // The client's own change has not been attempted, and can be retried.
         case ObjectStoreError.uncertain(let text), ObjectStoreError.invalidBucketState(let text):
             return .slowDown(text)

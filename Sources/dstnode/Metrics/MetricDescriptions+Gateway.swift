@@ -96,6 +96,18 @@ extension MetricDescriptions {
             .counter(
                 "dst_erasure_hedged_reads_total",
                 help: "Fragment reads that were abandoned because their node was slow."),
+            .counter(
+                "dst_read_through_calls_total",
+                help: "Lookups, listings and downloads at a migration's source for clients."),
+            .counter(
+                "dst_read_through_failures_total",
+                help: "Read-through calls that failed or timed out."),
+            .counter(
+                "dst_read_through_bytes_total",
+                help: "Object bytes that were streamed from a migration's source for clients."),
+            .counter(
+                "dst_read_through_unconfirmed_reads_total",
+                help: "Reads of copied versions, possibly stale, while the source was down."),
             .gauge(
                 "dst_tls_certificate_expiry_timestamp_seconds",
                 help: """

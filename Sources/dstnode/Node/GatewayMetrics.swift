@@ -12,6 +12,7 @@ enum GatewayMetrics {
         NodeMetrics.register(base)
         base.metrics.add { [weak gateway] in gateway.map(samples) ?? [] }
         base.metrics.add { [weak monitor] in monitor?.report.map(samples) ?? [] }
+        base.metrics.add { [weak gateway] in gateway.map(ReadThroughMetrics.samples) ?? [] }
         base.metrics.add { [weak gateway] in gateway.map(ErasureMetrics.samples) ?? [] }
         base.metrics.add { [weak monitor] in monitor?.report.map(ErasureMetrics.samples) ?? [] }
         base.metrics.add { [weak gateway] in
