@@ -58,9 +58,13 @@ struct RequestImport: Sendable {
 
     /// The version's own step, and those that give it the right place in the history.
     private func steps(_ history: KeyHistory) -> [ImportStep] {
-        let deleted = history.overridden.subtracting(history.local.lazy.map(\.version))
-        let wanted =
-            version?.data ?? history.source.first { !deleted.contains($0.version) }?.version
+        let edited = history.local.filter(\.origin.isEdited)
+        // An edited null version also hides the source's later null versions.
+        let current = history.source.first { listed in
+            !history.overridden.contains(listed.version)
+                || edited.contains { $0.version == listed.version && $0.isSameWrite(as: listed) }
+        }
+        let wanted = version?.data ?? current?.version
         let steps = ImportPlan(history) { $0.version == wanted }.steps
         let sequence =
             steps.first { $0.listed.version == wanted }?.sequence

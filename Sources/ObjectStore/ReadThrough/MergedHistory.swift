@@ -20,10 +20,7 @@ struct MergedHistory {
         rows = local.filter { !$0.hasOrigin }.map { ($0, true) }
         for var version in source {
             let here = unplaced[version.version]
-            // A null version with another time is a later write.
-            if let here, here.hasOrigin,
-                !here.version.isEmpty || here.modifiedMs == version.modifiedMs
-            {
+            if let here, here.hasOrigin, here.isSameWrite(as: version) {
                 rows.append((here, true))
                 unplaced[version.version] = nil
                 continue
@@ -31,7 +28,7 @@ struct MergedHistory {
             version.origin = ProtoOrigin()
             rows.append((version, here == nil && !overridden.contains(version.name)))
         }
-        // An edited version outlives its deletion at the source.
+        // An edited version outlives its deletion or replacement at the source.
         for edited in local where edited.hasOrigin && unplaced[edited.version] != nil {
             let older = rows.firstIndex {
                 $0.version.hasOrigin && $0.version.modifiedMs < edited.modifiedMs
@@ -49,9 +46,11 @@ struct MergedHistory {
     /// - Parameter isNullNext: Whether a null version written here directly follows the marker.
     func versions(after marker: VersionID, isNullNext: Bool) -> [ProtoListedVersion] {
         let id = marker.data
-        let index = rows.firstIndex {
-            $0.version.version == id || VersionMarker.isPlace(marker, of: $0.version)
+        let matches = rows.indices.filter {
+            rows[$0].version.version == id || VersionMarker.isPlace(marker, of: rows[$0].version)
         }
+        // An edited null version hides a newer one of the source.
+        let index = matches.first { rows[$0].isVisible } ?? matches.first
         if let index { return rows[(index + 1)...].filter(\.isVisible).map(\.version) }
         if marker.isNull { return [] }
         return Array(
@@ -91,8 +90,10 @@ enum VersionMarker {
     }
 
     /// A version that has not been copied has no sequence, so the FNV-1a hash of its id stands in.
+    /// The time tells null versions apart.
     private static func place(of version: ProtoListedVersion) -> VersionID {
-        let hash = version.version.reduce(0xCBF2_9CE4_8422_2325 as UInt64) {
+        let name = version.version.isEmpty ? Data("\(version.modifiedMs)".utf8) : version.version
+        let hash = name.reduce(0xCBF2_9CE4_8422_2325 as UInt64) {
             ($0 ^ UInt64($1)) &* 0x100_0000_01B3
         }
         return VersionID(sequence: VersionID.importedSequenceEnd, random: hash)

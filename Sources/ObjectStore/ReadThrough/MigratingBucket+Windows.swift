@@ -6,7 +6,7 @@ import Messages
 // seen whenever its override is.
 extension MigratingBucket {
     private static let historyTooLong = ObjectStoreError.source(
-        "one key's versions fill more than \(ReadThroughLimits.historyPagesMax) pages of a listing")
+        "\(ReadThroughLimits.historyPagesMax) pages of a listing did not complete one key")
 
     func history(of key: Data) async throws(ObjectStoreError) -> MergedHistory {
         // The delimiter spares the source a walk through longer keys.
