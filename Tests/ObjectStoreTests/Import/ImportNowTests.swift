@@ -40,7 +40,7 @@ import Testing
     @Test func `only a client's own write is decided without the source`() async throws {
         let it = try await ImportFixture()
         it.source.state.withLock { $0.outage = .unavailable("down") }
-        let expected = ObjectStoreError.slowDown("the source of the migration is unavailable: down")
+        let expected = ObjectStoreError.source("down")
         await #expect(throws: expected) { try await it.importNow("k") }
         _ = try await it.objects.put(PutRequest(it.address("k"), length: 1), body: PieceSource([9]))
         try await it.importNow("k")
@@ -57,7 +57,7 @@ import Testing
         try await ImportFixture.wait { it.source.state.withLock { $0.requests.count } >= 4 }
         it.clocks.timeoutsExpire.store(true, ordering: .relaxed)
         for request in requests {
-            await #expect(throws: ObjectStoreError.slowDown("the object is still being migrated")) {
+            await #expect(throws: ObjectStoreError.source("the object is still being migrated")) {
                 try await request.value
             }
         }
