@@ -48,12 +48,10 @@ EXACT = {
     "attributes": [allow("GetObject GetObjectAttributes GetObjectVersionAttributes")],
     "wildcards": [allow("GetObject* PutObject*")],
     "settings": [allow("GetBucket* PutBucketPolicy", "data")],
-    "not-action": [allow("!GetObject DeleteObject PutBucketPolicy")],
     "not-resource": [allow("GetObject ListBucket", "!data/*")],
     "deny-plain": [ALL, deny("GetObject DeleteObject GetBucketPolicy PutBucketPolicy", "data/*")],
     "deny-versions": [ALL, deny("GetObjectVersion DeleteObjectVersion", "data/*")],
     "deny-objects": [ALL, deny("*", "data/*")],
-    "deny-not-action": [ALL, deny("!GetObject DeleteObject")],
     "deny-not-resource": [ALL, deny("*", "!data/*")],
     "version-id": [ALL, deny("DeleteObject", StringNotEquals={"s3:versionid": [""]})],
     "referer-like": [ALL, deny("GetObject", StringLike={"aws:Referer": ["*"]})],
@@ -62,10 +60,14 @@ EXACT = {
     "max-keys": [allow("ListBucket", NumericNotEquals={"s3:max-keys": [7]})],
     "all-values": [allow("ListBucket", **{"ForAllValues:StringNotEquals": {"s3:prefix": ["secret/"]}})],
     "address": [allow("GetObject", IpAddress={"aws:SourceIp": ["127.0.0.0/8"]})],
-    "tagged": [allow("GetObject", StringEquals={"s3:ExistingObjectTag/team": ["red"]})],
+    "tagged": [allow("GetObject GetObjectTagging PutObjectTagging", StringEquals={"s3:ExistingObjectTag/team": ["red"]})],
     "deny-tagged": [allow("PutObject"), deny("PutObject", StringEquals={"s3:RequestObjectTag/team": ["red"]})],
     "by-id": [ALL, deny("GetObject", StringEquals={"aws:userid": ["by-id"]})],
     "long": [allow("GetObject ListBucket", f"data/{number}/*") for number in range(150)] + [allow("PutObject")],
+}
+NOT_ACTION = {
+    "not-action": [allow("!GetObject DeleteObject PutBucketPolicy")],
+    "deny-not-action": [ALL, deny("!GetObject DeleteObject")],
 }
 NARROWED = {
     "type-allow": [allow("GetObject", StringEquals={"aws:principaltype": ["User"]})],
@@ -82,13 +84,14 @@ def fill(s3, bucket):
     s3.create_bucket(Bucket=bucket)
     s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
     s3.put_object(Bucket=bucket, Key="secret/a", Body=b"secret")
+    s3.put_object(Bucket=bucket, Key="retagged", Tagging="team=red")
     return s3.put_object(Bucket=bucket, Key="open/a", Body=b"open", Tagging="team=red")["VersionId"]
 
 
 def requests(home):
     """Method, target within a bucket, headers and body. None changes the outcome of another."""
     settings = "location versions uploads versioning policy acl tagging lifecycle cors website encryption"
-    for query in ("", "prefix=open%2F", f"prefix={home}%2F", "max-keys=3", *settings.split()):
+    for query in ("", "prefix=open%2F", f"prefix={home.replace('/', '%2F')}%2F", "max-keys=3", *settings.split()):
         yield "GET", "?" + query, {}, b""
     for version in ("", "&versionId={version}"):
         for query in ("x-id=GetObject", "tagging", "acl"):
@@ -103,6 +106,8 @@ def requests(home):
     yield "PUT", "/open/a?acl", {"x-amz-acl": "private"}, b""
     yield "PUT", f"/{home}/new", {}, b"new"
     yield "PUT", "/open/tagged", {"x-amz-tagging": "team=red"}, b"new"
+    yield "PUT", "/retagged?tagging", {}, TAGS.replace(b"red", b"blue")
+    yield "PUT", "/retagged?tagging&x-id=PutObjectTagging", {}, TAGS
     yield "PUT", "/open/public", {"x-amz-acl": "public-read"}, b"new"
     yield "PUT", "/open/copy", {"x-amz-copy-source": "data/open/a"}, b""
     yield "POST", "/open/parts?uploads", {}, b""
@@ -127,9 +132,10 @@ def allowed(url, key, user, versions):
     """The requests that the server does not deny. `versions` has the result of `fill` for each bucket."""
     result = set()
     for bucket, version in versions.items():
-        for method, target, headers, body in requests(urllib.parse.quote(user, safe="")):
+        for method, target, headers, body in requests(urllib.parse.quote(user)):
             status, text = send(url, key, method, f"/{bucket}{target.format(version=version)}", headers, body)
             assert status in (200, 204, 403, 404), (url, method, target, status, text)
+            assert b"SignatureDoesNotMatch" not in text, (url, method, target)
             if status != 403:
                 result.add(f"{method} {bucket}{target}")
     status, text = send(url, key, "GET", "/")

@@ -8,7 +8,7 @@ import zipfile
 
 from iam_case import aws_client, create_user
 from migration_case import MigrationCase
-from minio_rights import ALL, BUCKETS, EXACT, HOME, NARROWED, allow, allowed, deny, document, fill, send
+from minio_rights import ALL, BUCKETS, EXACT, HOME, NARROWED, NOT_ACTION, allow, allowed, deny, document, fill, send
 
 SECRET = "8 ch/r+s"
 FILES = ("policies", "users", "groups", "svcaccts", "user_mappings", "group_mappings")
@@ -51,9 +51,11 @@ class ImportCase(MigrationCase):
         return self.source.mc("admin", *command.split(), "source", *arguments)
 
     def populate(self, policies, mappings, **files):
-        """One run of mc instead of several for each user."""
+        """One run of mc instead of several for each user. Returns the archive that it loads."""
         documents = {name: document(statements) for name, statements in policies.items()}
-        self.admin("cluster iam import", self.file(zipped(policies=documents, **users(mappings), **files)))
+        archive = self.file(zipped(policies=documents, **users(mappings), **files))
+        self.admin("cluster iam import", archive)
+        return archive
 
     def service_account(self, parent, key, *options, statements=None):
         if statements:
@@ -80,6 +82,8 @@ class ImportCase(MigrationCase):
         credentials, user = key and (key, SECRET), user or key
         old = allowed(self.source.url, credentials, user, versions or self.old_versions)
         new = allowed(self.cluster.endpoint, credentials, user, versions or self.new_versions)
+        # A documented difference: the attributes of a version need the right to read it.
+        old = {one for one in old if one.replace("attributes&", "x-id=GetObject&") in old}
         with self.subTest(key=key):
             self.assertEqual(sorted(new - old), [], "rights were gained")
             self.assertEqual(bool(old - new), narrowed, f"lost: {sorted(old - new)}")
@@ -134,6 +138,13 @@ class AllRights(ImportCase):
         for name in names:
             self.compare(name, narrowed=name in NARROWED)
         self.assertEqual({outcomes[f"user {name}"] for name in NARROWED}, {"narrowed"})
+
+    def test_not_action(self):
+        # This release of MinIO evaluates NotAction, but exports nothing while a policy has it.
+        self.addCleanup(self.populate, {name: [ALL] for name in NOT_ACTION}, {})
+        self.run_import(self.populate(NOT_ACTION, {name: name for name in NOT_ACTION}))
+        for name in NOT_ACTION:
+            self.assertTrue(self.compare(name))
 
     def test_principals(self):
         odd = ["Carol", "carol", "o'neil#1", "jürgen", "team/app", "DSTKEY", "x" * 100]

@@ -330,7 +330,7 @@ extension S3Application {
         if operation == .headBucket {
             let query = try S3Query("")
             grant.changeContext { $0.query = query }
-            if case .notAllowed? = try grant.decide(question) {
+            if case .notAllowed? = try grant.decide(question), grant.importedUser == nil {
                 let query = try S3Query("max-keys=0")
                 grant.changeContext { $0.query = query }
             }

@@ -5,19 +5,22 @@ import S3
 
 /// What MinIO does for its users, and no policy can express for those that were imported from it.
 extension S3Call {
-    var isByImportedUser: Bool {
-        guard case .user(_, let id)? = identity?.subject else { return false }
-        return IAMPrincipal.isImported(id: id)
-    }
-
     /// MinIO ignores the ACL of a new object or bucket. Honoring it would refuse the requests of
     /// some applications, and publish the objects of others.
     mutating func dropIgnoredACL(of operation: S3Operation) {
-        guard isByImportedUser, let account = identity?.user else { return }
+        guard case .user(let account, let id)? = identity?.subject, IAMPrincipal.isImported(id: id)
+        else { return }
         let actions = operation.additionalActions(head.headers, owner: account)
         guard actions.contains(.putObjectAcl) || actions.contains(.putBucketAcl) else { return }
         head.headers = S3Headers(
             head.headers.filter { $0.name != "x-amz-acl" && !$0.name.hasPrefix("x-amz-grant-") })
+    }
+}
+
+extension AccessGrant {
+    var importedUser: IAMPrincipal? {
+        guard case .iam(let user, _) = authorizer.context.principal else { return nil }
+        return IAMPrincipal.isImported(id: user.id) ? user : nil
     }
 }
 
@@ -27,8 +30,7 @@ extension S3Application {
     /// - Returns: `nil` for other callers, and if there are none.
     func visibleBuckets(_ request: S3Request) async throws -> [BucketInfo]? {
         let grant = request.grant
-        guard case .iam(let user, _) = grant.authorizer.context.principal,
-            IAMPrincipal.isImported(id: user.id),
+        guard let user = grant.importedUser,
             try grant.decide(.init(action: .listAllMyBuckets, resource: .service))?.isAllowed
                 != true
         else { return nil }

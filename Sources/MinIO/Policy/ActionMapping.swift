@@ -58,11 +58,8 @@ extension PolicyAction {
     var tagSource: Condition.TagSource {
         switch self {
         case .getObject, .getObjectVersion, .getObjectTagging, .getObjectVersionTagging,
-            .listObjectAnnotations:
+            .deleteObjectTagging, .deleteObjectVersionTagging, .listObjectAnnotations:
             .object
-        case .putObjectTagging, .putObjectVersionTagging, .deleteObjectTagging,
-            .deleteObjectVersionTagging:
-            .asWritten
         default: .request
         }
     }

@@ -9,7 +9,7 @@ struct Condition: Hashable, Sendable {
     }
 
     /// The tags that MinIO gives to both `s3:ExistingObjectTag` and `s3:RequestObjectTag`.
-    enum TagSource: CaseIterable { case object, request, asWritten }
+    enum TagSource: CaseIterable { case object, request }
 
     var test: String
     var key: String
@@ -79,7 +79,6 @@ struct Condition: Hashable, Sendable {
         switch tags {
         case .object: return "s3:ExistingObjectTag/" + tag
         case .request: return "s3:RequestObjectTag/" + tag
-        case .asWritten: return key
         }
     }
 

@@ -44,7 +44,7 @@ struct PolicyTranslation: Sendable {
         }
         let resources = resources(of: source)
         let usesTags = source.conditions.contains(where: \.isAboutTags)
-        for tags in usesTags ? Condition.TagSource.allCases : [.asWritten] {
+        for tags in usesTags ? Condition.TagSource.allCases : [.request] {
             let actions = usesTags ? actions.filter { $0.tagSource == tags } : actions
             guard !actions.isEmpty, let conditions = conditions(of: source, tags: tags) else {
                 continue
