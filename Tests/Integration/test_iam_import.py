@@ -8,7 +8,20 @@ import zipfile
 
 from iam_case import aws_client, create_user
 from migration_case import MigrationCase
-from minio_rights import ALL, BUCKETS, EXACT, HOME, NARROWED, NOT_ACTION, allow, allowed, deny, document, fill, send
+from minio_rights import (
+    ALL,
+    BUCKETS,
+    EXACT,
+    HOME,
+    NARROWED,
+    NOT_ACTION,
+    allow,
+    allowed,
+    deny,
+    document,
+    fill,
+    send,
+)
 
 SECRET = "8 ch/r+s"
 FILES = ("policies", "users", "groups", "svcaccts", "user_mappings", "group_mappings")
@@ -77,7 +90,7 @@ class ImportCase(MigrationCase):
     def get(self, key, target, secret=SECRET):
         return send(self.cluster.endpoint, key and (key, secret), "GET", target)[0]
 
-    def compare(self, key, user=None, narrowed=False, versions=None):
+    def compare(self, key, user=None, narrowed=False, versions=None, lost=()):
         """Returns what the key may do here."""
         credentials, user = key and (key, SECRET), user or key
         old = allowed(self.source.url, credentials, user, versions or self.old_versions)
@@ -86,7 +99,10 @@ class ImportCase(MigrationCase):
         old = {one for one in old if one.replace("attributes&", "x-id=GetObject&") in old}
         with self.subTest(key=key):
             self.assertEqual(sorted(new - old), [], "rights were gained")
-            self.assertEqual(bool(old - new), narrowed, f"lost: {sorted(old - new)}")
+            if narrowed:
+                self.assertLess(new, old)
+            else:
+                self.assertCountEqual(old - new, lost, "rights were lost")
             self.assertEqual(self.get(key, "/payroll"), 403)
             self.assertEqual(self.get(key, "/-/admin/v1/status"), 403)
         return new
@@ -191,8 +207,11 @@ class AllRights(ImportCase):
         self.run_import(self.export())
         self.assertFalse(self.compare("stranger", versions=versions))
         self.assertIn("GET custom/secret/a", self.compare("reader", versions=versions))
-        for bucket, version in versions.items():
-            self.assertTrue(self.compare(None, "none", bucket == "download", {bucket: version}))
+        # The documented differences: ACL headers, and versions under a policy that keeps its statements.
+        lost = [
+            "PUT custom/open/public", "GET download?versions", "GET download/open/a?x-id=GetObject&versionId={version}",
+        ]
+        self.compare(None, "anonymous", versions=versions, lost=lost)
 
 
 class Repeating(ImportCase):
