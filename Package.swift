@@ -286,7 +286,7 @@ let package = Package(
             dependencies: [
                 "CCore", "CTasks", "Core", "Messages", "Raft", "RaftLog", "Catalogue", "ChunkStore",
                 "ClusterView", "Wire", "Coordinator", "StorageNode", "ObjectStore", "ClusterClient",
-                "Placement", collections, grdb, logging, lifecycle, nioCore, protobuf,
+                "Placement", "Migration", collections, grdb, logging, lifecycle, nioCore, protobuf,
             ],
             swiftSettings: settings + (isTested || isFuzzed ? [] : [uncheckedAccess])),
         module(

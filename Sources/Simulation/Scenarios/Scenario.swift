@@ -73,6 +73,8 @@ package struct Scenario: Sendable {
         /// Whether their bucket is versioned, and a ``VersionWorkload`` runs beside them.
         package var usesVersions = false
         package var versionSizes = [40, 40, 3_000, 20_000]
+        /// Whether a ``MigrationWorkload`` runs beside them.
+        package var migrates = false
         /// Whether one more has a bucket alone.
         package var hasSole = true
         /// Whether it asks at once what has become of new metadata, and of an upload that was not

@@ -6,11 +6,10 @@ import ObjectStore
 /// One ``VersionClient`` for each kind of bucket, and an operator who pauses lifecycle once.
 ///
 /// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
-final class VersionWorkload: @unchecked Sendable {
+final class VersionWorkload: Workload, @unchecked Sendable {
     /// LIFECYCLE_DAY.
     static let dayMilliseconds: Int64 = 4_000
     static let tag = ProtoTag.with { ($0.key, $0.value) = ("expire", "yes") }
-    private static let attemptsMax = 40
     /// Implements ``KeyVersions/Rules``.
     private static let rules = """
         <LifecycleConfiguration>
@@ -33,13 +32,13 @@ final class VersionWorkload: @unchecked Sendable {
     let clocks: SimulatedClocks
     let watch: ClusterWatch
     let sizes: [Int]
-    private let door: OperatorDoor
+    let door: OperatorDoor
     private(set) var clients: [VersionClient] = []
     private var buckets: [BucketID] = []
     /// Since when lifecycle is certainly paused, by the hold or because its rules are deleted.
     private(set) var pausedAt: Int64?
     private(set) var isStopped = false
-    private(set) var runningCount = 0
+    var runningCount = 0
     /// All faults are healed, so every request must succeed.
     var demandsAnswers = false
     /// By kind of event, for the report.
@@ -53,19 +52,8 @@ final class VersionWorkload: @unchecked Sendable {
 
     var now: Int64 { SimulatedClocks.trueWall(at: time).milliseconds }
 
-    /// Of those that accept requests now.
-    var anyGateway: ObjectService? {
-        door.gateways.filter { $0.follower?.isFresh == true }.compactMap(\.objects)
-            .randomElement(using: &time.random)
-    }
-
     var summary: String {
         counts.sorted { $0.key < $1.key }.map { "\($0.key): \($0.value)" }.joined(separator: ", ")
-    }
-
-    func sleep(_ milliseconds: ClosedRange<Int>) async {
-        let span = Int.random(in: milliseconds, using: &time.random)
-        try? await clocks.sleep(for: .milliseconds(span))
     }
 
     /// Creates the buckets and their rules, and enables versioning in that of ``WorldClients``.
@@ -104,14 +92,6 @@ final class VersionWorkload: @unchecked Sendable {
     }
 
     func stop() { isStopped = true }
-
-    func spawn(_ body: @escaping @Sendable () async -> Void) {
-        runningCount += 1
-        Task {
-            await body()
-            self.runningCount -= 1
-        }
-    }
 
     /// After the faults: lifecycle must catch up with everything that is due.
     func finish() async {
@@ -172,19 +152,5 @@ final class VersionWorkload: @unchecked Sendable {
 
     private func succeeds(_ fill: (inout ProtoSystemCommand) -> Void) async -> Bool {
         await door.propose(fill) == ProtoCatalogueFailure.none
-    }
-
-    /// Retries a request that is safe to repeat.
-    private func insist(_ what: String, _ request: (ObjectService) async throws -> Void) async {
-        var last = "no gateway is up"
-        for _ in 0..<Self.attemptsMax {
-            do {
-                if let gateway = anyGateway { return try await request(gateway) }
-            } catch {
-                last = "\(error)"
-            }
-            await sleep(500...1_000)
-        }
-        watch.failed("liveness: \(what) keeps failing: \(last)")
     }
 }

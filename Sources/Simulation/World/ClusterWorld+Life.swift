@@ -77,7 +77,7 @@ extension ClusterWorld {
         let keys = WorldKeys(time, nodes)
         let erasure = ErasureWorkload(self) { trouble.note($0) }
         try erasure?.prepare()
-        let versions = try startVersions(for: milliseconds)
+        let versions = try startWorkload(for: milliseconds)
         time.perform {
             clients.start(scenario.clients.count)
             if scenario.clients.hasSole { sole.start() }

@@ -1,31 +1,34 @@
-/// The phases of a ``VersionWorkload`` in a run.
+/// The phases of a ``Workload`` in a run.
 extension ClusterWorld {
     /// For each phase. With the tightest limits, a run transfers only a few KiB a second.
     private static let phaseMilliseconds: UInt64 = 900_000
 
     /// - Returns: `nil` if the scenario has no such workload.
-    func startVersions(for milliseconds: UInt64) throws -> VersionWorkload? {
-        guard scenario.clients.usesVersions else { return nil }
-        let workload = VersionWorkload(time, nodes, watch, sizes: scenario.clients.versionSizes)
+    func startWorkload(for milliseconds: UInt64) throws -> (any Workload)? {
+        guard scenario.clients.usesVersions || scenario.clients.migrates else { return nil }
+        let workload: any Workload =
+            scenario.clients.migrates
+            ? MigrationWorkload(time, nodes, watch)
+            : VersionWorkload(time, nodes, watch, sizes: scenario.clients.versionSizes)
         try run("preparing the versioned buckets", of: workload) { await workload.prepare() }
         time.perform { workload.start(for: Int(milliseconds)) }
         return workload
     }
 
-    func finish(_ workload: VersionWorkload?) throws {
+    func finish(_ workload: (any Workload)?) throws {
         guard let workload else { return }
         try run("a client of a versioned bucket", of: workload) { workload.stop() }
-        try run("waiting for lifecycle", of: workload) { await workload.finish() }
+        try run("lifecycle or the last pass", of: workload) { await workload.finish() }
     }
 
-    func judge(_ workload: VersionWorkload?) throws {
+    func judge(_ workload: (any Workload)?) throws {
         guard let workload else { return }
         try run("reading all versions", of: workload) { await workload.readAll() }
     }
 
     /// Runs until `body` and all other tasks of the workload have ended.
     private func run(
-        _ what: String, of workload: VersionWorkload, _ body: @escaping @Sendable () async -> Void
+        _ what: String, of workload: any Workload, _ body: @escaping @Sendable () async -> Void
     ) throws(Broken) {
         time.perform { workload.spawn(body) }
         let took = runUntil(atMost: Self.phaseMilliseconds, asking: 100) {

@@ -1,0 +1,49 @@
+import Core
+
+/// The model of one key in a bucket that is being migrated. Versions are listed newest first.
+struct MigratedKey {
+    struct Version: CustomStringConvertible {
+        /// `nil` until the response to its write has named it.
+        var id: VersionID?
+        /// `nil` for a delete marker.
+        let content: SoleContent.Piece?
+        let partSizes: [Int]
+        let etag: String
+        /// Known only for the source's versions.
+        var modifiedMs: Int64?
+
+        init(_ content: SoleContent.Piece?, partSizes: [Int] = []) {
+            (self.content, self.partSizes) = (content, partSizes)
+            guard var bytes = content?.bytes[...] else {
+                etag = ""
+                return
+            }
+            var digests: [UInt8] = []
+            for size in partSizes {
+                digests += Digest.of(bytes.prefix(size), .md5)
+                bytes = bytes.dropFirst(size)
+            }
+            etag =
+                partSizes.isEmpty
+                ? Hex.encode(Digest.of(bytes, .md5))
+                : Hex.encode(Digest.of(digests, .md5)) + "-\(partSizes.count)"
+        }
+
+        var description: String { "\(id?.description ?? "?"):\(etag)" }
+    }
+
+    let name: String
+    var source: [Version] = []
+    var local: [Version] = []
+    var overridden: Set<VersionID?> = []
+    /// What clients see if a request of unknown outcome takes effect. The key then gets no changes.
+    var alternative: [Version]?
+
+    var visible: [Version] { local + source.filter { !overridden.contains($0.id) } }
+    var possibilities: [[Version]] { [visible] + (alternative.map { [$0] } ?? []) }
+
+    mutating func deleteLocally(_ id: VersionID?) {
+        local.removeAll { $0.id == id }
+        overridden.insert(id)
+    }
+}

@@ -1,0 +1,120 @@
+import Core
+import Migration
+import ObjectStore
+
+/// Migrates an unversioned and a versioned bucket while a ``MigrationClient`` changes each. Two
+/// passes run at once and take no lease: safety must not depend on it.
+///
+/// `@unchecked Sendable`: confined to the thread of its ``SimulatedTime``.
+final class MigrationWorkload: Workload, @unchecked Sendable {
+    private static let migration: UInt64 = 1
+
+    let time: SimulatedTime
+    let clocks: SimulatedClocks
+    let watch: ClusterWatch
+    let door: OperatorDoor
+    var runningCount = 0
+    var localChangeCount = 0
+    private var clients: [MigrationClient] = []
+    private var counts = PassCounts()
+    private var isStopped = false
+    private var isLastPass = false
+
+    init(_ time: SimulatedTime, _ nodes: [SimulatedNode], _ watch: ClusterWatch) {
+        (self.time, self.watch) = (time, watch)
+        clocks = SimulatedClocks(time)
+        door = OperatorDoor(nodes: nodes)
+    }
+
+    var summary: String {
+        "imported: \(counts.copiedVersions), removed: \(counts.removedVersions), "
+            + "local changes: \(localChangeCount)"
+    }
+
+    func prepare() async {
+        for (name, isVersioned) in [("migrated", false), ("migrated-versions", true)] {
+            await insist("opening \(name)") { [self] gateway in
+                do {
+                    _ = try await gateway.createBucket(name, owner: "migration")
+                } catch {
+                    guard error as? ObjectStoreError == .bucketAlreadyOwnedByYou else {
+                        throw error
+                    }
+                }
+                var bucket = try await gateway.bucket(name)
+                if isVersioned { try await gateway.setVersioning(enabled: true, of: name) }
+                try await gateway.beginImport(bucket.id, migration: Self.migration)
+                bucket.migration = .active
+                clients.append(MigrationClient(bucket, isVersioned: isVersioned, self))
+            }
+        }
+    }
+
+    func start(for milliseconds: Int) {
+        for client in clients {
+            repeatUntilStopped(pausing: 1...400) { await client.step($0) }
+            for _ in 0..<2 {
+                // A pass that a fault ends is made up for by the last one.
+                repeatUntilStopped(pausing: 100...4_000) { try? await self.pass(client, $0) }
+            }
+        }
+    }
+
+    func stop() { isStopped = true }
+
+    func finish() async {
+        isLastPass = true
+        for client in clients {
+            await insist("the last pass") { try await pass(client, $0) }
+            await insist("ending the import") {
+                try await $0.endImport(client.bucket.id, migration: Self.migration)
+            }
+        }
+    }
+
+    func readAll() async {
+        for client in clients { await insist("reading migrated versions", client.readAll) }
+    }
+
+    private func repeatUntilStopped(
+        pausing milliseconds: ClosedRange<Int>,
+        _ body: @escaping @Sendable (ObjectService) async -> Void
+    ) {
+        spawn { [self] in
+            while !isStopped {
+                await sleep(milliseconds)
+                guard let gateway = anyGateway else { continue }
+                gateway.attach(imports: self)
+                await body(gateway)
+            }
+        }
+    }
+
+    private func pass(_ client: MigrationClient, _ gateway: ObjectService) async throws {
+        let target = BucketImport(
+            bucket: client.bucket, migration: Self.migration, source: client.source)
+        try await BucketPass(
+            objects: gateway, target, options: .init(concurrency: 3), observer: self
+        )
+        .run(after: [])
+    }
+}
+
+extension MigrationWorkload: ImportDirectory, PassObserver {
+    func source(
+        of bucket: BucketInfo, migration: UInt64
+    ) throws(ObjectStoreError) -> any ObjectSource {
+        guard let client = clients.first(where: { $0.bucket.id == bucket.id }) else {
+            throw .noSuchBucket
+        }
+        return client.source
+    }
+
+    func charge(bytes: Int) {}
+    func reached(cursor: [UInt8], counts: PassCounts) {}
+    func count(_ counts: PassCounts) { self.counts += counts }
+
+    func failed(_ failure: ObjectFailure) {
+        if isLastPass { watch.failed("the last pass cannot copy a version: \(failure.reason)") }
+    }
+}
