@@ -9,8 +9,8 @@ extension MigrateCommand {
             discussion: """
                 \(SourceOptions.keyHelp)
 
-                Returns once clients can switch. Run it again with the same URL to replace the key, \
-                change options or add buckets.
+                Returns once clients can switch. Run it again with the same URL to replace the \
+                key, change options or add buckets.
 
                 With --wait, exits with code 0 after a whole pass, \(MigrationWait.exitCodeHelp).
 
@@ -18,7 +18,7 @@ extension MigrateCommand {
                 """)
 
         @OptionGroup var source: SourceOptions
-        @Option(help: "A bucket to copy; repeatable. Default: all, including future ones.")
+        @Option(help: "A bucket to copy; repeatable. At first all, including future ones.")
         var bucket: [String] = []
         @Option(help: "The account that gets the buckets. Default: the built-in one.")
         var account: String?
