@@ -57,8 +57,10 @@ struct ImportPlanTests {
         #expect(again.changes.isEmpty && again.keysToCreate.isEmpty && again.keysToDelete.isEmpty)
     }
 
-    @Test mutating func severalUnknownParentsNeedTheRootUsersName() throws {
+    @Test mutating func unknownParentsNeedTheRootUsersName() throws {
         archive.serviceAccounts["old"] = .init(secret: "password", parent: "former")
+        #expect(try run().report.failedCredentials == ["old"])
+        #expect(try run(rootUser: "bob").report.failedCredentials == ["old"])
         archive.serviceAccounts["new"] = .init(secret: "password", parent: "current")
         #expect(try run().report.failedCredentials == ["new", "old"])
         #expect(try run(rootUser: "current").report.failedCredentials.isEmpty)

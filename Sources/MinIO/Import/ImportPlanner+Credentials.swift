@@ -30,7 +30,8 @@ extension ImportPlanner {
             owners[name] = owner
             addKey(name, user, of: owner)
         }
-        if let root = findRoot(given: rootUser) { owners[root] = addRoot(root) }
+        let root = findRoot(given: rootUser)
+        if let root { owners[root] = addRoot(root) }
         for (id, source) in archive.serviceAccounts.sorted(by: { $0.key < $1.key }) {
             let parent = source.parent ?? ""
             if isExternal(source) {
@@ -50,7 +51,7 @@ extension ImportPlanner {
                     "its parent \(parent) is not in the archive; if that is MinIO's root user, "
                     + "name it with --root-user"
                 // MinIO gives no rights to the service accounts of a former root user.
-                skip(id, source, because: reason, mayWork: rootUser.flatMap { owners[$0] } == nil)
+                skip(id, source, because: reason, mayWork: root == nil)
             }
         }
     }
@@ -63,15 +64,10 @@ extension ImportPlanner {
     }
 
     /// - Returns: `nil` unless it is known and has service accounts.
-    private mutating func findRoot(given: String?) -> String? {
-        let parents = archive.serviceAccounts.values.filter { !isExternal($0) }.compactMap(\.parent)
-        let candidates = Set(parents).subtracting(archive.users.keys)
-        if let given { return candidates.contains(given) ? given : nil }
-        guard candidates.count == 1, let name = candidates.first else { return nil }
-        report.warnings.append(
-            "\(name) has service accounts but is not in the archive, so it is taken for MinIO's "
-                + "root user; if MINIO_ROOT_USER is another name, give that with --root-user")
-        return name
+    private func findRoot(given: String?) -> String? {
+        guard let given, archive.users[given] == nil else { return nil }
+        return archive.serviceAccounts.values.contains { $0.parent == given && !isExternal($0) }
+            ? given : nil
     }
 
     private func suspension(of name: String) -> String? {

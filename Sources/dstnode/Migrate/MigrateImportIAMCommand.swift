@@ -22,7 +22,7 @@ struct MigrateImportIAMCommand: AsyncParsableCommand {
     var dryRun = false
     @Option(help: "The account that has MinIO's buckets. Default: the built-in one.")
     var account: String?
-    @Option(help: "MINIO_ROOT_USER. Default: the one parent of service accounts that is no user.")
+    @Option(help: "MINIO_ROOT_USER, to import its service accounts. Default: SOURCE_ACCESS_KEY.")
     var rootUser: String?
     @Option(
         help: """
@@ -34,7 +34,9 @@ struct MigrateImportIAMCommand: AsyncParsableCommand {
 
     func run() async throws {
         var request = IAMImportRequest(archive: try read().base64EncodedString(), isDryRun: dryRun)
-        (request.account, request.rootUser) = (account, rootUser)
+        request.account = account
+        // A key that works in MinIO and is not in the archive is the root user's.
+        request.rootUser = rootUser ?? ProcessInfo.processInfo.environment["SOURCE_ACCESS_KEY"]
         request.allowedBuckets = allowBucket
         let report = try await options.connection.client().jsonOfNewRoute(
             "POST", AdminPaths.iamImport, body: request, as: IAMImportReport.self)
