@@ -29,8 +29,9 @@ SMALL_BYTES, PART_BYTES, PARTS = 4096, 16 * MIB, 4
 
 
 @contextmanager
-def fresh_cluster() -> Iterator[Cluster]:
-    with closing(Cluster("bench-migration", storage=3, gateways=1, capacity="64GiB")) as cluster:
+def fresh_cluster(stored_bytes: int = 0) -> Iterator[Cluster]:
+    capacity = f"{4 + 2 * (stored_bytes >> 30)}GiB"
+    with closing(Cluster("bench-migration", storage=3, gateways=1, capacity=capacity)) as cluster:
         cluster.start()
         wait_until("a healthy cluster", lambda: cluster.status_code() == 0)
         yield cluster
@@ -79,7 +80,7 @@ def compare(source: MinIO, bucket: str, count: int, size: int, arguments: argpar
     tools = {"migrate": None, "rcloneDefaults": [], "rcloneEqualConcurrency": equal}
     runs: dict[str, list[float]] = {tool: [] for tool in tools}
     for tool, options in list(tools.items()) * arguments.runs:
-        with fresh_cluster() as cluster:
+        with fresh_cluster(count * size) as cluster:
             if options is None:
                 runs[tool].append(migrate(cluster, source, bucket, arguments.concurrency))
                 # Ends read-through, so that the listing shows what was copied.
