@@ -6,11 +6,13 @@ import json
 import os
 import zlib
 
+from all_in_one import AllInOneCluster
 from bucket_record import object_listing, record
 from cluster import Cluster, wait_until
 from migration_case import MigrationCase, put_parts
 from source_stores import Garage, MinIO, SeaweedFS, SourceProxy
 from synthetic_source import SyntheticSource
+from vault_server import VaultServer, needs_vault
 
 MIB = 1 << 20
 PARTS = [os.urandom(5 * MIB + 1), os.urandom(1000)]
@@ -163,6 +165,33 @@ class Formats(CopyCase):
             if "parts" not in entry and "-" in entry.get("x-amz-checksum-crc32", ""):
                 del entry["x-amz-checksum-crc32"]
         self.assert_same(bucket, expected)
+
+
+@needs_vault
+class WithVault(CopyCase):
+    @classmethod
+    def make_source(cls):
+        return MinIO(kms=True)
+
+    @classmethod
+    def make_cluster(cls):
+        cls.vault = VaultServer()
+        cls.addClassCleanup(cls.vault.close)
+        return AllInOneCluster("migration-vault", **cls.vault.settings(MinIO.KMS_KEY))
+
+    def test_sse_kms_keeps_its_key(self):
+        bucket, kms = self.source_bucket(), {"ServerSideEncryption": "aws:kms", "SSEKMSKeyId": MinIO.KMS_KEY}
+        self.old.put_object(Bucket=bucket, Key="whole", Body=PARTS[1], **kms)
+        put_parts(self.old, bucket, "parts", PARTS, ChecksumAlgorithm="SHA256", **kms)
+        self.copy(bucket, code=2)
+        reasons = {key: "SSE-KMS key" in reason for key, reason in self.failures().items()}
+        self.assertEqual(reasons, {"parts": True, "whole": True})
+        self.vault.create_key(MinIO.KMS_KEY)
+        wait_until("the gateway finds the new key", lambda: self.migrate("finish"))
+        self.assert_same(bucket)
+        for key in reasons:
+            old, new = (s3.head_object(Bucket=bucket, Key=key) for s3 in (self.old, self.new))
+            self.assertEqual([new[name] for name in kms], [old[name] for name in kms])
 
 
 class FromGarage(CopyCase):
