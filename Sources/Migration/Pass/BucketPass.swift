@@ -37,7 +37,7 @@ package struct BucketPass: Sendable {
     /// When it returns, each key after the cursor is up to date or has been reported as failed.
     ///
     /// - Throws: `SourceError` if the source is down or refuses, `ObjectStoreError` if the cluster
-    ///   is full or unavailable or a quota is reached, `CancellationError`, or the observer's error.
+    ///   is full or unavailable or a quota is reached, `CancellationError`, or the observer's.
     package func run(after cursor: [UInt8]) async throws {
         let began = objects.wallTime
         do {

@@ -29,7 +29,8 @@ final class BackgroundCopies: Sendable {
     /// - Returns: Whether this call began it.
     func run(_ copy: VersionCopy) async throws -> Bool {
         let name = Name(bucket: copy.context.bucket.id, key: copy.key, version: copy.version)
-        let (ended, end) = AsyncThrowingStream.makeStream(of: Never.self)
+        let (ended, end) = AsyncThrowingStream.makeStream(
+            of: Never.self, bufferingPolicy: .bufferingNewest(1))
         let (id, isNew) = try state.withLock { state in
             state.lastWaiter += 1
             let id = state.lastWaiter

@@ -1,7 +1,7 @@
 import Core
 import Messages
 
-/// Copies a version that has parts, or is too large for one body, and verifies it before the commit.
+/// Copies and verifies a version that has parts, or is too large for one body.
 struct MultipartCopy: Sendable {
     private let copy: VersionCopy
     private let object: SourceObject
