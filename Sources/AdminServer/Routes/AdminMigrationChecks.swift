@@ -68,22 +68,9 @@ struct AdminMigrationChecks: AdminRoute {
 
     private func surveyScope(_ request: MigrationStart) async throws -> MigrationScope {
         var scope = MigrationScope()
-        scope.refusals = try await migration.refusals(of: request)
-        do {
-            let store = try await migration.store(for: request)
-            var names = request.buckets ?? []
-            if let first = names.first(where: { BucketName.isValid($0) }) {
-                do { try await store.check(bucket: first) } catch {
-                    // If the source is up, the other buckets may be readable.
-                    guard case .refused = error else { throw error }
-                }
-            } else if names.isEmpty {
-                names = try await store.buckets().map(\.name)
-            }
-            scope.buckets = Set(names).filter { BucketName.isValid($0) }.sorted()
-        } catch  where !scope.refusals.isEmpty {
-            // The refusals name the cause.
-        }
+        (scope.buckets, scope.refusals) = try await migration.check(request)
+        // An invalid name has a refusal.
+        scope.buckets = scope.buckets.filter { BucketName.isValid($0) }
         return scope
     }
 
@@ -91,7 +78,7 @@ struct AdminMigrationChecks: AdminRoute {
         guard BucketName.isValid(request.bucket) else { throw S3Error(.invalidBucketName) }
         let state = context.follower.state
         let survey = BucketSurvey(
-            store: try await store(request.source), target: migration.settingsTarget(account: ""),
+            store: try await store(request.source), target: migration.settingsTarget,
             objects: context.objects, clocks: context.clocks)
         return try await survey.page(
             request, of: try await bucket(request.bucket),
@@ -145,7 +132,7 @@ struct AdminMigrationChecks: AdminRoute {
 
     private func verify(_ request: MigrationSliceRequest) async throws -> MigrationVerifyPage {
         let verifier = BucketVerifier(
-            store: try await store(request.source), target: migration.settingsTarget(account: ""),
+            store: try await store(request.source), target: migration.settingsTarget,
             objects: context.objects, access: context.access, clocks: context.clocks)
         let bucket = try await bucket(request.bucket)
         let needsRecord = request.cursor == nil && (bucket?.migration ?? .none) != .none

@@ -33,8 +33,8 @@ struct MigrationContext: Sendable {
         follower.state.hold.isSet ? "the cluster is on hold: see `dstnode hold status`" : nil
     }
 
-    func settingsTarget(account: String) -> SettingsTarget {
-        SettingsTarget(access: base.access, kms: kms, account: account)
+    var settingsTarget: SettingsTarget {
+        SettingsTarget(access: base.access, kms: kms)
     }
 
     func bucket(named name: String) async throws(ObjectStoreError) -> BucketInfo? {

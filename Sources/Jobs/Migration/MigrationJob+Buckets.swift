@@ -32,7 +32,7 @@ extension MigrationJob {
         try MigrationPreflight.check(name: name)
         try await source.store.check(bucket: name)
         let settings = try await SourceSettings.read(
-            source.store, bucket: name, for: context.settingsTarget(account: migration.account))
+            source.store, bucket: name, for: context.settingsTarget)
         try await checkIdentity(of: name, source)
         let existing = try await context.bucket(named: name)
         let id = try await claim(name, existing: existing)

@@ -84,7 +84,7 @@ struct MigrationPreflight: Sendable {
             try Self.check(name: name)
             try await store.check(bucket: name)
             if hasJoined { return nil }
-            let target = context.settingsTarget(account: request.owner)
+            let target = context.settingsTarget
             _ = try await SourceSettings.read(store, bucket: name, for: target)
             if let bucket = try await context.bucket(named: name) {
                 try Self.check(bucket, belongsTo: request.owner)

@@ -85,8 +85,8 @@ package struct MigrationService: Sendable {
         try await context.catalogue.settings(of: bucket).applied
     }
 
-    package func settingsTarget(account: String) -> SettingsTarget {
-        context.settingsTarget(account: account)
+    package var settingsTarget: SettingsTarget {
+        context.settingsTarget
     }
 
     /// The source of the running migration.
@@ -105,9 +105,11 @@ package struct MigrationService: Sendable {
         }
     }
 
-    /// Why ``start(_:)`` would refuse it.
-    package func refusals(of request: MigrationStart) async throws -> [String] {
-        try await preflight(request).run().refusals
+    /// The buckets that ``start(_:)`` would take, and why it would refuse.
+    package func check(_ request: MigrationStart) async throws -> (
+        buckets: [String], refusals: [String]
+    ) {
+        try await preflight(request).run()
     }
 
     private func preflight(_ request: MigrationStart) async throws -> MigrationPreflight {

@@ -11,15 +11,13 @@ package struct SettingsTarget: Sendable {
     var defaultOwnership: ObjectOwnership?
     /// `nil` without Vault.
     var kms: KMSKeyRules?
-    var account = UserName.builtIn
 }
 
 extension SettingsTarget {
-    package init(access: AccessStore, kms: KMSKeyRules?, account: String) {
+    package init(access: AccessStore, kms: KMSKeyRules?) {
         self.init(
             blocksPublicAccess: access.blocksPublicAccess,
-            defaultOwnership: access.defaultOwnership, kms: kms,
-            account: UserName.user(ofOwner: account))
+            defaultOwnership: access.defaultOwnership, kms: kms)
     }
 }
 
