@@ -254,7 +254,8 @@ let package = Package(
             [
                 "Core", "Messages", "AdminAPI", "Placement", "S3", "Provisioning", "Wire", "Backup",
                 "ClusterView", "ObjectStore", "ClusterClient", "Access", "HTTPServer", "Audit",
-                "Migration", "Jobs", "IAM", "IAMAPI", "MinIO", "Vault", httpTypes, nioCore, logging, protobuf,
+                "Migration", "Jobs", "IAM", "IAMAPI", "MinIO", "Vault", httpTypes, nioCore, logging,
+                protobuf,
             ]),
 
         // 5: the roles.
@@ -332,6 +333,12 @@ let package = Package(
         tests(
             "Jobs",
             ["Jobs", "AdminAPI", "ClusterView", "Core", "Messages", "Migration", "ObjectStore"]),
+        tests(
+            "Migration",
+            [
+                "Migration", "AdminAPI", "Cloud", "Core", "Messages", "ObjectStore", "Placement",
+                "S3", "S3Lifecycle",
+            ]),
         tests("Backup", ["Backup", "Jobs", "S3Client", "Cloud", "Core", nioCore]),
         tests("ClusterView", ["ClusterView"]),
         // What two test targets need: the catalogue as a dictionary.

@@ -87,7 +87,7 @@ class MigrationChecks(ChecksCase):
     def test_a_dry_run_counts_and_names_what_is_lost(self):
         bucket = self.source_bucket("survey", versioned=True)
         for key, size in [("a", 100), ("a", 100_000), ("gone", 0)]:
-            self.old.put_object(Bucket=bucket, Key=key, Body=bytes(size))
+            self.old.put_object(Bucket=bucket, Key=key, Body=bytes(size), StorageClass="REDUCED_REDUNDANCY")
         self.old.delete_object(Bucket=bucket, Key="gone")
         self.old.create_multipart_upload(Bucket=bucket, Key="open")
         self.source.mc("version", "enable", f"source/{bucket}", "--excluded-prefixes", "tmp/")
@@ -99,7 +99,8 @@ class MigrationChecks(ChecksCase):
         self.assertEqual((report["buckets"], report["total"], report["fits"]), ({bucket: counts}, counts, True))
         self.assertAlmostEqual(report["space"]["storage"]["neededBytes"], 100_000, delta=1_000)
         self.assertGreater(report["space"]["coordinator"]["neededBytes"], 100)
-        self.assertEqual(subjects(report, bucket), ["lifecycle", "multipart uploads", "quota", "versioning"])
+        self.assertEqual(subjects(report, bucket), ["lifecycle", "multipart uploads", "quota", "storage class", "versioning"])
+        self.assertEqual(subjects(self.dry_run(self.source_bucket("empty")), "empty"), [])
         self.assertEqual(subjects(report, ""), ["CORS"])
         self.assertLessEqual(set(proxy.methods), {"GET", "HEAD"})
         self.assertEqual(self.status()["state"], before)

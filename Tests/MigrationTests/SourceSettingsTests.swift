@@ -135,6 +135,18 @@ import Testing
         #expect(settings.contents == (try read([.tagging: tags("team")]).contents))
     }
 
+    @Test func onlyGrantsBeyondTheOwnerAreOmissions() throws {
+        func omissions(_ owner: String) throws -> [String] {
+            let grant = "<Grant><Grantee><ID>GK1</ID></Grantee></Grant>"
+            let body = "\(owner)<AccessControlList>\(grant)</AccessControlList>"
+            let settings = try read([.acl: "<AccessControlPolicy>\(body)</AccessControlPolicy>"])
+            return settings.omissions.map(\.subject)
+        }
+        #expect(try omissions("<Owner><ID>other</ID></Owner>") == ["ACL"])
+        #expect(try omissions("<Owner><ID>GK1</ID></Owner>") == [])
+        #expect(try omissions("") == [])
+    }
+
     @Test func aLocalChangeWins() throws {
         let all = try ["old", "new", "mine"].map { SettingsDigests(try read([.tagging: tags($0)])) }
         let applied = SettingsDigests(stored: all[0].stored)

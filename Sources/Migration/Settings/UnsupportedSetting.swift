@@ -33,7 +33,9 @@ enum UnsupportedSetting {
     /// For a bucket or an object; `nil` if only its owner has grants.
     static func acl(_ document: [UInt8]) throws(S3Error) -> String? {
         let root = try XMLElement(source: document, root: "AccessControlPolicy")
-        let owner = root.child("Owner")?.child("ID")?.trimmedText
+        // Garage names no owner, and lists only the rights of the key that asks.
+        let first = root.child("AccessControlList")?.child("Grant")?.child("Grantee")
+        let owner = root.child("Owner")?.child("ID")?.trimmedText ?? first?.child("ID")?.trimmedText
         let grants = (root.child("AccessControlList")?.children ?? []).compactMap {
             grant -> String? in
             let name = ["URI", "EmailAddress", "ID"]

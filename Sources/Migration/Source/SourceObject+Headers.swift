@@ -49,6 +49,7 @@ extension SourceObject {
         head.modifiedMs = modified.milliseconds
         readETag(headers, from: product)
         readAttributes(headers)
+        storageClass = headers["x-amz-storage-class"]
         // A range may come with the checksum of a part.
         if !headers.has("content-range") { readChecksum(headers) }
         try readLock(headers)

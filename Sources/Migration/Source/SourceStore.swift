@@ -94,6 +94,14 @@ package final class SourceStore: Sendable {
         return try await bucket.document(subresource, key: key, version: version)
     }
 
+    /// The first page of open multipart uploads.
+    func uploads(in bucket: String, prefix: String?) async throws(SourceError) -> SourceDocument {
+        var request = SourceRequest(bucket: bucket)
+        request.add("uploads")
+        if let prefix { request.add("prefix", prefix) }
+        return try SourceDocument(try await connection.document(request), name: "uploads")
+    }
+
     /// JSON from MinIO's admin API, which a proxy may not expose.
     package func minIOQuota(of bucket: String) async throws(SourceError) -> SourceDocument {
         try await open(bucket).identifyProduct()

@@ -6,6 +6,8 @@ import S3
 
 /// One request of a dry run: a bucket's settings, then slices of its versions.
 package struct BucketSurvey: Sendable {
+    private static let uploadProbesMax = 50
+
     private let store: SourceStore
     private let target: SettingsTarget
     private let objects: ObjectService
@@ -86,17 +88,32 @@ package struct BucketSurvey: Sendable {
             step: { [survey] pair, _ in try await survey.page(of: pair) })
     }
 
+    /// - Returns: `nil` if they cannot be listed.
+    private func uploadKeys(in bucket: String, prefix: String? = nil) async throws -> [String]? {
+        switch try await store.uploads(in: bucket, prefix: prefix) {
+        case .absent, .unsupported: return []
+        case .denied: return nil
+        case .found(let document):
+            return (try? XMLElement(source: document))?.children.filter { $0.name == "Upload" }
+                .compactMap { $0.text(of: "Key") }
+        }
+    }
+
     private func openUploads(in bucket: String) async throws -> [MigrationOmission] {
         var found = "the source's key cannot list them"
-        switch try await store.document("uploads", of: bucket) {
-        case .absent, .unsupported: return []
-        case .denied: break
-        case .found(let document):
-            guard let root = try? XMLElement(source: document) else { break }
-            let keys = root.children.filter { $0.name == "Upload" }.map { $0.text(of: "Key") ?? "" }
-            guard let first = keys.first else { return [] }
-            let bound = root.text(of: "IsTruncated") == "true" ? "over " : ""
-            found = "\(bound)\(keys.count) now, such as \(first.excerpt(ifOver: 200))"
+        if let listed = try await uploadKeys(in: bucket) {
+            var keys = listed
+            if store.isMinIO {
+                // Without a prefix, MinIO lists the uploads of all buckets.
+                keys = []
+                for key in Set(listed.prefix(Self.uploadProbesMax)).sorted() {
+                    keys += try await uploadKeys(in: bucket, prefix: key) ?? []
+                }
+            }
+            if keys.isEmpty, listed.count <= Self.uploadProbesMax { return [] }
+            found =
+                keys.first.map { "at least \(keys.count), such as \($0.excerpt(ifOver: 200))" }
+                ?? "\(listed.count) in all buckets together"
         }
         let reason =
             "Open uploads are not copied (\(found)). Complete them at the source before `finish`, "

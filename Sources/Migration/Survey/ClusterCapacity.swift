@@ -35,7 +35,7 @@ package struct ClusterCapacity {
         return space
     }
 
-    /// - Returns: Inline bytes that go to storage nodes instead, once a coordinator is low on space.
+    /// - Returns: Inline bytes that go to storage nodes once a coordinator is low on space.
     private func addCoordinator(_ demand: MigrationDemand, to space: inout MigrationSpace) -> Double
     {
         guard let free = coordinatorFreeBytes.map({ Double($0) }) else { return 0 }

@@ -55,6 +55,12 @@ struct VersionSurvey: Sendable {
         if let reason = ImportBounds.refusal(of: object) { throw SourceError.unreadable(reason) }
         page.demand = layout.demand(of: listed, object)
         if let name = object.kmsKey { page.omissions = [omission("SSE-KMS", try kmsNote(name))] }
+        if let name = object.storageClass, !["", "STANDARD"].contains(name) {
+            let reason =
+                "\(name.excerpt(ifOver: 200)) objects become STANDARD, the only class here. Choose "
+                + "a bucket's redundancy with `dstnode erasure`."
+            page.omissions.append(omission("storage class", reason))
+        }
         switch try await readACL?(key, version) {
         case .found(let document):
             do {

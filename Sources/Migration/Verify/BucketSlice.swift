@@ -28,8 +28,8 @@ struct SliceCursor: Codable, Equatable, Sendable {
     func text() throws -> String { try JSONEncoder().encode(self).base64EncodedString() }
 }
 
-/// Works through as much of a bucket as fits into one admin request. A step is a version, or a range
-/// of a large one.
+/// Works through as much of a bucket as fits into one admin request. A step is a version, or a
+/// range of a large one.
 struct BucketSlice: Sendable {
     private static let stepTimeout = Duration.seconds(40)
     private static let retryPause = Duration.milliseconds(200)

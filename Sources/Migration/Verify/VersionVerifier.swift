@@ -25,9 +25,7 @@ struct VersionVerifier: Sendable {
     ) {
         (self.objects, self.source, self.slice) = (objects, source, slice)
         // Reading through would compare the source with itself.
-        var local = bucket
-        local.migration = .ended
-        self.bucket = local
+        self.bucket = bucket.local
     }
 
     func run(from start: SliceCursor, isDeep: Bool, into page: inout MigrationVerifyPage)

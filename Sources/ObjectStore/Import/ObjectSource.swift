@@ -87,6 +87,8 @@ package struct SourceObject: Equatable, Sendable {
     package var isETagDigest = true
     /// The source's key id, if it stores the version with SSE-KMS.
     package var kmsKey: String?
+    /// It is not copied.
+    package var storageClass: String?
 
     package init(head: ProtoObjectHead, tags: [ProtoTag]? = nil) {
         self.head = head

@@ -20,8 +20,8 @@ extension MigrateCommand {
             discussion: """
                 Compares bucket settings, and each version's id, order, time, size, ETag, parts, \
                 checksum, metadata, tags and lock. What clients have changed here is counted, and \
-                is not a difference. Exits with code 0 without differences, 2 with differences, and \
-                1 if the comparison could not run.
+                is not a difference. Exits with code 0 without differences, 2 with differences, \
+                and 1 if the comparison could not run.
 
                 After `finish`, name the source with --from. \(SourceOptions.keyHelp)
                 """)
