@@ -11,7 +11,7 @@ from http.client import HTTPConnection
 from botocore.exceptions import ClientError
 
 from all_in_one import AllInOneCluster
-from bucket_record import object_listing, record, version_listing
+from bucket_record import differences, object_listing, record, version_listing
 from cluster import wait_until
 from migration_case import MigrationCase, put_parts
 from source_proxy import SourceProxy
@@ -230,7 +230,7 @@ class Outages(PausedMigration):
         self.addCleanup(fault.end)
         self.assertEqual({self.read("hanging", "copied") for _ in range(30)}, {b"copied"})
         self.assertLess(fault.hits, 10)
-        count = re.search(rb"^dst_read_through_unconfirmed_reads_total (\d+)", self.fetch("/-/metrics")[1], re.M)
+        count = re.search(rb"(?m)^dst_read_through_unconfirmed_reads_total\S* (\d+)", self.fetch("/metrics")[1])
         self.assertGreaterEqual(int(count[1]), 30)
         fault.end()
         wait_until("the source's version", lambda: self.read("hanging", "copied") == b"newer", 60)
@@ -243,7 +243,7 @@ class ManyKeys(PausedMigration):
         keys = [f"d{number // 1100}/{number:04}" for number in range(2300)]
         with ThreadPoolExecutor(8) as pool:
             list(pool.map(lambda key: self.old.put_object(Bucket="many", Key=key), keys + keys[1500:1510] * 3))
-        self.assertEqual(version_listing(self.new, "many"), version_listing(self.old, "many"))
+        self.assertEqual(differences(version_listing(self.old, "many"), version_listing(self.new, "many")), [])
         for page in self.new.get_paginator("list_object_versions").paginate(Bucket="many", Prefix="d0/"):
             entries = [{name: each[name] for name in ("Key", "VersionId")} for each in page["Versions"]]
             self.assertNotIn("Errors", self.new.delete_objects(Bucket="many", Delete={"Objects": entries}))
