@@ -43,11 +43,12 @@ class SourceCase(MigrationCase):
 
 class PlainBucket:
     KEYS = NESTED + ODD
+    CHECKSUM = {"ChecksumAlgorithm": "CRC32"}
 
     def test_plain_bucket(self):
         bucket = self.source_bucket()
         put_keys(self.old, bucket, self.KEYS)
-        put_parts(self.old, bucket, "parts", [os.urandom(size) for size in PART_SIZES], ChecksumAlgorithm="CRC32")
+        put_parts(self.old, bucket, "parts", [os.urandom(size) for size in PART_SIZES], **self.CHECKSUM)
         self.old.put_object(
             Bucket=bucket, Key="zipped", Body=gzip.compress(b"text"), ContentEncoding="gzip", ContentType="a/b",
             CacheControl="no-cache", Metadata={"a$b": "c d"}, Tagging="a=b",
@@ -128,6 +129,7 @@ class FromGarage(PlainBucket, Listings, SourceCase):
 
 
 class FromSeaweedFS(PlainBucket, Listings, SourceCase):
+    CHECKSUM = {}
     make_source = SeaweedFS
 
     def test_versions(self):
@@ -141,7 +143,7 @@ class FromSeaweedFS(PlainBucket, Listings, SourceCase):
         self.old.delete_object(Bucket=bucket, Key="a-1")
         self.start("--bucket", bucket)
         self.migrate("finish")
-        # Its listing has these wrong for null versions. The headers are compared.
+        # SeaweedFS lists the first three differently, and gives each part the whole size. Headers are compared.
         self.assert_same(bucket, ignore=["IsLatest", "ETag", "LastModified", "parts"])
 
 

@@ -15,7 +15,8 @@ extension RemoteBucket {
         }
         var listing = OrderedListing(
             scope: scope, cursor: cursor, isMinIO: connection.product == .minIO)
-        if scope.withVersions, cursor.token == nil, !lacks(.listVersions),
+        let isPlain = lacks(.listVersions) ? try await !settings().mayHaveVersions : false
+        if scope.withVersions, cursor.token == nil, !isPlain,
             let document = try await versions(listing.query)
         {
             return try await page(of: listing, from: document)

@@ -30,7 +30,6 @@ extension RemoteBucket {
             return (object, RemoteBody(nil, length: 0, from: connection.endpoint))
         }
         var request = try await objectRequest(key, version: version)
-        request.headers.append(("if-match", ETag.quoted(etag)))
         if let range {
             request.headers.append(("range", "bytes=\(range.lowerBound)-\(range.upperBound - 1)"))
         }
@@ -38,6 +37,7 @@ extension RemoteBucket {
         case .fault(let fault): throw try await error(of: fault, key, version: version)
         case .success(let download):
             let object = try await object(key, version: version, headers: download.headers)
+            // Not by If-Match, which SeaweedFS applies to the current version instead.
             guard object.head.etag == etag else { throw .changed }
             let sent = try ContentExtent(download.headers)
             guard sent.range == range ?? 0..<sent.size else {

@@ -89,9 +89,12 @@ extension RemoteBucket {
         var request = base
         request.method = .head
         request.add("partNumber", "\(part)")
-        request.headers = [("if-match", ETag.quoted(etag))]
         switch try await connection.send(request, receive: { $0.headers }) {
-        case .success(let headers): return headers["content-length"].flatMap { Int($0) }
+        case .success(let headers):
+            // Some stores send the part's own ETag, which has no part count.
+            let sent = ETag.withoutQuotes(headers["etag"] ?? "")
+            guard sent == etag || !sent.contains("-") else { throw .changed }
+            return headers["content-length"].flatMap { Int($0) }
         case .fault(let fault) where [400, 416, 501].contains(fault.status): return nil
         case .fault(let fault) where fault.status == 404: throw .changed
         case .fault(let fault): throw fault.error(ofObjectNeeding: "s3:GetObject")
