@@ -43,12 +43,13 @@ class SourceCase(MigrationCase):
 
 class PlainBucket:
     KEYS = NESTED + ODD
-    CHECKSUM = {"ChecksumAlgorithm": "CRC32"}
+    HAS_CHECKSUMS = True
 
     def test_plain_bucket(self):
         bucket = self.source_bucket()
         put_keys(self.old, bucket, self.KEYS)
-        put_parts(self.old, bucket, "parts", [os.urandom(size) for size in PART_SIZES], **self.CHECKSUM)
+        checksum = {"ChecksumAlgorithm": "CRC32"} if self.HAS_CHECKSUMS else {}
+        put_parts(self.old, bucket, "parts", [os.urandom(size) for size in PART_SIZES], **checksum)
         self.old.put_object(
             Bucket=bucket, Key="zipped", Body=gzip.compress(b"text"), ContentEncoding="gzip", ContentType="a/b",
             CacheControl="no-cache", Metadata={"a$b": "c d"}, Tagging="a=b",
@@ -116,7 +117,7 @@ class Listings:
 
 
 class FromGarage(PlainBucket, Listings, SourceCase):
-    KEYS = [*NESTED, *ODD, "x/../y", "x//z", ".", "a"]
+    KEYS = (*NESTED, *ODD, "x/../y", "x//z", ".", "a")
     make_source = Garage
 
     def test_checksum_of_a_whole_multipart_object(self):
@@ -129,7 +130,7 @@ class FromGarage(PlainBucket, Listings, SourceCase):
 
 
 class FromSeaweedFS(PlainBucket, Listings, SourceCase):
-    CHECKSUM = {}
+    HAS_CHECKSUMS = False
     make_source = SeaweedFS
 
     def test_versions(self):
@@ -240,7 +241,7 @@ class OtherCluster(AllInOneCluster):
 
 
 class FromDstorage(PlainBucket, SourceCase):
-    KEYS = [*FromGarage.KEYS, "/lead"]
+    KEYS = (*FromGarage.KEYS, "/lead")
 
     @classmethod
     def make_source(cls):

@@ -106,7 +106,7 @@ extension RemoteBucket {
         case .fault(let fault) where fault.isMissingObject || fault.isDeleteMarker:
             throw try await error(of: fault, key, version: version)
         case .fault:
-            // Only the document of a GET tells a missing key from a missing bucket or a proxy's 404.
+            // Only a GET's document tells a missing key from a missing bucket or a proxy's 404.
             request.method = .get
             request.headers.append(("range", "bytes=0-0"))
             guard case .fault(let fault) = try await connection.send(request, receive: { _ in })

@@ -37,7 +37,7 @@ struct OrderedListing {
 
     /// MinIO's drives stop after about a page of entries, and count some that it then filters out:
     /// expired objects, and `a-1` after the marker `a/b`. The page then claims to be the last, or
-    /// skips to keys in parent directories. A new cached listing has no such limit, but costs a scan.
+    /// skips to keys in parent directories. A new cached listing has no limit, but costs a scan.
     ///
     /// - Returns: A request to send instead, if `document` may be affected.
     func replacement(for document: ListingDocument) -> ListingQuery? {
