@@ -20,6 +20,7 @@ import boto3
 from botocore.config import Config
 from botocore.exceptions import BotoCoreError, ClientError
 from botocore.handlers import add_expect_header
+
 from certificates import Authority
 from cluster import http_get, scratch, wait_until
 from ports import free_ports
