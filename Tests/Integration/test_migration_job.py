@@ -65,7 +65,6 @@ class Phases(JobCase):
         self.start("--bucket", bucket, "--bucket", existing, url=proxy.url)
         self.assertEqual(self.new.get_bucket_versioning(Bucket=existing)["Status"], "Enabled")
         self.assertEqual(self.created(self.new)[bucket], self.created(self.old)[bucket].replace(microsecond=0))
-        self.assertIn("Another migration is running", self.start("--bucket", bucket, code=1).stderr)
         self.migrate("finish", code=2)
         status = self.status()
         self.assertEqual((status["state"], status["failures"]), ("running", 1))
@@ -118,7 +117,7 @@ class Waits(JobCase):
         self.source.mc("admin", "policy", "attach", "source", "readwrite", "--user", "mover")
         self.start("--bucket", bucket, "--wait", **key)
         self.source.mc("admin", "user", "remove", "source", "mover")
-        self.migrate("finish", code=2)
+        self.migrate("finish", "--accept-failures", code=2)
         self.assertIn("SOURCE_ACCESS_KEY", self.start(code=1, **key).stderr)
         self.start("--wait")
         self.assertEqual([entry["name"] for entry in self.status()["buckets"]], [bucket])
@@ -138,9 +137,28 @@ class Waits(JobCase):
         self.start("--bucket", broken, "--bucket", healthy, "--wait", url=proxy.url)
         proxy.fail("/broken", 500, "InternalError")
         self.old.put_object(Bucket=healthy, Key="later")
-        self.migrate("finish", "--accept-failures")
+        self.migrate("finish", "--accept-failures", code=2)
         self.assertEqual(["problem" in bucket for bucket in self.status()["buckets"]], [True, False])
+        self.assertEqual(self.status()["copied"]["versions"], 7)
+        self.source.mc("rb", "--force", "source/broken")
+        proxy.clear()
+        self.migrate("finish", "--accept-failures")
+        self.assertEqual(self.new.list_objects_v2(Bucket=broken)["KeyCount"], 3)
         self.assert_same(healthy)
+
+    def test_the_url_changes_only_to_the_same_store(self):
+        bucket, proxy, other = self.filled(), self.proxy(), self.make_source()
+        self.addCleanup(other.close)
+        self.start("--bucket", bucket, "--wait", url=proxy.url)
+        proxy.target = self.cluster.endpoint
+        self.assertIn("this cluster", self.migrate("finish", "--accept-failures", code=2).stderr)
+        other.start()
+        self.assertIn("Another migration is running", self.start(url=other.url, code=1, **other.credentials).stderr)
+        other.client().create_bucket(Bucket=bucket)
+        self.assertIn("Another migration is running", self.start(url=other.url, code=1, **other.credentials).stderr)
+        self.old.put_object(Bucket=bucket, Key="later")
+        self.start()
+        self.finish(bucket)
 
 
 class ChangingSource(JobCase):

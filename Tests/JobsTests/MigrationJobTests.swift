@@ -36,8 +36,6 @@ struct MigrationJobTests {
         #expect(migration.account == "team" && migration.concurrency == 3)
         #expect(migration.intervalSeconds == 5)
         #expect(migration.conflict(with: request)?.contains("account team") == true)
-        second.url = "http://other"
-        #expect(throws: (any Error).self) { try started(second, over: migration) }
     }
 
     @Test(arguments: [
@@ -50,8 +48,26 @@ struct MigrationJobTests {
         var migration = try started(request)
         try migration.finish(acceptingFailures: accepts)
         migration.conclude(
-            after: .with { ($0.request, $0.failedBuckets) = (UInt64(after), UInt32(failed)) })
+            after: .with { ($0.request, $0.failedBuckets) = (UInt64(after), UInt32(failed)) },
+            isExhaustive: true)
         #expect(migration.phase == phase)
+    }
+
+    @Test func aPassThatWasCutShortCannotBeAccepted() throws {
+        for (problem, phase) in [
+            (SourceStore.absence(of: "a"), ProtoMigrationPhase.closing),
+            (SourceBuckets.replaced, .closing), ("the key is refused", .copying),
+        ] {
+            var (migration, ledger) = (try started(request), ledger(["a", "planned"]))
+            try migration.finish(acceptingFailures: true)
+            ledger.beginPass(request: migration.request, at: now)
+            ledger["a"].stage = .open
+            ledger.end("a", problem: MigrationFault(.permanent, problem).text)
+            ledger.end("planned", problem: "it holds data")
+            ledger.endPass(at: now)
+            migration.conclude(after: ledger.progress.lastPass, isExhaustive: ledger.isExhaustive)
+            #expect(migration.phase == phase)
+        }
     }
 
     @Test func aLowRateLowersTheConcurrency() throws {

@@ -126,7 +126,7 @@ extension MigrationJob {
         var isReplaced = wasReplaced && created == 0
         if created != 0, created != row.sourceCreatedMs {
             if row.stage == .open, row.sourceCreatedMs != 0 {
-                isReplaced = try await !source.hasAnyCopiedVersion(of: row)
+                isReplaced = try await source.hasAnyCopiedVersion(of: row) == false
             }
             if !isReplaced { journal.update { $0[name].sourceCreatedMs = created } }
         }

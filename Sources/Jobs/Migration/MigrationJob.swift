@@ -9,6 +9,8 @@ import ObjectStore
 /// and every step is safe to repeat.
 struct MigrationJob: Sendable {
     private static let backoffMilliseconds = 250...10_000
+    /// Each attempt in a full cluster downloads objects in vain, but may also find deletions.
+    private static let fullSecondsMax = 300
 
     let context: MigrationContext
     let journal: MigrationJournal
@@ -33,6 +35,10 @@ struct MigrationJob: Sendable {
                 try await journal.save()
                 try await context.clocks.sleep(for: .milliseconds(backoff))
                 backoff = min(2 * backoff, Self.backoffMilliseconds.upperBound)
+                for _ in 0..<Self.fullSecondsMax
+                where reason == ObjectStoreError.clusterFull && context.objects.isClusterFull {
+                    try await context.clocks.sleep(for: .seconds(1))
+                }
             }
         }
     }
@@ -94,7 +100,7 @@ struct MigrationJob: Sendable {
 
     private func conclude(_ pass: ProtoMigrationPass) async throws {
         try await requireNoBackup()
-        try await change { $0.conclude(after: pass) }
+        try await change { $0.conclude(after: pass, isExhaustive: journal.ledger.isExhaustive) }
     }
 
     private func end() async throws {

@@ -48,6 +48,16 @@ struct MigrationLedger {
     /// The buckets that the running pass has not been through.
     var remaining: [String] { names { $0.pass != progress.pass.number || !$0.isPassOver } }
 
+    /// Whether the last pass has been through all that the source still has of the open buckets.
+    /// One that a refused key has cut short lists none of the objects that it has left out.
+    var isExhaustive: Bool {
+        rows.values.allSatisfy {
+            $0.stage == .planned
+                || ["", SourceBuckets.replaced, SourceStore.absence(of: $0.name)]
+                    .contains($0.problem)
+        }
+    }
+
     /// Keeps a running pass that began after the same request.
     mutating func beginPass(request: UInt64, at now: WallTime) {
         if progress.hasPass, progress.pass.request == request { return }

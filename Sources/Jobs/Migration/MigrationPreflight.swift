@@ -18,12 +18,14 @@ struct MigrationPreflight: Sendable {
         var refusals = clusterRefusals
         do {
             let store = try context.sources.store(for: request)
-            let isRepeated = running.isActive && running.source.url == request.url
-            let rows = isRepeated ? try await context.catalogue.buckets().buckets : []
+            let rows = running.isActive ? try await context.catalogue.buckets().buckets : []
+            if running.isActive, running.source.url != request.url {
+                try await requireSameStore(store, rows.filter { $0.stage == .open })
+            }
             let joined = Set(rows.map(\.name))
             var names = Set(request.buckets ?? [])
             if names.isEmpty {
-                let keepsSelection = isRepeated && !running.takesAllBuckets
+                let keepsSelection = running.isActive && !running.takesAllBuckets
                 names = keepsSelection ? joined : Set(try await store.buckets().map(\.name))
             }
             let count = names.union(joined).count
@@ -48,6 +50,35 @@ struct MigrationPreflight: Sendable {
             let fault = MigrationFault(error)
             if fault.kind == .cluster { throw S3Error(.serviceUnavailable, fault.sentence) }
             return ([], refusals + [fault.sentence])
+        }
+    }
+
+    /// The source may get a new address, as when its DNS name is switched to this cluster. Passes
+    /// against another store would delete the copies.
+    private func requireSameStore(_ store: SourceStore, _ rows: [ProtoMigrationBucket]) async throws
+    {
+        func refusal(_ reason: String) -> MigrationFault {
+            MigrationFault(
+                .permanent,
+                "another migration is running, from \(running.source.url), and \(request.url) is "
+                    + "not recognized as the same store (\(reason)). To migrate another store, "
+                    + "first run `dstnode migrate finish` or `dstnode migrate cancel`")
+        }
+        let source = SourceBuckets(context, store: store, isListNeeded: false)
+        let byName = Dictionary(rows.map { ($0.name, $0) }) { $1 }
+        let matches: [Bool?]
+        do {
+            matches = try await context.each(of: rows.map(\.name)) { name in
+                guard let row = byName[name], !running.detachedBuckets.contains(row.id) else {
+                    return nil
+                }
+                return try await source.matches(row)
+            }
+        } catch let error as SourceError {
+            throw refusal(MigrationFault(error).text)
+        }
+        guard matches.contains(true), !matches.contains(false) else {
+            throw refusal("its buckets have neither the creation dates nor the copied versions")
         }
     }
 

@@ -19,10 +19,10 @@ extension ProtoMigration {
             == (other.id, other.phase, other.request, other.isPaused, other.effectiveConcurrency)
     }
 
-    /// `request`, with what it leaves open taken from the running migration of the same source.
+    /// `request`, with what it leaves open taken from the running migration.
     func completing(_ request: MigrationStart) -> MigrationStart {
         var request = request
-        guard isActive, request.url == source.url else { return request }
+        guard isActive else { return request }
         request.account = request.account ?? account
         request.region = request.region ?? source.region.nonEmpty
         request.caCertificates = request.caCertificates ?? source.caCertificates.nonEmpty
@@ -32,10 +32,6 @@ extension ProtoMigration {
     /// - Parameter request: From ``completing(_:)``.
     func conflict(with request: MigrationStart) -> String? {
         guard isActive else { return nil }
-        guard request.url == source.url else {
-            return "Another migration is running, from \(source.url). End it first with "
-                + "`dstnode migrate finish` or `dstnode migrate cancel`."
-        }
         guard isCopying else { return Self.isEnding }
         return request.owner == account
             ? nil : "The running migration copies to the account \(account), which cannot change."
@@ -89,9 +85,11 @@ extension ProtoMigration {
     }
 
     /// Decides a `finish` by a complete pass, if that began after it.
-    mutating func conclude(after pass: ProtoMigrationPass) {
+    ///
+    /// - Parameter isExhaustive: Otherwise its failures cannot be accepted.
+    mutating func conclude(after pass: ProtoMigrationPass, isExhaustive: Bool) {
         guard phase == .lastPass, pass.request == request, !isPaused else { return }
-        phase = pass.failures == 0 || acceptsFailures ? .closing : .copying
+        phase = pass.failures == 0 || acceptsFailures && isExhaustive ? .closing : .copying
     }
 
     func requireCopying() throws(S3Error) {

@@ -136,8 +136,10 @@ package struct MigrationService: Sendable {
         let source = try context.sources.encrypt(preflight.request)
         let id = max(1, Randomness.system.next())
         try await change("start", adding: buckets) {
-            // The checks have skipped the buckets of the migration that was running.
-            if preflight.running.isActive { try $0.requireCopying() }
+            guard ($0.id, $0.isActive) == (preflight.running.id, preflight.running.isActive) else {
+                throw S3Error(
+                    .operationAborted, "A migration began or ended during the checks. Try again.")
+            }
             try $0.start(preflight.request, source: source, newID: id, at: context.clocks.wall)
         }
         try await wait { MigrationStatus.State($0) != .starting }

@@ -55,8 +55,26 @@ final class SourceBuckets: Sendable {
         return try await list()[name] ?? 0
     }
 
+    /// Whether this store's bucket of that name is the one that `row` was copied from.
+    ///
+    /// - Returns: `nil` if it has none, or if there is nothing to compare.
+    func matches(_ row: ProtoMigrationBucket) async throws -> Bool? {
+        do {
+            try await store.check(bucket: row.name)
+        } catch {
+            if error == .refused(SourceStore.absence(of: row.name)) { return nil }
+            throw error
+        }
+        let created = try await creationTime(of: row.name)
+        let hasDates = created != 0 && row.sourceCreatedMs != 0
+        if hasDates, created == row.sourceCreatedMs { return true }
+        return try await hasAnyCopiedVersion(of: row) ?? (hasDates ? false : nil)
+    }
+
     /// A new creation date alone proves nothing: some stores change it with a bucket's settings.
-    func hasAnyCopiedVersion(of row: ProtoMigrationBucket) async throws -> Bool {
+    ///
+    /// - Returns: `nil` if nothing has been copied.
+    func hasAnyCopiedVersion(of row: ProtoMigrationBucket) async throws -> Bool? {
         let copies = try await context.objects.sampleImportedVersions(
             in: BucketID(rawValue: row.id), count: Self.samplesMax)
         let source = store.bucket(row.name)
@@ -71,7 +89,7 @@ final class SourceBuckets: Sendable {
                 continue
             }
         }
-        return copies.isEmpty
+        return copies.isEmpty ? nil : false
     }
 }
 

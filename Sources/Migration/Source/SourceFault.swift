@@ -74,7 +74,7 @@ struct SourceFault {
             return "the clocks of the source and the gateway differ \(skew ?? "too much"): "
                 + "synchronize them"
         }
-        if code == "NoSuchBucket" { return "the source has no bucket \(bucket.printable)" }
+        if code == "NoSuchBucket" { return SourceStore.absence(of: bucket) }
         if code == "AuthorizationHeaderMalformed" || code == "InvalidRegion" {
             return "the source does not accept the region or the form of the access key "
                 + "(\(code)): check --source-region and SOURCE_ACCESS_KEY"

@@ -86,6 +86,11 @@ package final class SourceStore: Sendable {
     /// Throws unless the bucket exists, and the key may list its versions and read their locks.
     package func check(bucket: String) async throws(SourceError) { try await open(bucket).check() }
 
+    /// The text of the refusal when the source confirms that it has no such bucket.
+    package static func absence(of bucket: String) -> String {
+        "the source has no bucket \(bucket.printable)"
+    }
+
     package func document(
         _ subresource: String, of bucket: String, key: ObjectKey? = nil, version: VersionID? = nil
     ) async throws(SourceError) -> SourceDocument {
