@@ -181,6 +181,8 @@ class MinIO(SourceStore):
 
 
 class SeaweedFS(SourceStore):
+    """It holds all writes but the first until 15 s after its start."""
+
     def __init__(self):
         super().__init__()
         key = {"accessKey": self.access_key, "secretKey": self.secret_key}
@@ -195,6 +197,12 @@ class SeaweedFS(SourceStore):
             "-volume.max=200", "-volume.preStopSeconds=0", "-filer.localSocket=filer.sock",
             "-s3", "-s3.config=s3.json", "-s3.port.iceberg=0", "-s3.localSocket=s3.sock",
         ]
+
+    def close(self):
+        super().close()
+        # No flag moves these sockets.
+        for name, port in self._ports.items():
+            Path(f"/tmp/seaweedfs-{name.split('.')[0]}-grpc-{port}.sock").unlink(missing_ok=True)
 
     def _prepare(self):
         self._wait_for(lambda: '"Url"' in http_get(f"{HOST}:{self._ports['master.port']}", "/dir/status")[1])

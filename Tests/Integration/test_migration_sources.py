@@ -21,10 +21,8 @@ def put_keys(s3, bucket, keys):
     def put(key):
         s3.put_object(Bucket=bucket, Key=key, Body=b"" if key.endswith("/") else key.encode(), ContentType="a/b")
 
-    # A new SeaweedFS delays concurrent writes to a bucket that has no volume yet by up to 15 s.
-    put(keys[0])
     with ThreadPoolExecutor(8) as pool:
-        list(pool.map(put, keys[1:]))
+        list(pool.map(put, keys))
 
 
 class SourceCase(MigrationCase):
