@@ -3,7 +3,7 @@
 package struct MigrationStart: Codable, Sendable, Equatable {
     package static let fields = [
         "url", "accessKey", "secretKey", "sessionToken", "region", "caCertificates", "buckets",
-        "account", "bytesPerSecond", "concurrency", "intervalSeconds",
+        "account", "bytesPerSecond", "concurrency", "intervalSeconds", "checksETags",
     ]
     package static let concurrencyRange = 1...256
     package static let defaultConcurrency = 32
@@ -18,6 +18,8 @@ package struct MigrationStart: Codable, Sendable, Equatable {
     package var region: String?
     /// PEM.
     package var caCertificates: String?
+    /// Whether copied bytes must match their ETags. By default they must.
+    package var checksETags: Bool?
     /// `nil` or empty: all, including those that appear later; or those of the running migration.
     package var buckets: [String]?
     /// `nil`: the built-in account.

@@ -194,6 +194,25 @@ class WithVault(CopyCase):
             self.assertEqual([new[name] for name in kms], [old[name] for name in kms])
 
 
+class RandomETags(CopyCase):
+    @classmethod
+    def make_source(cls):
+        source = MinIO()
+        source.command.insert(1, "--no-compat")
+        return source
+
+    def test_random_etags_are_kept_on_request(self):
+        bucket = self.source_bucket()
+        self.old.put_object(Bucket=bucket, Key="small", Body=b"small")
+        put_parts(self.old, bucket, "parts", PARTS)
+        self.copy(bucket, code=2)
+        self.assertIn("--no-etag-check", self.failures()["small"])
+        self.start("--no-etag-check", "--wait")
+        self.migrate("verify", "--deep")
+        self.migrate("finish")
+        self.assert_same(bucket)
+
+
 class FromGarage(CopyCase):
     @classmethod
     def make_source(cls):

@@ -26,6 +26,7 @@ extension ProtoMigration {
         request.account = request.account ?? account
         request.region = request.region ?? source.region.nonEmpty
         request.caCertificates = request.caCertificates ?? source.caCertificates.nonEmpty
+        request.checksETags = request.checksETags ?? !source.skipsEtagCheck
         return request
     }
 

@@ -89,6 +89,7 @@ final class MigrationSources: ImportDirectory {
         configuration.region = request.region
         configuration.sessionToken = request.sessionToken
         configuration.caCertificates = request.caCertificates
+        configuration.checksETags = request.checksETags ?? true
         return try SourceStore(configuration)
     }
 
@@ -99,6 +100,7 @@ final class MigrationSources: ImportDirectory {
         (source.url, source.accessKey) = (request.url, request.accessKey)
         source.region = request.region ?? ""
         source.caCertificates = request.caCertificates ?? ""
+        source.skipsEtagCheck = request.checksETags == false
         source.encryptedSecret = try keys.encrypt(request.secretKey, context: source.context)
         if let token = request.sessionToken?.nonEmpty {
             source.encryptedToken = try keys.encrypt(token, context: source.context + " token")
@@ -123,6 +125,7 @@ final class MigrationSources: ImportDirectory {
                 source.encryptedToken, context: source.context + " token")
             request.region = source.region.nonEmpty
             request.caCertificates = source.caCertificates.nonEmpty
+            request.checksETags = !source.skipsEtagCheck
             return request
         }
     }

@@ -98,6 +98,9 @@ package nonisolated struct ProtoMigrationSource: Sendable {
 
   package var caCertificates: String = String()
 
+  /// its ETags are not digests of the bytes
+  package var skipsEtagCheck: Bool = false
+
   /// The rest is erased when the migration ends.
   package var accessKey: String = String()
 
@@ -797,7 +800,7 @@ nonisolated extension ProtoMigrationPhase: SwiftProtobuf._ProtoNameProviding {
 
 nonisolated extension ProtoMigrationSource: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".MigrationSource"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}url\0\u{1}region\0\u{3}ca_certificates\0\u{3}access_key\0\u{3}encrypted_secret\0\u{3}encrypted_token\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}url\0\u{1}region\0\u{3}ca_certificates\0\u{3}access_key\0\u{3}encrypted_secret\0\u{3}encrypted_token\0\u{3}skips_etag_check\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -811,6 +814,7 @@ nonisolated extension ProtoMigrationSource: SwiftProtobuf.Message, SwiftProtobuf
       case 4: try { try decoder.decodeSingularStringField(value: &self.accessKey) }()
       case 5: try { try decoder.decodeSingularBytesField(value: &self.encryptedSecret) }()
       case 6: try { try decoder.decodeSingularBytesField(value: &self.encryptedToken) }()
+      case 7: try { try decoder.decodeSingularBoolField(value: &self.skipsEtagCheck) }()
       default: break
       }
     }
@@ -835,6 +839,9 @@ nonisolated extension ProtoMigrationSource: SwiftProtobuf.Message, SwiftProtobuf
     if !self.encryptedToken.isEmpty {
       try visitor.visitSingularBytesField(value: self.encryptedToken, fieldNumber: 6)
     }
+    if self.skipsEtagCheck != false {
+      try visitor.visitSingularBoolField(value: self.skipsEtagCheck, fieldNumber: 7)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -842,6 +849,7 @@ nonisolated extension ProtoMigrationSource: SwiftProtobuf.Message, SwiftProtobuf
     if lhs.url != rhs.url {return false}
     if lhs.region != rhs.region {return false}
     if lhs.caCertificates != rhs.caCertificates {return false}
+    if lhs.skipsEtagCheck != rhs.skipsEtagCheck {return false}
     if lhs.accessKey != rhs.accessKey {return false}
     if lhs.encryptedSecret != rhs.encryptedSecret {return false}
     if lhs.encryptedToken != rhs.encryptedToken {return false}

@@ -226,7 +226,8 @@ package nonisolated struct ProtoExpectedVersion: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  /// there was none, or a delete marker; the other fields are ignored
+  /// There was none, or a delete marker. Only a migrating bucket's commands also have `version` and
+  /// `modified_ms` then, to require that very marker.
   package var isAbsent: Bool = false
 
   package var version: Data = Data()

@@ -132,6 +132,7 @@ extension RemoteBucket {
     ) async throws(SourceError) -> SourceObject {
         var object = try SourceObject(headers, from: connection.product)
         try check(VersionID(bytes: object.head.version), is: version)
+        if !connection.configuration.checksETags { object.isETagDigest = false }
         if lacks(.tagging) { object.tags = [] }
         try await completeLock(of: key, in: &object.head)
         return object

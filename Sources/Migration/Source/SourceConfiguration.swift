@@ -18,6 +18,8 @@ package struct SourceConfiguration: Equatable, Sendable {
     /// PEM; trusted in addition to the system's CAs.
     package var caCertificates: String?
     package var clusterID: String
+    /// `false` if ETags only look like digests.
+    package var checksETags = true
 
     package init(
         url: String, region: String? = nil, accessKey: String, secretKey: String,

@@ -62,7 +62,7 @@ enum SourceProduct {
 final class SourceConnection: Sendable {
     private static let emptyPayload = Hex.encode(Digest.of([], .sha256))
 
-    private let configuration: SourceConfiguration
+    let configuration: SourceConfiguration
     private let tls: TLSConfiguration?
     private let firstRoute: SourceRoute
     private let routes = Mutex<[String: SourceRoute]>([:])

@@ -10,7 +10,9 @@ enum ImportFault: Error, Equatable {
     static let overtaken = stale("it changed here during each attempt to copy it")
 
     static func mismatch(_ digest: String) -> Self {
-        .failed("its bytes do not match its \(digest); repair or delete it at the source")
+        let reason = "its bytes do not match its \(digest); repair or delete it at the source"
+        let hint = ", or start with --no-etag-check if the source's ETags are not MD5 digests"
+        return .failed(digest == "ETag" ? reason + hint : reason)
     }
 
     /// - Returns: `nil` for an outage, a full cluster, a quota or a cancellation.

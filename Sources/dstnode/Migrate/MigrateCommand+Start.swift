@@ -26,6 +26,8 @@ extension MigrateCommand {
         @Option(
             help: "The time between passes. At first \(MigrationStart.defaultIntervalSeconds)s.")
         var interval: DurationOption?
+        @Flag(inversion: .prefixedNo, help: "Require bytes to match their ETags, as at first.")
+        var etagCheck: Bool?
         @Flag(help: "Wait until a pass has been through all buckets.")
         var wait = false
         @Flag(help: "Only report sizes, whether they fit, and what cannot be carried over.")
@@ -54,6 +56,7 @@ extension MigrateCommand {
             }
             request.buckets = bucket.isEmpty ? nil : Set(bucket).sorted()
             request.account = account
+            request.checksETags = etagCheck
             request.bytesPerSecond = try limits.bytesPerSecond()
             request.concurrency = limits.concurrency
             if let time = try interval?.value(of: "--interval").components {
