@@ -100,6 +100,7 @@ final class SimulatedSource: ObjectSource, @unchecked Sendable {
         return head
     }
 
+    /// `@unchecked Sendable`: confined to the same thread.
     private final class Body: SourceBody, @unchecked Sendable {
         private var rest: ByteBuffer?
 

@@ -9,7 +9,7 @@ extension MigrateCommand {
             discussion: """
                 \(SourceOptions.keyHelp)
 
-                Returns once clients can switch. Run it again with the same URL to replace the \
+                Returns once clients can switch. Run it again to replace the source's URL or \
                 key, change options or add buckets.
 
                 With --wait, exits with code 0 after a whole pass, \(MigrationWait.exitCodeHelp).
