@@ -3,13 +3,13 @@ extension AdminPaths {
     /// ``MigrationStart`` to ``MigrationScope``.
     package static let migrationSurvey = root + "/migration/survey"
     /// ``MigrationSliceRequest`` to ``MigrationSurveyPage``.
-    package static let migrationSurveyBucket = migrationSurvey + "/bucket"
+    package static let migrationSurveyBucket = migrationSurvey + "-bucket"
     /// ``MigrationSpaceRequest`` to ``MigrationSpace``.
-    package static let migrationSurveySpace = migrationSurvey + "/space"
+    package static let migrationSurveySpace = migrationSurvey + "-space"
     /// ``MigrationVerifyRequest`` to ``MigrationScope``.
     package static let migrationVerify = root + "/migration/verify"
     /// ``MigrationSliceRequest`` to ``MigrationVerifyPage``.
-    package static let migrationVerifyBucket = migrationVerify + "/bucket"
+    package static let migrationVerifyBucket = migrationVerify + "-bucket"
 }
 
 /// A setting of the source that a migration does not carry over.

@@ -198,8 +198,8 @@ ADMIN_OPERATIONS = """
     GET /scrub, GET /scrub/{id}, POST /scrub, POST /scrub/{id}, GET /repair
     GET /migration, GET /migration/failures, POST /migration/start, POST /migration/pause
     POST /migration/resume, POST /migration/finish, POST /migration/cancel
-    POST /migration/survey, POST /migration/survey/bucket, POST /migration/survey/space
-    POST /migration/verify, POST /migration/verify/bucket
+    POST /migration/survey, POST /migration/survey-bucket, POST /migration/survey-space
+    POST /migration/verify, POST /migration/verify-bucket
     GET /settings, POST /settings
     GET /erasure, POST /erasure, POST /erasure/pause, POST /erasure/resume, POST /erasure/rate
     GET /encryption, GET /encryption/ring, POST /encryption/adopt
