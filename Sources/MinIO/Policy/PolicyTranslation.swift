@@ -27,7 +27,7 @@ struct PolicyTranslation: Sendable {
         var source = source
         let others = source.actions.filter { !$0.hasPrefix("s3:") }
         if !source.isDeny, bucket == nil, !others.isEmpty {
-            note("only S3 actions are imported, and no others of \(others.abridged)")
+            note("actions outside S3 are dropped: \(others.abridged)")
         }
         var actions = source.localActions
         if bucket != nil { actions.subtract([.listAllMyBuckets, .createBucket]) }
