@@ -101,7 +101,7 @@ class MigrationChecks(ChecksCase):
         self.assertGreater(report["space"]["coordinator"]["neededBytes"], 100)
         self.assertEqual(subjects(report, bucket), ["lifecycle", "multipart uploads", "quota", "storage class", "versioning"])
         self.assertEqual(subjects(self.dry_run(self.source_bucket("empty")), "empty"), [])
-        self.assertEqual(subjects(report, ""), ["CORS"])
+        self.assertEqual(subjects(report, ""), ["CORS", "unlisted keys"])
         self.assertLessEqual(set(proxy.methods), {"GET", "HEAD"})
         self.assertEqual(self.status()["state"], before)
         with self.refused("404"):

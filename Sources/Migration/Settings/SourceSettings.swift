@@ -65,7 +65,13 @@ package struct SourceSettings: Sendable {
         let reason =
             "MinIO has one setting for all buckets, cors_allow_origin, which allows every origin "
             + "by default. Put a CORS configuration on each bucket that browsers use."
-        return [MigrationOmission(bucket: "", subject: "CORS", reason: reason)]
+        let unlisted =
+            "MinIO lists no key a/b while the key a has a version or delete marker, so such keys "
+            + "cannot be found or copied. If applications write both, rename a before finishing."
+        return [
+            MigrationOmission(bucket: "", subject: "CORS", reason: reason),
+            MigrationOmission(bucket: "", subject: "unlisted keys", reason: unlisted),
+        ]
     }
 
     init(
