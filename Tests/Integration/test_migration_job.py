@@ -1,10 +1,12 @@
 """The migration as a job: its refusals, phases, waits, and the loss of its gateway."""
 
+import contextlib
 import os
 import secrets
 import shutil
 import subprocess
 
+from botocore.exceptions import ClientError
 from bucket_record import record
 from cluster import DSTNODE, Cluster, http_get, wait_until
 from content import MIB
@@ -151,7 +153,7 @@ class Waits(JobCase):
         self.addCleanup(other.close)
         self.start("--bucket", bucket, "--wait", url=proxy.url)
         proxy.target = self.cluster.endpoint
-        self.assertIn("this cluster", self.migrate("finish", "--accept-failures", code=2).stderr)
+        self.assertIn("this cluster", self.migrate("finish", "--accept-failures", code=2).stdout)
         other.start()
         self.assertIn("Another migration is running", self.start(url=other.url, code=1, **other.credentials).stderr)
         other.client().create_bucket(Bucket=bucket)
@@ -272,4 +274,16 @@ class FullCluster(JobCase):
         self.start("--bucket", self.filled(count=28, size=8 * MIB), "--concurrency", 2)
         self.assertEqual(self.waits_for("The cluster is full")["failures"], 0)
         self.migrate("cancel", "--yes")
-        self.assertIn("The cluster is full", self.start("--bucket", self.filled("more"), code=1).stderr)
+        more, s3 = self.filled("more"), self.cluster.s3(attempts=1)
+        s3.create_bucket(Bucket="filler")
+
+        def is_full():
+            """Cancelled copies leave some space, and gateways learn of a full node by its next heartbeat."""
+            with contextlib.suppress(ClientError):
+                s3.put_object(Bucket="filler", Key=secrets.token_hex(8), Body=bytes(MIB))
+                return False
+            done = self.start("--bucket", more, "--dry-run", code=None)
+            return "The cluster is full" in done.stdout + done.stderr
+
+        wait_until("the last space is used", is_full)
+        self.assertIn("The cluster is full", self.start("--bucket", more, code=1).stderr)
