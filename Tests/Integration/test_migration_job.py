@@ -7,6 +7,7 @@ import shutil
 import subprocess
 
 from botocore.exceptions import ClientError
+
 from bucket_record import record
 from cluster import DSTNODE, Cluster, http_get, wait_until
 from content import MIB
