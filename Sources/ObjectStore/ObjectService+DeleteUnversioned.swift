@@ -66,9 +66,8 @@ extension ObjectService {
                 }
                 group.addTask {
                     do throws(ObjectStoreError) {
-                        return (
-                            index, .success(try await self.deleteUnversioned(entry, in: bucket))
-                        )
+                        let result = try await self.deleteUnversioned(entry, in: bucket)
+                        return (index, .success(result))
                     } catch { return (index, .failure(error)) }
                 }
             }

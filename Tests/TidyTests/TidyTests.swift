@@ -151,6 +151,17 @@ import Testing
         }
     }
 
+    /// With -O, Swift 6.3 loses the tuple's first element if a `catch` returns it too.
+    @Test func `no result is awaited inside a tuple`() throws {
+        for file in try SourceTree.files(in: "Sources") {
+            for line in try SourceTree.lines(of: file) {
+                #expect(
+                    !line.code.contains(", .success(try await"),
+                    "\(line.place): await the value first, and then build the tuple")
+            }
+        }
+    }
+
     @Test func `unchecked sendability names its lock`() throws {
         for file in try SourceTree.files(in: "Sources") {
             let lines = try SourceTree.lines(of: file)

@@ -89,7 +89,8 @@ extension ObjectService {
                 }
                 group.addTask {
                     do throws(ObjectStoreError) {
-                        return (index, .success(try await self.plan(entry, in: bucket, settings)))
+                        let plan = try await self.plan(entry, in: bucket, settings)
+                        return (index, .success(plan))
                     } catch { return (index, .failure(error)) }
                 }
             }
