@@ -32,6 +32,8 @@ let mutations: [SwiftSetting] =
 /// and not by `--static-swift-stdlib`, which compiles all dependencies in a way that tests can't use.
 let standalone = ["-static-stdlib"]
 let isStandalone = BuildSettingCondition.when(platforms: [.linux], configuration: .release)
+/// A static link exports every symbol, for plug-ins. There are none, and the table takes 9 MB.
+let unexported = ["-Xlinker", "--no-export-dynamic"]
 /// See Sources/CCore/dispatch_open.c.
 let wrappedOpen = ["-Xlinker", "--wrap=open"]
 
@@ -312,7 +314,7 @@ let package = Package(
             ] + pinnedOnly,
             swiftSettings: settings
                 + (isTested ? [] : [.unsafeFlags(standalone, isStandalone)]),
-            linkerSettings: isTested ? [] : [.unsafeFlags(standalone, isStandalone)]),
+            linkerSettings: isTested ? [] : [.unsafeFlags(standalone + unexported, isStandalone)]),
 
         tests("Core", ["Core"]),
         tests("Raft", ["Raft", "Simulation"]),
