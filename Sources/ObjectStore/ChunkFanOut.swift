@@ -23,6 +23,7 @@ final class ChunkFanOut: Sendable {
         var replicas: [Replica]
         var decision: Decision?
         var failures: [String] = []
+        var fullNodes: [NodeID] = []
         var graceEnds: UInt64?
         var answerBy: UInt64?
         var isCancelled = false
@@ -115,6 +116,9 @@ final class ChunkFanOut: Sendable {
         return decision
     }
 
+    /// The nodes that refused the chunk for lack of space.
+    var fullNodes: [NodeID] { state.withLock { $0.fullNodes } }
+
     /// Gives up on all copies.
     func cancel() {
         perform(
@@ -172,6 +176,7 @@ final class ChunkFanOut: Sendable {
                 case .refused where Mutation.isOn(.refusalCountsAsCopy):
                     return handle(.acked(node), &state, now)
                 case .refused(let status):
+                    if status == .full { state.fullNodes.append(node) }
                     return fail(index, "refused: \(status)", &state, now)
                 case .lost(let why): return fail(index, why, &state, now)
                 }

@@ -12,6 +12,13 @@ struct ChunkWriting: Sendable {
     let chunkClock = ChunkClock()
     let counters = ErasureCounters()
 
+    var isClusterFull: Bool {
+        var random = random
+        let snapshot = cluster.snapshot
+        return PartitionChoice.isClusterFull(snapshot)
+            && PartitionChoice.choose(snapshot, avoiding: [], random: &random) == nil
+    }
+
     /// Nothing will name these chunks: one message a node.
     func discard(_ unnamed: [(id: ChunkID, nodes: [NodeID])]) {
         var byNode: [NodeID: [ChunkID]] = [:]
@@ -159,10 +166,10 @@ struct ChunkUpload {
         var reason = reason
         attempts: while true {
             guard let kept else {
-                throw ObjectStoreError.slowDown("no write quorum for a chunk: \(reason)")
+                throw try await failure("no write quorum for a chunk: \(reason)")
             }
             guard attempts < ObjectStoreLimits.chunkAttemptsMax else {
-                throw ObjectStoreError.slowDown(
+                throw try await failure(
                     "no write quorum for a chunk after \(attempts) attempts: \(reason)")
             }
             attempts += 1
@@ -183,6 +190,21 @@ struct ChunkUpload {
             }
             return
         }
+    }
+
+    /// The error for a last attempt that lost its quorum.
+    ///
+    /// Nodes can fill up between two heartbeats. This waits for their next ones, which show whether
+    /// the whole cluster is full, so that the error agrees with `dstnode status`.
+    private func failure(_ reason: String) async throws -> ObjectStoreError {
+        let full = fanOut.fullNodes
+        guard !full.isEmpty else { return .slowDown(reason) }
+        for _ in 0..<ObjectStoreLimits.fullReportPollsMax {
+            let health = writing.cluster.snapshot.health
+            guard full.contains(where: { health[$0]?.acceptsWrites == true }) else { break }
+            try await writing.clocks.sleep(for: ObjectStoreLimits.fullReportPause)
+        }
+        return .slowDown(writing.isClusterFull ? ObjectStoreError.clusterFull : reason)
     }
 
     /// The chunk will not be named: its copies may go. Harmless if repeated.

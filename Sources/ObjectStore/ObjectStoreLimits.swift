@@ -43,6 +43,9 @@ package enum ObjectStoreLimits {
     /// of its quota, and the pause between them.
     static let quotaAttemptsMax = 200
     static let quotaPause: UInt64 = 25
+    /// How often, and with what pause, a refused write looks for a full node's next heartbeat.
+    static let fullReportPollsMax = 30
+    static let fullReportPause = Duration.milliseconds(100)
     /// Queries of one measurement that are in flight at once.
     static let usageQueriesMax = 16
     /// The targets of one delete command. With the rest of it, they fit a log entry of 1 MiB.

@@ -6,12 +6,7 @@ extension ObjectService {
     private static let samplePagesMax = 100
 
     /// Whether a chunk would be refused for lack of free space.
-    package var isClusterFull: Bool {
-        var random = random
-        let snapshot = cluster.snapshot
-        return PartitionChoice.isClusterFull(snapshot)
-            && PartitionChoice.choose(snapshot, avoiding: [], random: &random) == nil
-    }
+    package var isClusterFull: Bool { writer.writing.isClusterFull }
 
     /// Whether it has no version, delete marker or multipart upload.
     package func isEmpty(_ bucket: BucketID) async throws(ObjectStoreError) -> Bool {
