@@ -13,6 +13,8 @@ package enum AdminLimits {
     static let directFindTime = Duration.seconds(10)
     /// A question to all coordinators, for the status report.
     static let statusDeadline = TimeAmount.seconds(3)
+    /// How long a migration's dry run waits for nodes that have just started to report their space.
+    static let spaceReportTimeout = Duration.seconds(5)
     /// Missing copies are made within seconds, unless something stands in the way: then the status
     /// report says so.
     static let missingSecondsMax = 60

@@ -2,13 +2,16 @@
 
 import json
 import os
+import unittest
 import urllib.error
 import urllib.request
 from datetime import datetime, timedelta, timezone
 
 from all_in_one import AllInOneCluster
+from cluster import wait_until
 from migration_case import MigrationCase, put_parts
 from minio_sample import fill_history, fill_locked, fill_plain
+from raw_s3 import RawS3
 from source_stores import Garage, MinIO, SeaweedFS, SourceProxy
 
 CORS = [{"AllowedOrigins": ["https://app.example"], "AllowedMethods": ["GET", "PUT"], "MaxAgeSeconds": 60}]
@@ -144,6 +147,29 @@ class MigrationChecks(ChecksCase):
         text = self.migrate("verify", code=2).stdout
         self.assertIn(rf"{bucket}/new\u001b[2J\nline (version ", text)
         self.assertIn("5 differences", text)
+
+
+class SpaceAfterStart(unittest.TestCase):
+    def first_estimate(self, cluster):
+        demand = dict.fromkeys(("objects", "bytes", "inlineBytes", "replicatedBytes"), 1)
+        body = json.dumps({"demand": {**demand, "metadataBytes": 1 << 60, "codedBytes": {}}}).encode()
+        root = RawS3(cluster.endpoint, cluster.access_key, cluster.secret_key)
+
+        def estimate():
+            response = root.request("POST", "/-/admin/v1/migration/survey-space", body=body)
+            self.assertEqual(response.status, 200, response.body)
+            return json.loads(response.body)
+
+        cluster.nodes[0].start()
+        return wait_until("an estimate", estimate, pause=0.002)
+
+    def test_the_first_estimate_knows_the_space_of_every_role(self):
+        cluster = AllInOneCluster("space-after-start")
+        self.addCleanup(cluster.close)
+        for _ in range(3):
+            shortages = self.first_estimate(cluster)["shortages"]
+            self.assertEqual([text.split(":")[0] for text in shortages], ["A coordinator has too little space"])
+            cluster.kill_all()
 
 
 class MigrationCheckEdges(ChecksCase):

@@ -86,7 +86,7 @@ struct AdminMigrationChecks: AdminRoute {
     }
 
     private func space(_ request: MigrationSpaceRequest) async throws -> MigrationSpace {
-        let state = try await context.surveyWithLeader().state
+        let state = try await stateWithSpace()
         func free(_ node: ClusterState.Node) -> UInt64 { state.liveness[node.id]?.freeBytes ?? 0 }
         // A node that is down counts with its last report: it gets its copies when it returns.
         let disks = state.nodes(of: .storage).filter(\.isMember).map {
@@ -95,8 +95,7 @@ struct AdminMigrationChecks: AdminRoute {
                 capacityBytes: free($0) - min(free($0), UInt64(PlacementLimits.refusalBytes)))
         }
         var capacity = ClusterCapacity(disks: disks, copies: state.targetReplicationFactor)
-        capacity.coordinatorFreeBytes =
-            state.nodes(of: .coordinator).filter(\.isMember).map(free).filter { $0 > 0 }.min()
+        capacity.coordinatorFreeBytes = state.coordinatorFreeBytes
         let running = try await migration.current()
         let account = UserName.user(
             ofOwner: request.account ?? (running.isActive ? running.account : ""))
@@ -110,6 +109,21 @@ struct AdminMigrationChecks: AdminRoute {
             capacity.quotaLeftBytes = quota - min(quota, UInt64(used))
         }
         return capacity.space(for: request.demand)
+    }
+
+    /// A gateway can be ready before the other nodes' heartbeats carry their free space.
+    private func stateWithSpace() async throws(S3Error) -> ClusterState {
+        // After the timeout, a storage node without a report counts as having no space.
+        _ = await context.follower.wait(atMost: AdminLimits.spaceReportTimeout) {
+            !$0.awaitsSpaceReport
+        }
+        let state = try await context.surveyWithLeader().state
+        guard state.coordinatorFreeBytes != nil else {
+            throw S3Error(
+                .serviceUnavailable,
+                "No coordinator has reported its free space. Retry, or see `dstnode status`.")
+        }
+        return state
     }
 
     // MARK: Verification
@@ -140,4 +154,23 @@ struct AdminMigrationChecks: AdminRoute {
             request, of: bucket,
             applied: needsRecord ? try await migration.appliedSettings(of: request.bucket) : Data())
     }
+}
+
+extension ClusterState {
+    /// The least that any coordinator has reported.
+    fileprivate var coordinatorFreeBytes: UInt64? {
+        nodes(of: .coordinator).filter(\.isMember).compactMap { liveness[$0.id] }
+            .filter(\.hasSpaceReport).map(\.freeBytes).min()
+    }
+
+    fileprivate var awaitsSpaceReport: Bool {
+        coordinatorFreeBytes == nil
+            || (nodes(of: .coordinator) + nodes(of: .storage)).filter(\.isMember).contains { node in
+                liveness[node.id].map { $0.state == .up && !$0.hasSpaceReport } ?? true
+            }
+    }
+}
+
+extension ClusterState.Liveness {
+    fileprivate var hasSpaceReport: Bool { freeBytes > 0 || usedBytes > 0 || isShortOfRoom }
 }
