@@ -180,6 +180,8 @@ final class ModelStream: ChunkWriteStream {
     private let request: ChunkWriteRequest
     private let node: NodeID
     private let onReply: @Sendable (ChunkWriteReply) -> Void
+    /// Decided when the write opens: the tasks of `begin` and `drain` run in either order.
+    private let refusal: ChunkWriteReply?
 
     init(
         _ model: ModelChunks, _ request: ChunkWriteRequest, _ node: NodeID,
@@ -189,17 +191,18 @@ final class ModelStream: ChunkWriteStream {
         self.request = request
         self.node = node
         self.onReply = onReply
+        switch model.fault(of: node) {
+        case .unreachable: refusal = .lost("no route")
+        case .full: refusal = .refused(.full)
+        case .stale: refusal = .refused(.staleEpoch)
+        default: refusal = nil
+        }
     }
 
     func begin() {
         Task {
             await Task.yield()
-            switch self.model.fault(of: self.node) {
-            case .unreachable: self.over(.lost("no route"))
-            case .full: self.over(.refused(.full))
-            case .stale: self.over(.refused(.staleEpoch))
-            default: break
-            }
+            if let refusal = self.refusal { self.over(refusal) }
         }
     }
 
@@ -230,6 +233,7 @@ final class ModelStream: ChunkWriteStream {
 
     private func drain() async {
         await Task.yield()
+        if let refusal { return over(refusal) }
         while true {
             if model.fault(of: node) == .silent {
                 state.withLock { $0.isDraining = false }
