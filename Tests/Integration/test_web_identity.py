@@ -106,7 +106,7 @@ class Sessions(WebIdentityCase):
         good = {"aud": ["other", "ci"], "sub": "repo:shop:1", "job": {"ref": "main"}}
         session = self.exchange(issuer.token(**good), role)
         self.assertEqual((self.rights(session, bucket=self.new_bucket()), self.rights(session)), ("rw", ""))
-        record = self.audited(session[0])
+        record = self.audited(createdAccessKey=session[0])
         self.assertLessEqual({issuer.url, "repo:shop:1", role}, set(record.values()))
         for change, target, code in (
             ({"sub": "repo:blog:1"}, role, "AccessDenied"),
@@ -178,7 +178,7 @@ class Sessions(WebIdentityCase):
         ):
             with self.fails(code, text) as caught:
                 self.exchange(token, arn)
-            record = self.audited(caught.exception.response["ResponseMetadata"]["RequestId"])
+            record = self.audited(requestId=caught.exception.response["ResponseMetadata"]["RequestId"])
             self.assertEqual(
                 [record[name] for name in ("operation", "outcome", "error", "authenticated")],
                 ["AssumeRoleWithWebIdentity", "denied", code, False],
@@ -200,8 +200,8 @@ class Sessions(WebIdentityCase):
         session = sso(self.cluster, "finish", flow=mine["flow"], **response)
         self.assertEqual((session["name"], self.rights(session_key(session))), ("Alice", "r"))
         self.assertEqual([entry["account"] for entry in session["others"]], ["alice"])
-        for entry in session, *session["others"]:
-            self.assertEqual(self.audited(entry["accessKey"])["operation"], "SignIn")
+        record = self.audited(createdAccessKey=session["accessKey"])
+        self.assertEqual((record["operation"], record["related"]), ("SignIn", session["others"][0]["accessKey"]))
         for returned, code in (
             (response, "IDPRejectedClaim"),
             (issuer.authorize(other["url"]), "InvalidArgument"),

@@ -63,7 +63,13 @@ class WebIdentityCase(IAMCase):
     def written(self, pattern):
         return "".join(path.read_text() for path in self.cluster.directory.glob(pattern))
 
-    def audited(self, text):
-        """The first record that contains the text."""
-        wait_until("the audit record is written", lambda: text in self.written("*.audit"))
-        return json.loads(next(line for line in self.written("*.audit").splitlines() if text in line))
+    def audited(self, **fields):
+        """Waits for the one record with these fields. Gateways write their records in no common order."""
+
+        def matches():
+            files = self.cluster.directory.glob("*.audit")
+            records = (json.loads(line) for file in files for line in file.read_text().split("\n")[:-1])
+            return [record for record in records if fields.items() <= record.items()]
+
+        (record,) = wait_until(f"an audit record with {fields}", matches)
+        return record
