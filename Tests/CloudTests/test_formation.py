@@ -108,8 +108,7 @@ class Formation(DiscoveryCase):
             page_size=100, empty_pages=0,
         )
         missing = f"lacks {permission}; grant it"
-        says = [node for node in self.cluster.nodes if missing in node.log.read_text()]
-        self.assertTrue(says)
+        says = wait_until(missing, lambda: [node for node in self.cluster.nodes if missing in node.log.read_text()])
         for node in says:
             # Once, however often it was asked again.
             self.assertEqual(node.log.read_text().count(missing), 1, node.name)

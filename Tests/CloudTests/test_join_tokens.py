@@ -46,14 +46,11 @@ class JoinTokens(DiscoveryCase):
         for role in ("storage", "gateway"):
             self.assertNotIn(self.token(role).split(".")[-1], logs)
 
-    def wait_for_log(self, node, text):
-        wait_until(f"{node.name} logs '{text}'", lambda: text in node.log.read_text())
-
     def test_azure_nodes_wait_for_the_first_token(self):
         """nodes that start before the coordinator are healthy but not ready, and then join"""
         self.prepare("azure")
         gateway = self.cluster.node("g1").start()
-        self.wait_for_log(gateway, "holds none yet")
+        gateway.wait_for_log("holds none yet")
         self.assertEqual(http_get(gateway.address, "/health")[0], 200)
         self.assertEqual(http_get(gateway.address, "/ready")[0], 503)
         self.cluster.start(seconds=120)
@@ -86,7 +83,7 @@ class JoinTokens(DiscoveryCase):
         answer = self.cluster.dstnode("token", "revoke", revoked.split(".")[3])
         self.assertEqual(answer.returncode, 0, answer.stderr)
         gateway = self.add_gateway("g2")
-        self.wait_for_log(gateway, "was revoked")
+        gateway.wait_for_log("was revoked")
         wait_until(
             "the status names the missing permission",
             lambda: "lacks secretsmanager:PutSecretValue" in json.dumps(self.cluster.status()),

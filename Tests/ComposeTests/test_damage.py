@@ -43,7 +43,7 @@ class Damage(ComposeCase):
 
         said = self.wait_until("the status says that chunks were lost", is_said, 60, 0.3)
         self.assertIn("replace its disk", said[0])
-        self.assertIn(said[0], node.logs())
+        self.wait_until("the loss is logged", lambda: said[0] in node.logs(), 60, 0.3)
         # As it says. The new one is filled from disks of which one has rotted.
         self.give_empty_disk("storage-2")
         self.cluster.wait_well(seconds=180)

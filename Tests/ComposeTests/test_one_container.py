@@ -115,7 +115,7 @@ class Variants(ContainerCase):
     def test_no_volume(self):
         self.start(*MINIO_KEY, "--init", command=("server", "/data", "--address=:9100"), port=9100)
         self.client(9100).create_bucket(Bucket="files")
-        self.assertIn("all objects are lost", self.log())
+        wait_until("the warning", lambda: "all objects are lost" in self.log())
         self.assertIn("only 'mc ready local'", run("docker", "exec", self.name, "mc", "mb", "x", check=False).stderr)
         self.start(*OWN_KEY)
         self.assert_refused("no volume is mounted")

@@ -140,6 +140,11 @@ class Node:
             )
         return http_get(self.address, "/ready")[0] == 200
 
+    def wait_for_log(self, text: str) -> str:
+        """Returns the log once it has the text. A line can be written after its event's response."""
+        wait_until(f"{self.name} logs '{text}'", lambda: text in self.log.read_text())
+        return self.log.read_text()
+
     def tail(self, lines=5):
         try:
             return "\n".join(self.log.read_text(errors="replace").splitlines()[-lines:])

@@ -68,7 +68,7 @@ class OneNode(ClusterCase):
         self.assertEqual(sum(line.startswith("dst_build_info{") for line in lines), 3)
 
     def test_data_is_encrypted_with_private_secrets(self):
-        log = self.node.log.read_text()
+        log = self.node.wait_for_log("listening")
         self.assertEqual(log.count("secret generated"), 2)
         self.assertIn("secrets are stored beside the data", log)
         for file in SECRETS.values():
@@ -149,7 +149,7 @@ class Fresh(unittest.TestCase):
         for command in (["drain", "n1-storage"], ["node", "remove", "--force", "n1-storage"]):
             result = self.cluster.dstnode(*command)
             self.assertEqual(result.returncode, 0, result.stderr)
-        wait_until("the role stops", lambda: "the storage role was removed" in self.node.log.read_text())
+        self.node.wait_for_log("the storage role was removed")
         self.assertEqual(read(self.cluster.wait_ready().s3()), OBJECTS)
         self.assertEqual(self.node.terminate(), 0)
         self.assertEqual(read(self.cluster.start().s3()), OBJECTS)

@@ -287,7 +287,7 @@ class BackupPinTests(BackupCase):
         wait_until("the pin is released", lambda: self.record(backup)["pin"] == "low-space")
         self.assertIn("released for space", self.backup("list"))
         self.assertIn("nearly full", "".join(self.cluster.status()["problems"]))
-        self.assertIn("backup pin released", self.cluster.node("c1").log.read_text())
+        self.cluster.node("c1").wait_for_log("backup pin released")
         s3.delete_object(Bucket=bucket, Key="large")
         wait_for_chunks(self.cluster, 0)
 

@@ -185,7 +185,7 @@ class OneMachine(DisksCase):
         self.assertIn("drain it first", self.cluster.dstnode("disk", "remove", old).stderr)
         self.ok("disk", "drain", old)
         self.ok("disk", "remove", old)
-        wait_until("the removal", lambda: "it can be unmounted" in self.node.log.read_text())
+        self.node.wait_for_log("it can be unmounted")
         self.assertEqual(self.node.terminate(), 0)
         self.cluster.start()
         self.wait_healthy()

@@ -221,7 +221,7 @@ class Formation(unittest.TestCase):
         cluster.start()
         stranger = cluster.add_storage("s9", CLUSTER_SECRET=secrets.token_hex(32))
         stranger.start()
-        wait_until("the refusal", lambda: "different CLUSTER_SECRET" in stranger.log.read_text())
+        stranger.wait_for_log("different CLUSTER_SECRET")
         labels = [node["label"] for node in cluster.status()["nodes"]]
         self.assertNotIn("s9", labels)
         stranger.kill()

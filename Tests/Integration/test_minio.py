@@ -48,7 +48,7 @@ class Service(ClusterCase):
     def test_buckets_and_warnings(self):
         names = {bucket["Name"] for bucket in self.cluster.s3().list_buckets()["Buckets"]}
         self.assertEqual(names - {"by-mc"}, {"minio", "site", "by-mkdir"})
-        log = self.node.log.read_text()
+        log = self.node.wait_for_log("listening")
         self.assertIn("MINIO_ROOT_PASSWORD: is a weak password", log)
         self.assertIn("MINIO_UPDATE: is ignored", log)
         self.assertNotIn(self.cluster.secret_key, log)

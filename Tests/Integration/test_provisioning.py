@@ -180,7 +180,7 @@ class Restarts(ProvisionCase):
         with self.refused("NoSuchBucketPolicy"):
             self.cluster.s3().get_bucket_policy(Bucket="site")
         for warning in ("key item-0 stays disabled", "key item-1 was deleted", "site stays private"):
-            self.assertIn(warning, node.log.read_text())
+            node.wait_for_log(warning)
         self.assertIn("--reuse-name", self.apply(text, code=1))
 
     def test_a_conflict_fails_readiness_only_for_a_new_declaration(self):

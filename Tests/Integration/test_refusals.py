@@ -186,7 +186,7 @@ class HungTarget(RefusalCase):
         self.command("backup", "create", "--to", self.cluster.directory / "other")
         self.wait_for_status("has not responded to an earlier operation", 2)
         gateway = self.cluster.node("g1")
-        self.assertIn("the backup was cancelled", gateway.log.read_text())
+        gateway.wait_for_log("the backup was cancelled")
         (self.target / "hung").unlink()
         self.wait_for_status("all is well", 0)
         (self.target / "hung").touch()

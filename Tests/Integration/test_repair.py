@@ -154,7 +154,7 @@ class Repair(unittest.TestCase):
 
         leader = self.cluster.node("c1")
         wait_until("an incomplete move", lambda: metric(leader, "repair_incomplete_moves") == 1, 180)
-        self.assertIn("chunks of a partition have no readable copy left", leader.log.read_text())
+        leader.wait_for_log("chunks of a partition have no readable copy left")
         self.assertGreaterEqual(metric(new, "repair_uncopied_chunks"), 1)
         wait_until("the other moves", lambda: metric(leader, "repair_pending_partitions") == 0, 180)
         self.assert_readable({"intact": 200 * KIB})

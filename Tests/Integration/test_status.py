@@ -204,8 +204,9 @@ class LostNodes(StatusCase):
         wait_until("s3 is lost", lambda: self.reported("s3")["membership"] == "lost", 90, 0.5)
         # s3 might be isolated and accept chunks until its write lease ends. A gateway has no
         # lease, so it is marked lost first, although it died later.
-        log = self.cluster.node("c1").log.read_text()
-        self.assertEqual(re.findall(r"node marked lost: .*\b(g2|s3) ", log), ["g2", "s3"])
+        log, lost = self.cluster.node("c1").log, re.compile(r"node marked lost: .*\b(g2|s3) ")
+        wait_until("the loss of s3 is logged", lambda: "s3" in lost.findall(log.read_text()))
+        self.assertEqual(lost.findall(log.read_text()), ["g2", "s3"])
         self.cluster.node("g2").start()
         done = self.cluster.dstnode("status")
         self.assertEqual(done.returncode, 2)

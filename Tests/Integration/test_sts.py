@@ -270,7 +270,7 @@ class TemporaryCredentials(S3Case):
             (records["PostObject"]["key"], records["PostObject"]["outcome"]), ("other", "denied")
         )
         self.assertIn("Policy Condition failed", records["PostObject"]["reason"])
-        self.assertIn(last, written("*.log"))
+        self.cluster.node("g2").wait_for_log(last)
         everything = urllib.parse.unquote(written("*.audit") + written("*.log"))
         for secret in session[1:]:
             self.assertNotIn(secret, everything)

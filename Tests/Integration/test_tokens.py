@@ -47,7 +47,7 @@ class JoiningCase(ClusterCase):
             lambda: reason in http_get(node.address, "/ready")[1],
             30,
         )
-        self.assertIn(reason, node.log.read_text())
+        node.wait_for_log(reason)
         self.assertEqual(http_get(node.address, "/health")[0], 200)
         self.forget(node)
 
@@ -130,8 +130,8 @@ class Tokens(JoiningCase):
         parts = self.token("storage").split(".")
         parts[4] = "cd" * 32
         self.refused(self.joining("storage", "s9", ".".join(parts)), "no join token")
-        logs = "".join(node.log.read_text() for node in self.cluster.of("coordinator"))
-        self.assertIn("join request refused", logs)
+        logs = [node.log for node in self.cluster.of("coordinator")]
+        wait_until("the refusal is logged", lambda: any("join request refused" in log.read_text() for log in logs))
 
     def test_a_token_is_good_for_its_role(self):
         """a storage node's token makes no gateway, whatever its text says"""
