@@ -163,7 +163,7 @@ final class ChunkFanOut: Sendable {
         switch reply {
         case .lost, .refused(.full), .refused(.stopping), .refused(.diskFailed):
             avoided.note(node, now: now)
-        case .acked, .refused: break
+        case .acked, .refused, .cancelled: break
         }
         perform(
             state.withLock { state in
@@ -179,6 +179,7 @@ final class ChunkFanOut: Sendable {
                     if status == .full { state.fullNodes.append(node) }
                     return fail(index, "refused: \(status)", &state, now)
                 case .lost(let why): return fail(index, why, &state, now)
+                case .cancelled: return fail(index, "cancelled", &state, now)
                 }
             })
     }

@@ -171,6 +171,8 @@ package enum ChunkWriteReply: Hashable, Sendable {
     case refused(ProtoChunkStatus)
     /// No answer: the node may or may not have it.
     case lost(String)
+    /// The writer cancelled the stream, which says nothing about the node's health.
+    case cancelled
 }
 
 /// The bytes of one chunk on their way to one node. Any thread; one writer.

@@ -98,6 +98,19 @@ import Wire
         }
     }
 
+    @Test func `a cancelled write is not reported as the node's failure`() async throws {
+        try await withSide { side in
+            let (_, request, _) = side.request(1000)
+            let reply: ChunkWriteReply = await withCheckedContinuation { continuation in
+                let stream = side.door.write(request, to: side.stubs[0].id) {
+                    continuation.resume(returning: $0)
+                }
+                stream.cancel()
+            }
+            #expect(reply == .cancelled)
+        }
+    }
+
     @Test func `a receiver gets the bytes instead of the reply`() async throws {
         let bytes = sealed(15, last: 1000)
         try await withSide { side in

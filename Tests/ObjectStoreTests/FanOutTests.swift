@@ -18,8 +18,8 @@ import Testing
         }
         private let waiting = Mutex<[@Sendable (ChunkWriteReply) -> Void]>([])
 
-        func answer(_ reply: ChunkWriteReply) {
-            for onReply in waiting.withLock({ $0 }) { onReply(reply) }
+        func answer(_ replies: [ChunkWriteReply]) {
+            for (onReply, reply) in zip(waiting.withLock { $0 }, replies) { onReply(reply) }
         }
 
         func write(
@@ -38,25 +38,37 @@ import Testing
         func report(badCopyOf chunk: ChunkID, on node: NodeID, goodSources sources: [NodeID]) {}
     }
 
-    @Test func `what is given up is cancelled, not lost, and no node's fault`() async throws {
-        let nodes = (0..<3).map { NodeID(high: 1, low: UInt64($0)) }
-        let clocks = TestClocks()
-        let avoided = AvoidedNodes()
+    private let nodes = (0..<3).map { NodeID(high: 1, low: UInt64($0)) }
+    private let clocks = TestClocks()
+    private let avoided = AvoidedNodes()
+    private let door = HeldDoor()
+
+    private func startWrite() throws -> ChunkFanOut {
         let partition = try #require(PartitionID(rawValue: 0))
         let fanOut = ChunkFanOut(
             of: ChunkID(high: 0, low: 1),
             choice: PartitionChoice(
                 partition: partition, replicas: nodes, absent: [], ackedCountMin: 2),
             clocks: clocks, avoided: avoided)
-        let door = HeldDoor()
         fanOut.start(door: door) { _ in
             ChunkWriteRequest(
                 chunk: ChunkID(high: 0, low: 1), sealedBytes: 1, owner: [],
                 epoch: Epoch(rawValue: 1), deadline: clocks.monotonic)
         }
+        return fanOut
+    }
+
+    @Test func `a lost quorum does not make the next attempt avoid the healthy node`() throws {
+        _ = try startWrite()
+        door.answer([.refused(.full), .lost("no route"), .cancelled])
+        #expect(avoided.current(now: clocks.monotonic) == [nodes[0], nodes[1]])
+    }
+
+    @Test func `what is given up is cancelled, not lost, and no node's fault`() async throws {
+        let fanOut = try startWrite()
         fanOut.cancel()
         // The nodes say so before the writer has woken up.
-        door.answer(.lost("cancelled"))
+        door.answer(nodes.map { _ in .lost("cancelled") })
         await #expect(throws: CancellationError.self) { try await fanOut.decision() }
         #expect(avoided.current(now: clocks.monotonic).isEmpty)
     }

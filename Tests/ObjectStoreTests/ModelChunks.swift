@@ -284,7 +284,7 @@ final class ModelStream: ChunkWriteStream {
         if isNow { Task { body() } }
     }
 
-    func cancel() { over(.lost("cancelled")) }
+    func cancel() { over(.cancelled) }
 
     private func over(_ reply: ChunkWriteReply) {
         let (isFirst, waiting) = state.withLock { state in

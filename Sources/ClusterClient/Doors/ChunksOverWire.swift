@@ -50,6 +50,7 @@ package final class ChunksOverWire: ChunkDoor {
             case .reply(let bytes): answer.give(ChunkWriteReply(bytes))
             case .bytes: answer.give(.lost("the node sent bytes where none belong"))
             case .end: answer.give(.lost("the node ended the call without an answer"))
+            case .failed(.cancelled): answer.give(.cancelled)
             case .failed(let error): answer.give(ChunkWriteReply(error))
             }
         }
