@@ -172,6 +172,8 @@ final class ModelStream: ChunkWriteStream {
         var received: [UInt8] = []
         var isEnded = false
         var isOver = false
+        /// Until then a stream that is over blocks its writer, which would outrun the reply's task.
+        var hasReplied = false
         var isDraining = false
         var writable: (@Sendable () -> Void)?
     }
@@ -209,7 +211,7 @@ final class ModelStream: ChunkWriteStream {
     func enqueue(_ bytes: ByteBuffer, end: Bool) -> Bool {
         let (isBelow, mustDrain) = state.withLock { state in
             precondition(!state.isEnded, "nothing comes after the end")
-            guard !state.isOver else { return (true, false) }
+            guard !state.isOver else { return (state.hasReplied, false) }
             state.queue.append(bytes)
             state.queuedBytes += bytes.readableBytes
             count(held: bytes.readableBytes)
@@ -234,33 +236,30 @@ final class ModelStream: ChunkWriteStream {
     private func drain() async {
         await Task.yield()
         if let refusal { return over(refusal) }
-        while true {
-            if model.fault(of: node) == .silent {
-                state.withLock { $0.isDraining = false }
-                return
+        let fault = model.fault(of: node)
+        guard fault != .silent else { return state.withLock { $0.isDraining = false } }
+        let (dies, waiting) = state.withLock { state -> (Bool, (@Sendable () -> Void)?) in
+            guard !state.isOver else { return (false, nil) }
+            // A node that dies does not open its window again.
+            if case .dies(let limit) = fault, state.received.count + state.queuedBytes > limit {
+                return (true, nil)
             }
-            let (isOver, waiting) = state.withLock { state in
-                count(held: -state.queuedBytes, drained: state.queuedBytes)
-                for piece in state.queue { state.received += piece.readableBytesView }
-                state.queue = []
-                state.queuedBytes = 0
-                state.isDraining = false
-                defer { state.writable = nil }
-                return (state.isOver, state.writable)
-            }
-            waiting?()
-            if !isOver { finishIfEnded() }
-            return
+            count(held: -state.queuedBytes, drained: state.queuedBytes)
+            for piece in state.queue { state.received += piece.readableBytesView }
+            state.queue = []
+            state.queuedBytes = 0
+            state.isDraining = false
+            return (false, state.writable.take())
         }
+        if dies { return over(.lost("died")) }
+        waiting?()
+        finishIfEnded()
     }
 
     private func finishIfEnded() {
         // What is over has lost its queue: it ended for other reasons than its last piece.
         let (received, isEnded) = state.withLock {
             ($0.received, $0.isEnded && $0.queue.isEmpty && !$0.isOver)
-        }
-        if case .dies(let count) = model.fault(of: node), received.count > count {
-            return over(.lost("died"))
         }
         guard isEnded else { return }
         precondition(
@@ -277,7 +276,7 @@ final class ModelStream: ChunkWriteStream {
 
     func onWritable(_ body: @escaping @Sendable () -> Void) {
         let isNow = state.withLock { state in
-            if state.isOver || state.queuedBytes == 0 { return true }
+            if state.isOver ? state.hasReplied : state.queuedBytes == 0 { return true }
             state.writable = body
             return false
         }
@@ -287,21 +286,22 @@ final class ModelStream: ChunkWriteStream {
     func cancel() { over(.cancelled) }
 
     private func over(_ reply: ChunkWriteReply) {
-        let (isFirst, waiting) = state.withLock { state in
-            guard !state.isOver else { return (false, (@Sendable () -> Void)?.none) }
+        let isFirst = state.withLock { state in
+            guard !state.isOver else { return false }
             state.isOver = true
             count(held: -state.queuedBytes)
-            defer {
-                state.queue = []
-                state.queuedBytes = 0
-                state.writable = nil
-            }
-            return (true, state.writable)
+            state.queue = []
+            state.queuedBytes = 0
+            return true
         }
         guard isFirst else { return }
         Task {
-            waiting?()
             self.onReply(reply)
+            let waiting = self.state.withLock { state in
+                state.hasReplied = true
+                return state.writable.take()
+            }
+            waiting?()
         }
     }
 }
