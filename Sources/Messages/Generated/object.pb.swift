@@ -270,6 +270,44 @@ package nonisolated enum ProtoLegalHold: SwiftProtobuf.Enum, Swift.CaseIterable 
 
 }
 
+package nonisolated enum ProtoReplicationStatus: SwiftProtobuf.Enum, Swift.CaseIterable {
+  package typealias RawValue = Int
+  case pending // = 0
+  case completed // = 1
+  case failed // = 2
+  case UNRECOGNIZED(Int)
+
+  package init() {
+    self = .pending
+  }
+
+  package init?(rawValue: Int) {
+    switch rawValue {
+    case 0: self = .pending
+    case 1: self = .completed
+    case 2: self = .failed
+    default: self = .UNRECOGNIZED(rawValue)
+    }
+  }
+
+  package var rawValue: Int {
+    switch self {
+    case .pending: return 0
+    case .completed: return 1
+    case .failed: return 2
+    case .UNRECOGNIZED(let i): return i
+    }
+  }
+
+  // The compiler won't synthesize support with the UNRECOGNIZED case.
+  package static let allCases: [ProtoReplicationStatus] = [
+    .pending,
+    .completed,
+    .failed,
+  ]
+
+}
+
 /// A data key sealed under the cluster's key-encryption key (AES-256-GCM).
 package nonisolated struct ProtoWrappedKey: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
@@ -622,6 +660,51 @@ package nonisolated struct ProtoOrigin: Sendable {
   package init() {}
 }
 
+package nonisolated struct ProtoDestinationState: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var consumer: UInt64 = 0
+
+  package var status: ProtoReplicationStatus = .pending
+
+  /// of its newest change record; 0: it has none, and waits for a scan
+  package var sequence: UInt64 = 0
+
+  /// the destination has the version, perhaps with older tags or locks
+  package var isStored: Bool = false
+
+  /// its id there, if that differs
+  package var remoteVersion: String = String()
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+/// Bucket replication of one version or delete marker. Set by apply. Since feature version 4.
+package nonisolated struct ProtoReplicationState: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var destinations: [ProtoDestinationState] = []
+
+  package var isReplica: Bool = false
+
+  /// When a client last changed each, at any site; 0: never. Each change raises its time.
+  package var tagsMs: Int64 = 0
+
+  package var retentionMs: Int64 = 0
+
+  package var legalHoldMs: Int64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
 package nonisolated struct ProtoObjectHead: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -742,6 +825,15 @@ package nonisolated struct ProtoObjectHead: @unchecked Sendable {
   /// Clears the value of `origin`. Subsequent reads from it will return its default value.
   package mutating func clearOrigin() {_uniqueStorage()._origin = nil}
 
+  package var replication: ProtoReplicationState {
+    get {_storage._replication ?? ProtoReplicationState()}
+    set {_uniqueStorage()._replication = newValue}
+  }
+  /// Returns true if `replication` has been explicitly set.
+  package var hasReplication: Bool {_storage._replication != nil}
+  /// Clears the value of `replication`. Subsequent reads from it will return its default value.
+  package mutating func clearReplication() {_uniqueStorage()._replication = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -781,12 +873,22 @@ package nonisolated struct ProtoHeadState: Sendable {
   /// Clears the value of `origin`. Subsequent reads from it will return its default value.
   package mutating func clearOrigin() {self._origin = nil}
 
+  package var replication: ProtoReplicationState {
+    get {_replication ?? ProtoReplicationState()}
+    set {_replication = newValue}
+  }
+  /// Returns true if `replication` has been explicitly set.
+  package var hasReplication: Bool {self._replication != nil}
+  /// Clears the value of `replication`. Subsequent reads from it will return its default value.
+  package mutating func clearReplication() {self._replication = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
   fileprivate var _retention: ProtoRetention? = nil
   fileprivate var _origin: ProtoOrigin? = nil
+  fileprivate var _replication: ProtoReplicationState? = nil
 }
 
 /// What a listing decodes of an ObjectHead.
@@ -974,6 +1076,10 @@ nonisolated extension ProtoRetentionMode: SwiftProtobuf._ProtoNameProviding {
 
 nonisolated extension ProtoLegalHold: SwiftProtobuf._ProtoNameProviding {
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0LEGAL_HOLD_NONE\0\u{1}LEGAL_HOLD_OFF\0\u{1}LEGAL_HOLD_ON\0")
+}
+
+nonisolated extension ProtoReplicationStatus: SwiftProtobuf._ProtoNameProviding {
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0REPLICATION_STATUS_PENDING\0\u{1}REPLICATION_STATUS_COMPLETED\0\u{1}REPLICATION_STATUS_FAILED\0")
 }
 
 nonisolated extension ProtoWrappedKey: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
@@ -1671,9 +1777,109 @@ nonisolated extension ProtoOrigin: SwiftProtobuf.Message, SwiftProtobuf._Message
   }
 }
 
+nonisolated extension ProtoDestinationState: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".DestinationState"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}consumer\0\u{1}status\0\u{1}sequence\0\u{3}is_stored\0\u{3}remote_version\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularFixed64Field(value: &self.consumer) }()
+      case 2: try { try decoder.decodeSingularEnumField(value: &self.status) }()
+      case 3: try { try decoder.decodeSingularUInt64Field(value: &self.sequence) }()
+      case 4: try { try decoder.decodeSingularBoolField(value: &self.isStored) }()
+      case 5: try { try decoder.decodeSingularStringField(value: &self.remoteVersion) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.consumer != 0 {
+      try visitor.visitSingularFixed64Field(value: self.consumer, fieldNumber: 1)
+    }
+    if self.status != .pending {
+      try visitor.visitSingularEnumField(value: self.status, fieldNumber: 2)
+    }
+    if self.sequence != 0 {
+      try visitor.visitSingularUInt64Field(value: self.sequence, fieldNumber: 3)
+    }
+    if self.isStored != false {
+      try visitor.visitSingularBoolField(value: self.isStored, fieldNumber: 4)
+    }
+    if !self.remoteVersion.isEmpty {
+      try visitor.visitSingularStringField(value: self.remoteVersion, fieldNumber: 5)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoDestinationState, rhs: ProtoDestinationState) -> Bool {
+    if lhs.consumer != rhs.consumer {return false}
+    if lhs.status != rhs.status {return false}
+    if lhs.sequence != rhs.sequence {return false}
+    if lhs.isStored != rhs.isStored {return false}
+    if lhs.remoteVersion != rhs.remoteVersion {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoReplicationState: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".ReplicationState"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}destinations\0\u{3}is_replica\0\u{3}tags_ms\0\u{3}retention_ms\0\u{3}legal_hold_ms\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedMessageField(value: &self.destinations) }()
+      case 2: try { try decoder.decodeSingularBoolField(value: &self.isReplica) }()
+      case 3: try { try decoder.decodeSingularInt64Field(value: &self.tagsMs) }()
+      case 4: try { try decoder.decodeSingularInt64Field(value: &self.retentionMs) }()
+      case 5: try { try decoder.decodeSingularInt64Field(value: &self.legalHoldMs) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.destinations.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.destinations, fieldNumber: 1)
+    }
+    if self.isReplica != false {
+      try visitor.visitSingularBoolField(value: self.isReplica, fieldNumber: 2)
+    }
+    if self.tagsMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.tagsMs, fieldNumber: 3)
+    }
+    if self.retentionMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.retentionMs, fieldNumber: 4)
+    }
+    if self.legalHoldMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.legalHoldMs, fieldNumber: 5)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoReplicationState, rhs: ProtoReplicationState) -> Bool {
+    if lhs.destinations != rhs.destinations {return false}
+    if lhs.isReplica != rhs.isReplica {return false}
+    if lhs.tagsMs != rhs.tagsMs {return false}
+    if lhs.retentionMs != rhs.retentionMs {return false}
+    if lhs.legalHoldMs != rhs.legalHoldMs {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
 nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ObjectHead"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}size\0\u{1}etag\0\u{3}modified_ms\0\u{1}headers\0\u{3}user_metadata\0\u{1}checksum\0\u{3}part_count\0\u{1}access\0\u{1}version\0\u{3}tag_count\0\u{1}retention\0\u{3}legal_hold\0\u{3}customer_key\0\u{3}null_sequence\0\u{1}kms\0\u{1}origin\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}size\0\u{1}etag\0\u{3}modified_ms\0\u{1}headers\0\u{3}user_metadata\0\u{1}checksum\0\u{3}part_count\0\u{1}access\0\u{1}version\0\u{3}tag_count\0\u{1}retention\0\u{3}legal_hold\0\u{3}customer_key\0\u{3}null_sequence\0\u{1}kms\0\u{1}origin\0\u{1}replication\0")
 
   fileprivate class _StorageClass {
     var _size: UInt64 = 0
@@ -1692,6 +1898,7 @@ nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._Mes
     var _nullSequence: UInt64 = 0
     var _kms: ProtoKMSParameters? = nil
     var _origin: ProtoOrigin? = nil
+    var _replication: ProtoReplicationState? = nil
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -1718,6 +1925,7 @@ nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._Mes
       _nullSequence = source._nullSequence
       _kms = source._kms
       _origin = source._origin
+      _replication = source._replication
     }
   }
 
@@ -1752,6 +1960,7 @@ nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._Mes
         case 14: try { try decoder.decodeSingularUInt64Field(value: &_storage._nullSequence) }()
         case 15: try { try decoder.decodeSingularMessageField(value: &_storage._kms) }()
         case 16: try { try decoder.decodeSingularMessageField(value: &_storage._origin) }()
+        case 17: try { try decoder.decodeSingularMessageField(value: &_storage._replication) }()
         default: break
         }
       }
@@ -1812,6 +2021,9 @@ nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._Mes
       try { if let v = _storage._origin {
         try visitor.visitSingularMessageField(value: v, fieldNumber: 16)
       } }()
+      try { if let v = _storage._replication {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 17)
+      } }()
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1837,6 +2049,7 @@ nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._Mes
         if _storage._nullSequence != rhs_storage._nullSequence {return false}
         if _storage._kms != rhs_storage._kms {return false}
         if _storage._origin != rhs_storage._origin {return false}
+        if _storage._replication != rhs_storage._replication {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -1848,7 +2061,7 @@ nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoHeadState: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".HeadState"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\u{9}version\0\u{3}tag_count\0\u{1}retention\0\u{3}legal_hold\0\u{4}\u{2}null_sequence\0\u{2}\u{2}origin\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\u{9}version\0\u{3}tag_count\0\u{1}retention\0\u{3}legal_hold\0\u{4}\u{2}null_sequence\0\u{2}\u{2}origin\0\u{1}replication\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1862,6 +2075,7 @@ nonisolated extension ProtoHeadState: SwiftProtobuf.Message, SwiftProtobuf._Mess
       case 12: try { try decoder.decodeSingularEnumField(value: &self.legalHold) }()
       case 14: try { try decoder.decodeSingularUInt64Field(value: &self.nullSequence) }()
       case 16: try { try decoder.decodeSingularMessageField(value: &self._origin) }()
+      case 17: try { try decoder.decodeSingularMessageField(value: &self._replication) }()
       default: break
       }
     }
@@ -1890,6 +2104,9 @@ nonisolated extension ProtoHeadState: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try { if let v = self._origin {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 16)
     } }()
+    try { if let v = self._replication {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 17)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1900,6 +2117,7 @@ nonisolated extension ProtoHeadState: SwiftProtobuf.Message, SwiftProtobuf._Mess
     if lhs.legalHold != rhs.legalHold {return false}
     if lhs.nullSequence != rhs.nullSequence {return false}
     if lhs._origin != rhs._origin {return false}
+    if lhs._replication != rhs._replication {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -77,6 +77,7 @@ package nonisolated enum ProtoCatalogueFailure: SwiftProtobuf.Enum, Swift.CaseIt
 
   /// see ImportVersion
   case overridden // = 29
+  case noSuchConsumer // = 30
   case UNRECOGNIZED(Int)
 
   package init() {
@@ -115,6 +116,7 @@ package nonisolated enum ProtoCatalogueFailure: SwiftProtobuf.Enum, Swift.CaseIt
     case 27: self = .needsNewVersion
     case 28: self = .clockAhead
     case 29: self = .overridden
+    case 30: self = .noSuchConsumer
     default: self = .UNRECOGNIZED(rawValue)
     }
   }
@@ -151,6 +153,7 @@ package nonisolated enum ProtoCatalogueFailure: SwiftProtobuf.Enum, Swift.CaseIt
     case .needsNewVersion: return 27
     case .clockAhead: return 28
     case .overridden: return 29
+    case .noSuchConsumer: return 30
     case .UNRECOGNIZED(let i): return i
     }
   }
@@ -187,6 +190,7 @@ package nonisolated enum ProtoCatalogueFailure: SwiftProtobuf.Enum, Swift.CaseIt
     .needsNewVersion,
     .clockAhead,
     .overridden,
+    .noSuchConsumer,
   ]
 
 }
@@ -997,6 +1001,16 @@ package nonisolated struct ProtoRangeCommand: @unchecked Sendable {
     set {_uniqueStorage()._postdatedMs = newValue}
   }
 
+  /// for the change log
+  package var requester: ProtoRequester {
+    get {_storage._requester ?? ProtoRequester()}
+    set {_uniqueStorage()._requester = newValue}
+  }
+  /// Returns true if `requester` has been explicitly set.
+  package var hasRequester: Bool {_storage._requester != nil}
+  /// Clears the value of `requester`. Subsequent reads from it will return its default value.
+  package mutating func clearRequester() {_uniqueStorage()._requester = nil}
+
   package var kind: OneOf_Kind? {
     get {return _storage._kind}
     set {_uniqueStorage()._kind = newValue}
@@ -1266,6 +1280,46 @@ package nonisolated struct ProtoRangeCommand: @unchecked Sendable {
     set {_uniqueStorage()._kind = .importVersion(newValue)}
   }
 
+  package var setConsumers: ProtoSetConsumers {
+    get {
+      if case .setConsumers(let v)? = _storage._kind {return v}
+      return ProtoSetConsumers()
+    }
+    set {_uniqueStorage()._kind = .setConsumers(newValue)}
+  }
+
+  package var putWatch: ProtoPutWatch {
+    get {
+      if case .putWatch(let v)? = _storage._kind {return v}
+      return ProtoPutWatch()
+    }
+    set {_uniqueStorage()._kind = .putWatch(newValue)}
+  }
+
+  package var setQueueLimit: ProtoSetQueueLimit {
+    get {
+      if case .setQueueLimit(let v)? = _storage._kind {return v}
+      return ProtoSetQueueLimit()
+    }
+    set {_uniqueStorage()._kind = .setQueueLimit(newValue)}
+  }
+
+  package var ackChanges: ProtoAckChanges {
+    get {
+      if case .ackChanges(let v)? = _storage._kind {return v}
+      return ProtoAckChanges()
+    }
+    set {_uniqueStorage()._kind = .ackChanges(newValue)}
+  }
+
+  package var controlConsumer: ProtoControlConsumer {
+    get {
+      if case .controlConsumer(let v)? = _storage._kind {return v}
+      return ProtoControlConsumer()
+    }
+    set {_uniqueStorage()._kind = .controlConsumer(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Kind: Equatable, Sendable {
@@ -1302,6 +1356,11 @@ package nonisolated struct ProtoRangeCommand: @unchecked Sendable {
     case beginImport(ProtoBeginImport)
     case endImport(ProtoEndImport)
     case importVersion(ProtoImportVersion)
+    case setConsumers(ProtoSetConsumers)
+    case putWatch(ProtoPutWatch)
+    case setQueueLimit(ProtoSetQueueLimit)
+    case ackChanges(ProtoAckChanges)
+    case controlConsumer(ProtoControlConsumer)
 
   }
 
@@ -2345,6 +2404,38 @@ package nonisolated struct ProtoRangeQuery: Sendable {
     set {kind = .listChangedKeys(newValue)}
   }
 
+  package var listConsumers: ProtoListConsumers {
+    get {
+      if case .listConsumers(let v)? = kind {return v}
+      return ProtoListConsumers()
+    }
+    set {kind = .listConsumers(newValue)}
+  }
+
+  package var readChanges: ProtoReadChanges {
+    get {
+      if case .readChanges(let v)? = kind {return v}
+      return ProtoReadChanges()
+    }
+    set {kind = .readChanges(newValue)}
+  }
+
+  package var getConsumerDocument: ProtoGetConsumerDocument {
+    get {
+      if case .getConsumerDocument(let v)? = kind {return v}
+      return ProtoGetConsumerDocument()
+    }
+    set {kind = .getConsumerDocument(newValue)}
+  }
+
+  package var getReplicationItem: ProtoGetReplicationItem {
+    get {
+      if case .getReplicationItem(let v)? = kind {return v}
+      return ProtoGetReplicationItem()
+    }
+    set {kind = .getReplicationItem(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Kind: Equatable, Sendable {
@@ -2373,6 +2464,10 @@ package nonisolated struct ProtoRangeQuery: Sendable {
     case walkConversion(ProtoConversionTask)
     case findOverrides(ProtoFindOverrides)
     case listChangedKeys(ProtoListChangedKeys)
+    case listConsumers(ProtoListConsumers)
+    case readChanges(ProtoReadChanges)
+    case getConsumerDocument(ProtoGetConsumerDocument)
+    case getReplicationItem(ProtoGetReplicationItem)
 
   }
 
@@ -2592,6 +2687,38 @@ package nonisolated struct ProtoRangeAnswer: @unchecked Sendable {
     set {_uniqueStorage()._kind = .changedKeys(newValue)}
   }
 
+  package var consumers: ProtoConsumerList {
+    get {
+      if case .consumers(let v)? = _storage._kind {return v}
+      return ProtoConsumerList()
+    }
+    set {_uniqueStorage()._kind = .consumers(newValue)}
+  }
+
+  package var changes: ProtoChangePage {
+    get {
+      if case .changes(let v)? = _storage._kind {return v}
+      return ProtoChangePage()
+    }
+    set {_uniqueStorage()._kind = .changes(newValue)}
+  }
+
+  package var consumerDocument: Data {
+    get {
+      if case .consumerDocument(let v)? = _storage._kind {return v}
+      return Data()
+    }
+    set {_uniqueStorage()._kind = .consumerDocument(newValue)}
+  }
+
+  package var replicationItem: ProtoReplicationItem {
+    get {
+      if case .replicationItem(let v)? = _storage._kind {return v}
+      return ProtoReplicationItem()
+    }
+    set {_uniqueStorage()._kind = .replicationItem(newValue)}
+  }
+
   /// With every answer to GetObject, FindOverrides and ListChangedKeys.
   package var versioning: ProtoVersioning {
     get {_storage._versioning}
@@ -2647,6 +2774,10 @@ package nonisolated struct ProtoRangeAnswer: @unchecked Sendable {
     case conversionPage(ProtoConversionPage)
     case overrides(ProtoOverrides)
     case changedKeys(ProtoChangedKeyList)
+    case consumers(ProtoConsumerList)
+    case changes(ProtoChangePage)
+    case consumerDocument(Data)
+    case replicationItem(ProtoReplicationItem)
 
   }
 
@@ -2660,7 +2791,7 @@ package nonisolated struct ProtoRangeAnswer: @unchecked Sendable {
 fileprivate nonisolated let _protobuf_package = "dst.v1"
 
 nonisolated extension ProtoCatalogueFailure: SwiftProtobuf._ProtoNameProviding {
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0CATALOGUE_FAILURE_NONE\0\u{1}CATALOGUE_FAILURE_NO_SUCH_BUCKET\0\u{1}CATALOGUE_FAILURE_NO_SUCH_KEY\0\u{1}CATALOGUE_FAILURE_NO_SUCH_UPLOAD\0\u{1}CATALOGUE_FAILURE_PRECONDITION_FAILED\0\u{1}CATALOGUE_FAILURE_INVALID_PART\0\u{1}CATALOGUE_FAILURE_INVALID_PART_ORDER\0\u{1}CATALOGUE_FAILURE_ENTITY_TOO_SMALL\0\u{1}CATALOGUE_FAILURE_BUCKET_NOT_EMPTY\0\u{1}CATALOGUE_FAILURE_BUCKET_ALREADY_EXISTS\0\u{1}CATALOGUE_FAILURE_NO_SUCH_ACCESS_KEY\0\u{1}CATALOGUE_FAILURE_STALE_EPOCH\0\u{1}CATALOGUE_FAILURE_INVALID_COMMAND\0\u{1}CATALOGUE_FAILURE_NO_SUCH_NODE\0\u{1}CATALOGUE_FAILURE_DUPLICATE_NODE_LABEL\0\u{1}CATALOGUE_FAILURE_TOO_MANY\0\u{1}CATALOGUE_FAILURE_CHUNK_TOO_OLD\0\u{1}CATALOGUE_FAILURE_NO_SUCH_JOIN_TOKEN\0\u{1}CATALOGUE_FAILURE_COMMAND_TOO_OLD\0\u{1}CATALOGUE_FAILURE_NO_SUCH_USER\0\u{1}CATALOGUE_FAILURE_QUOTA_EXCEEDED\0\u{1}CATALOGUE_FAILURE_NO_SUCH_VERSION\0\u{1}CATALOGUE_FAILURE_IS_DELETE_MARKER\0\u{1}CATALOGUE_FAILURE_OBJECT_LOCKED\0\u{1}CATALOGUE_FAILURE_LOCK_NOT_ENABLED\0\u{1}CATALOGUE_FAILURE_INVALID_BUCKET_STATE\0\u{1}CATALOGUE_FAILURE_VERSION_CHANGED\0\u{1}CATALOGUE_FAILURE_NEEDS_NEW_VERSION\0\u{1}CATALOGUE_FAILURE_CLOCK_AHEAD\0\u{1}CATALOGUE_FAILURE_OVERRIDDEN\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0CATALOGUE_FAILURE_NONE\0\u{1}CATALOGUE_FAILURE_NO_SUCH_BUCKET\0\u{1}CATALOGUE_FAILURE_NO_SUCH_KEY\0\u{1}CATALOGUE_FAILURE_NO_SUCH_UPLOAD\0\u{1}CATALOGUE_FAILURE_PRECONDITION_FAILED\0\u{1}CATALOGUE_FAILURE_INVALID_PART\0\u{1}CATALOGUE_FAILURE_INVALID_PART_ORDER\0\u{1}CATALOGUE_FAILURE_ENTITY_TOO_SMALL\0\u{1}CATALOGUE_FAILURE_BUCKET_NOT_EMPTY\0\u{1}CATALOGUE_FAILURE_BUCKET_ALREADY_EXISTS\0\u{1}CATALOGUE_FAILURE_NO_SUCH_ACCESS_KEY\0\u{1}CATALOGUE_FAILURE_STALE_EPOCH\0\u{1}CATALOGUE_FAILURE_INVALID_COMMAND\0\u{1}CATALOGUE_FAILURE_NO_SUCH_NODE\0\u{1}CATALOGUE_FAILURE_DUPLICATE_NODE_LABEL\0\u{1}CATALOGUE_FAILURE_TOO_MANY\0\u{1}CATALOGUE_FAILURE_CHUNK_TOO_OLD\0\u{1}CATALOGUE_FAILURE_NO_SUCH_JOIN_TOKEN\0\u{1}CATALOGUE_FAILURE_COMMAND_TOO_OLD\0\u{1}CATALOGUE_FAILURE_NO_SUCH_USER\0\u{1}CATALOGUE_FAILURE_QUOTA_EXCEEDED\0\u{1}CATALOGUE_FAILURE_NO_SUCH_VERSION\0\u{1}CATALOGUE_FAILURE_IS_DELETE_MARKER\0\u{1}CATALOGUE_FAILURE_OBJECT_LOCKED\0\u{1}CATALOGUE_FAILURE_LOCK_NOT_ENABLED\0\u{1}CATALOGUE_FAILURE_INVALID_BUCKET_STATE\0\u{1}CATALOGUE_FAILURE_VERSION_CHANGED\0\u{1}CATALOGUE_FAILURE_NEEDS_NEW_VERSION\0\u{1}CATALOGUE_FAILURE_CLOCK_AHEAD\0\u{1}CATALOGUE_FAILURE_OVERRIDDEN\0\u{1}CATALOGUE_FAILURE_NO_SUCH_CONSUMER\0")
 }
 
 nonisolated extension ProtoPrecondition: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
@@ -3962,13 +4093,14 @@ nonisolated extension ProtoCountUsage: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeCommand"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{3}put_object\0\u{3}delete_objects\0\u{3}create_upload\0\u{3}put_part\0\u{3}complete_upload\0\u{3}abort_upload\0\u{3}fence_bucket\0\u{3}confirm_fence\0\u{3}garbage_done\0\u{3}garbage_parts_done\0\u{3}repair_done\0\u{3}raise_sweep_fence\0\u{3}replace_head\0\u{3}raise_rules\0\u{3}pin_garbage\0\u{3}unpin_garbage\0\u{3}digest_span\0\u{3}record_findings\0\u{3}finish_census\0\u{3}set_object_access\0\u{3}set_quota\0\u{3}count_usage\0\u{3}set_versioning\0\u{3}set_object_lock\0\u{3}delete_versions\0\u{3}update_version\0\u{3}expire_versions\0\u{3}leader_time_ms\0\u{3}postdated_ms\0\u{4}\u{13}set_conversion_policy\0\u{3}swap_chunk\0\u{3}advance_conversion\0\u{3}begin_import\0\u{3}end_import\0\u{3}import_version\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{3}put_object\0\u{3}delete_objects\0\u{3}create_upload\0\u{3}put_part\0\u{3}complete_upload\0\u{3}abort_upload\0\u{3}fence_bucket\0\u{3}confirm_fence\0\u{3}garbage_done\0\u{3}garbage_parts_done\0\u{3}repair_done\0\u{3}raise_sweep_fence\0\u{3}replace_head\0\u{3}raise_rules\0\u{3}pin_garbage\0\u{3}unpin_garbage\0\u{3}digest_span\0\u{3}record_findings\0\u{3}finish_census\0\u{3}set_object_access\0\u{3}set_quota\0\u{3}count_usage\0\u{3}set_versioning\0\u{3}set_object_lock\0\u{3}delete_versions\0\u{3}update_version\0\u{3}expire_versions\0\u{3}leader_time_ms\0\u{3}postdated_ms\0\u{1}requester\0\u{4}\u{12}set_conversion_policy\0\u{3}swap_chunk\0\u{3}advance_conversion\0\u{3}begin_import\0\u{3}end_import\0\u{3}import_version\0\u{3}set_consumers\0\u{3}put_watch\0\u{3}set_queue_limit\0\u{3}ack_changes\0\u{3}control_consumer\0")
 
   fileprivate class _StorageClass {
     var _id: Data = Data()
     var _timeMs: Int64 = 0
     var _leaderTimeMs: Int64 = 0
     var _postdatedMs: Int64 = 0
+    var _requester: ProtoRequester? = nil
     var _kind: ProtoRangeCommand.OneOf_Kind?
 
       // This property is used as the initial default value for new instances of the type.
@@ -3984,6 +4116,7 @@ nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._M
       _timeMs = source._timeMs
       _leaderTimeMs = source._leaderTimeMs
       _postdatedMs = source._postdatedMs
+      _requester = source._requester
       _kind = source._kind
     }
   }
@@ -4358,6 +4491,7 @@ nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._M
         }()
         case 30: try { try decoder.decodeSingularInt64Field(value: &_storage._leaderTimeMs) }()
         case 31: try { try decoder.decodeSingularInt64Field(value: &_storage._postdatedMs) }()
+        case 32: try { try decoder.decodeSingularMessageField(value: &_storage._requester) }()
         case 50: try {
           var v: ProtoConversionPolicy?
           var hadOneofValue = false
@@ -4434,6 +4568,71 @@ nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._M
           if let v = v {
             if hadOneofValue {try decoder.handleConflictingOneOf()}
             _storage._kind = .importVersion(v)
+          }
+        }()
+        case 56: try {
+          var v: ProtoSetConsumers?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .setConsumers(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .setConsumers(v)
+          }
+        }()
+        case 57: try {
+          var v: ProtoPutWatch?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .putWatch(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .putWatch(v)
+          }
+        }()
+        case 58: try {
+          var v: ProtoSetQueueLimit?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .setQueueLimit(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .setQueueLimit(v)
+          }
+        }()
+        case 59: try {
+          var v: ProtoAckChanges?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .ackChanges(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .ackChanges(v)
+          }
+        }()
+        case 60: try {
+          var v: ProtoControlConsumer?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .controlConsumer(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .controlConsumer(v)
           }
         }()
         default: break
@@ -4571,6 +4770,9 @@ nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._M
       if _storage._postdatedMs != 0 {
         try visitor.visitSingularInt64Field(value: _storage._postdatedMs, fieldNumber: 31)
       }
+      try { if let v = _storage._requester {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 32)
+      } }()
       switch _storage._kind {
       case .setConversionPolicy?: try {
         guard case .setConversionPolicy(let v)? = _storage._kind else { preconditionFailure() }
@@ -4596,6 +4798,26 @@ nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._M
         guard case .importVersion(let v)? = _storage._kind else { preconditionFailure() }
         try visitor.visitSingularMessageField(value: v, fieldNumber: 55)
       }()
+      case .setConsumers?: try {
+        guard case .setConsumers(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 56)
+      }()
+      case .putWatch?: try {
+        guard case .putWatch(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 57)
+      }()
+      case .setQueueLimit?: try {
+        guard case .setQueueLimit(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 58)
+      }()
+      case .ackChanges?: try {
+        guard case .ackChanges(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 59)
+      }()
+      case .controlConsumer?: try {
+        guard case .controlConsumer(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 60)
+      }()
       default: break
       }
     }
@@ -4611,6 +4833,7 @@ nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._M
         if _storage._timeMs != rhs_storage._timeMs {return false}
         if _storage._leaderTimeMs != rhs_storage._leaderTimeMs {return false}
         if _storage._postdatedMs != rhs_storage._postdatedMs {return false}
+        if _storage._requester != rhs_storage._requester {return false}
         if _storage._kind != rhs_storage._kind {return false}
         return true
       }
@@ -6267,7 +6490,7 @@ nonisolated extension ProtoPinList: SwiftProtobuf.Message, SwiftProtobuf._Messag
 
 nonisolated extension ProtoRangeQuery: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeQuery"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}get_object\0\u{3}list_objects\0\u{3}get_upload\0\u{3}list_parts\0\u{3}read_parts\0\u{3}list_uploads\0\u{3}list_garbage\0\u{3}list_repairs\0\u{3}list_fences\0\u{1}usage\0\u{3}find_unnamed\0\u{3}list_stale_uploads\0\u{3}list_pins\0\u{2}\u{7}walk\0\u{3}get_census\0\u{3}list_damaged\0\u{3}find_queued\0\u{3}get_bucket_usage\0\u{3}check_quota\0\u{3}get_bucket_settings\0\u{3}list_versions\0\u{4}\u{17}get_conversion_queue\0\u{3}walk_conversion\0\u{3}find_overrides\0\u{3}list_changed_keys\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}get_object\0\u{3}list_objects\0\u{3}get_upload\0\u{3}list_parts\0\u{3}read_parts\0\u{3}list_uploads\0\u{3}list_garbage\0\u{3}list_repairs\0\u{3}list_fences\0\u{1}usage\0\u{3}find_unnamed\0\u{3}list_stale_uploads\0\u{3}list_pins\0\u{2}\u{7}walk\0\u{3}get_census\0\u{3}list_damaged\0\u{3}find_queued\0\u{3}get_bucket_usage\0\u{3}check_quota\0\u{3}get_bucket_settings\0\u{3}list_versions\0\u{4}\u{17}get_conversion_queue\0\u{3}walk_conversion\0\u{3}find_overrides\0\u{3}list_changed_keys\0\u{3}list_consumers\0\u{3}read_changes\0\u{3}get_consumer_document\0\u{3}get_replication_item\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -6600,6 +6823,58 @@ nonisolated extension ProtoRangeQuery: SwiftProtobuf.Message, SwiftProtobuf._Mes
           self.kind = .listChangedKeys(v)
         }
       }()
+      case 54: try {
+        var v: ProtoListConsumers?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .listConsumers(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .listConsumers(v)
+        }
+      }()
+      case 55: try {
+        var v: ProtoReadChanges?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .readChanges(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .readChanges(v)
+        }
+      }()
+      case 56: try {
+        var v: ProtoGetConsumerDocument?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .getConsumerDocument(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .getConsumerDocument(v)
+        }
+      }()
+      case 57: try {
+        var v: ProtoGetReplicationItem?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .getReplicationItem(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .getReplicationItem(v)
+        }
+      }()
       default: break
       }
     }
@@ -6711,6 +6986,22 @@ nonisolated extension ProtoRangeQuery: SwiftProtobuf.Message, SwiftProtobuf._Mes
       guard case .listChangedKeys(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 53)
     }()
+    case .listConsumers?: try {
+      guard case .listConsumers(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 54)
+    }()
+    case .readChanges?: try {
+      guard case .readChanges(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 55)
+    }()
+    case .getConsumerDocument?: try {
+      guard case .getConsumerDocument(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 56)
+    }()
+    case .getReplicationItem?: try {
+      guard case .getReplicationItem(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 57)
+    }()
     case nil: break
     }
     try unknownFields.traverse(visitor: &visitor)
@@ -6725,7 +7016,7 @@ nonisolated extension ProtoRangeQuery: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoRangeAnswer: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeAnswer"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}object\0\u{1}objects\0\u{1}upload\0\u{1}parts\0\u{1}uploads\0\u{1}garbage\0\u{1}repairs\0\u{1}fences\0\u{1}usage\0\u{1}unnamed\0\u{3}stale_uploads\0\u{1}pins\0\u{1}versioning\0\u{3}is_lock_enabled\0\u{1}marker\0\u{1}migration\0\u{2}\u{2}page\0\u{1}census\0\u{1}damaged\0\u{1}queued\0\u{3}bucket_usage\0\u{1}settings\0\u{1}versions\0\u{4}\u{e}growth_bytes\0\u{4}\u{a}conversion_queue\0\u{3}conversion_page\0\u{1}overrides\0\u{3}changed_keys\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}object\0\u{1}objects\0\u{1}upload\0\u{1}parts\0\u{1}uploads\0\u{1}garbage\0\u{1}repairs\0\u{1}fences\0\u{1}usage\0\u{1}unnamed\0\u{3}stale_uploads\0\u{1}pins\0\u{1}versioning\0\u{3}is_lock_enabled\0\u{1}marker\0\u{1}migration\0\u{2}\u{2}page\0\u{1}census\0\u{1}damaged\0\u{1}queued\0\u{3}bucket_usage\0\u{1}settings\0\u{1}versions\0\u{4}\u{e}growth_bytes\0\u{4}\u{a}conversion_queue\0\u{3}conversion_page\0\u{1}overrides\0\u{3}changed_keys\0\u{1}consumers\0\u{1}changes\0\u{3}consumer_document\0\u{3}replication_item\0")
 
   fileprivate class _StorageClass {
     var _failure: ProtoCatalogueFailure = .none
@@ -7083,6 +7374,53 @@ nonisolated extension ProtoRangeAnswer: SwiftProtobuf.Message, SwiftProtobuf._Me
             _storage._kind = .changedKeys(v)
           }
         }()
+        case 54: try {
+          var v: ProtoConsumerList?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .consumers(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .consumers(v)
+          }
+        }()
+        case 55: try {
+          var v: ProtoChangePage?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .changes(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .changes(v)
+          }
+        }()
+        case 56: try {
+          var v: Data?
+          try decoder.decodeSingularBytesField(value: &v)
+          if let v = v {
+            if _storage._kind != nil {try decoder.handleConflictingOneOf()}
+            _storage._kind = .consumerDocument(v)
+          }
+        }()
+        case 57: try {
+          var v: ProtoReplicationItem?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .replicationItem(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .replicationItem(v)
+          }
+        }()
         default: break
         }
       }
@@ -7212,6 +7550,22 @@ nonisolated extension ProtoRangeAnswer: SwiftProtobuf.Message, SwiftProtobuf._Me
       case .changedKeys?: try {
         guard case .changedKeys(let v)? = _storage._kind else { preconditionFailure() }
         try visitor.visitSingularMessageField(value: v, fieldNumber: 53)
+      }()
+      case .consumers?: try {
+        guard case .consumers(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 54)
+      }()
+      case .changes?: try {
+        guard case .changes(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 55)
+      }()
+      case .consumerDocument?: try {
+        guard case .consumerDocument(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularBytesField(value: v, fieldNumber: 56)
+      }()
+      case .replicationItem?: try {
+        guard case .replicationItem(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 57)
       }()
       default: break
       }

@@ -1907,6 +1907,39 @@ package nonisolated struct ProtoSystemCommand: Sendable {
     set {kind = .markMigrationBucket(newValue)}
   }
 
+  /// feature version 4, like the next three
+  package var putTarget: ProtoPutTarget {
+    get {
+      if case .putTarget(let v)? = kind {return v}
+      return ProtoPutTarget()
+    }
+    set {kind = .putTarget(newValue)}
+  }
+
+  package var deleteTarget: ProtoDeleteTargetByName {
+    get {
+      if case .deleteTarget(let v)? = kind {return v}
+      return ProtoDeleteTargetByName()
+    }
+    set {kind = .deleteTarget(newValue)}
+  }
+
+  package var acquireTarget: ProtoAcquireTarget {
+    get {
+      if case .acquireTarget(let v)? = kind {return v}
+      return ProtoAcquireTarget()
+    }
+    set {kind = .acquireTarget(newValue)}
+  }
+
+  package var renewTarget: ProtoRenewTarget {
+    get {
+      if case .renewTarget(let v)? = kind {return v}
+      return ProtoRenewTarget()
+    }
+    set {kind = .renewTarget(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Kind: Equatable, Sendable {
@@ -1961,6 +1994,11 @@ package nonisolated struct ProtoSystemCommand: Sendable {
     case acquireMigration(ProtoAcquireMigration)
     case recordMigration(ProtoRecordMigration)
     case markMigrationBucket(ProtoMarkMigrationBucket)
+    /// feature version 4, like the next three
+    case putTarget(ProtoPutTarget)
+    case deleteTarget(ProtoDeleteTargetByName)
+    case acquireTarget(ProtoAcquireTarget)
+    case renewTarget(ProtoRenewTarget)
 
   }
 
@@ -2220,6 +2258,12 @@ package nonisolated struct ProtoChanges: @unchecked Sendable {
   package var migrationRevision: UInt64 {
     get {_storage._migrationRevision}
     set {_uniqueStorage()._migrationRevision = newValue}
+  }
+
+  /// of the last change to a Target; in every answer
+  package var targetsRevision: UInt64 {
+    get {_storage._targetsRevision}
+    set {_uniqueStorage()._targetsRevision = newValue}
   }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -2538,6 +2582,14 @@ package nonisolated struct ProtoSystemQuery: Sendable {
     set {kind = .listMigrationFailures(newValue)}
   }
 
+  package var listTargets: ProtoListTargets {
+    get {
+      if case .listTargets(let v)? = kind {return v}
+      return ProtoListTargets()
+    }
+    set {kind = .listTargets(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Kind: Equatable, Sendable {
@@ -2557,6 +2609,7 @@ package nonisolated struct ProtoSystemQuery: Sendable {
     case listMigrationBuckets(ProtoListMigrationBuckets)
     case getMigrationSettings(ProtoGetMigrationSettings)
     case listMigrationFailures(ProtoListMigrationFailures)
+    case listTargets(ProtoListTargets)
 
   }
 
@@ -2702,6 +2755,14 @@ package nonisolated struct ProtoSystemAnswer: Sendable {
     set {kind = .migrationFailures(newValue)}
   }
 
+  package var targets: ProtoTargetList {
+    get {
+      if case .targets(let v)? = kind {return v}
+      return ProtoTargetList()
+    }
+    set {kind = .targets(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Kind: Equatable, Sendable {
@@ -2721,6 +2782,7 @@ package nonisolated struct ProtoSystemAnswer: Sendable {
     case migrationBuckets(ProtoMigrationBucketList)
     case migrationSettings(ProtoMigrationSettings)
     case migrationFailures(ProtoMigrationFailureList)
+    case targets(ProtoTargetList)
 
   }
 
@@ -5064,7 +5126,7 @@ nonisolated extension ProtoMarkMigrationBucket: SwiftProtobuf.Message, SwiftProt
 
 nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SystemCommand"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{1}initialize\0\u{3}put_node\0\u{3}set_membership\0\u{3}create_bucket\0\u{3}delete_bucket\0\u{3}put_access_key\0\u{3}set_access_key_enabled\0\u{3}delete_access_key\0\u{3}change_partitions\0\u{3}put_join_token\0\u{3}revoke_join_token\0\u{3}raise_rules\0\u{3}set_hold\0\u{3}release_hold\0\u{3}begin_timeline\0\u{3}begin_backup\0\u{3}change_backup\0\u{3}end_backup_schedule\0\u{3}request_census\0\u{3}set_repair_delay\0\u{4}\u{2}raise_disk_marks\0\u{3}digest_span\0\u{3}put_key_ring\0\u{3}set_access_key_expiry\0\u{3}record_access_key_uses\0\u{3}create_user\0\u{3}set_user_enabled\0\u{3}delete_user\0\u{3}create_access_key\0\u{3}change_bucket_documents\0\u{3}set_public_access_blocked\0\u{3}set_default_ownership\0\u{3}raise_replication\0\u{3}finish_replication\0\u{3}set_erasure_coding\0\u{3}change_iam\0\u{3}set_account_limits\0\u{4}\u{a}control_conversion\0\u{3}put_migration\0\u{3}acquire_migration\0\u{3}record_migration\0\u{3}mark_migration_bucket\0\u{c}\u{17}\u{1}")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{1}initialize\0\u{3}put_node\0\u{3}set_membership\0\u{3}create_bucket\0\u{3}delete_bucket\0\u{3}put_access_key\0\u{3}set_access_key_enabled\0\u{3}delete_access_key\0\u{3}change_partitions\0\u{3}put_join_token\0\u{3}revoke_join_token\0\u{3}raise_rules\0\u{3}set_hold\0\u{3}release_hold\0\u{3}begin_timeline\0\u{3}begin_backup\0\u{3}change_backup\0\u{3}end_backup_schedule\0\u{3}request_census\0\u{3}set_repair_delay\0\u{4}\u{2}raise_disk_marks\0\u{3}digest_span\0\u{3}put_key_ring\0\u{3}set_access_key_expiry\0\u{3}record_access_key_uses\0\u{3}create_user\0\u{3}set_user_enabled\0\u{3}delete_user\0\u{3}create_access_key\0\u{3}change_bucket_documents\0\u{3}set_public_access_blocked\0\u{3}set_default_ownership\0\u{3}raise_replication\0\u{3}finish_replication\0\u{3}set_erasure_coding\0\u{3}change_iam\0\u{3}set_account_limits\0\u{4}\u{a}control_conversion\0\u{3}put_migration\0\u{3}acquire_migration\0\u{3}record_migration\0\u{3}mark_migration_bucket\0\u{3}put_target\0\u{3}delete_target\0\u{3}acquire_target\0\u{3}renew_target\0\u{c}\u{17}\u{1}")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -5620,6 +5682,58 @@ nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._
           self.kind = .markMigrationBucket(v)
         }
       }()
+      case 55: try {
+        var v: ProtoPutTarget?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .putTarget(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .putTarget(v)
+        }
+      }()
+      case 56: try {
+        var v: ProtoDeleteTargetByName?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .deleteTarget(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .deleteTarget(v)
+        }
+      }()
+      case 57: try {
+        var v: ProtoAcquireTarget?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .acquireTarget(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .acquireTarget(v)
+        }
+      }()
+      case 58: try {
+        var v: ProtoRenewTarget?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .renewTarget(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .renewTarget(v)
+        }
+      }()
       default: break
       }
     }
@@ -5804,6 +5918,22 @@ nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._
     case .markMigrationBucket?: try {
       guard case .markMigrationBucket(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 54)
+    }()
+    case .putTarget?: try {
+      guard case .putTarget(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 55)
+    }()
+    case .deleteTarget?: try {
+      guard case .deleteTarget(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 56)
+    }()
+    case .acquireTarget?: try {
+      guard case .acquireTarget(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 57)
+    }()
+    case .renewTarget?: try {
+      guard case .renewTarget(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 58)
     }()
     case nil: break
     }
@@ -6073,7 +6203,7 @@ nonisolated extension ProtoGetChanges: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoChanges: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Changes"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}revision\0\u{3}is_full\0\u{1}epoch\0\u{1}settings\0\u{1}nodes\0\u{1}partitions\0\u{1}buckets\0\u{3}deleted_buckets\0\u{3}access_keys\0\u{3}deleted_access_keys\0\u{1}ranges\0\u{1}cluster\0\u{3}cluster_name\0\u{3}feature_version\0\u{1}timeline\0\u{1}hold\0\u{3}census_request\0\u{4}\u{2}census_alarm\0\u{3}key_ring\0\u{1}users\0\u{3}deleted_users\0\u{3}iam_revision\0\u{3}migration_revision\0\u{c}\u{12}\u{1}")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}revision\0\u{3}is_full\0\u{1}epoch\0\u{1}settings\0\u{1}nodes\0\u{1}partitions\0\u{1}buckets\0\u{3}deleted_buckets\0\u{3}access_keys\0\u{3}deleted_access_keys\0\u{1}ranges\0\u{1}cluster\0\u{3}cluster_name\0\u{3}feature_version\0\u{1}timeline\0\u{1}hold\0\u{3}census_request\0\u{4}\u{2}census_alarm\0\u{3}key_ring\0\u{1}users\0\u{3}deleted_users\0\u{3}iam_revision\0\u{3}migration_revision\0\u{3}targets_revision\0\u{c}\u{12}\u{1}")
 
   fileprivate class _StorageClass {
     var _revision: UInt64 = 0
@@ -6099,6 +6229,7 @@ nonisolated extension ProtoChanges: SwiftProtobuf.Message, SwiftProtobuf._Messag
     var _deletedUsers: [String] = []
     var _iamRevision: UInt64 = 0
     var _migrationRevision: UInt64 = 0
+    var _targetsRevision: UInt64 = 0
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -6132,6 +6263,7 @@ nonisolated extension ProtoChanges: SwiftProtobuf.Message, SwiftProtobuf._Messag
       _deletedUsers = source._deletedUsers
       _iamRevision = source._iamRevision
       _migrationRevision = source._migrationRevision
+      _targetsRevision = source._targetsRevision
     }
   }
 
@@ -6173,6 +6305,7 @@ nonisolated extension ProtoChanges: SwiftProtobuf.Message, SwiftProtobuf._Messag
         case 22: try { try decoder.decodeRepeatedStringField(value: &_storage._deletedUsers) }()
         case 23: try { try decoder.decodeSingularUInt64Field(value: &_storage._iamRevision) }()
         case 24: try { try decoder.decodeSingularUInt64Field(value: &_storage._migrationRevision) }()
+        case 25: try { try decoder.decodeSingularUInt64Field(value: &_storage._targetsRevision) }()
         default: break
         }
       }
@@ -6254,6 +6387,9 @@ nonisolated extension ProtoChanges: SwiftProtobuf.Message, SwiftProtobuf._Messag
       if _storage._migrationRevision != 0 {
         try visitor.visitSingularUInt64Field(value: _storage._migrationRevision, fieldNumber: 24)
       }
+      if _storage._targetsRevision != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._targetsRevision, fieldNumber: 25)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -6286,6 +6422,7 @@ nonisolated extension ProtoChanges: SwiftProtobuf.Message, SwiftProtobuf._Messag
         if _storage._deletedUsers != rhs_storage._deletedUsers {return false}
         if _storage._iamRevision != rhs_storage._iamRevision {return false}
         if _storage._migrationRevision != rhs_storage._migrationRevision {return false}
+        if _storage._targetsRevision != rhs_storage._targetsRevision {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -6655,7 +6792,7 @@ nonisolated extension ProtoDeletedNames: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension ProtoSystemQuery: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SystemQuery"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}get_bucket\0\u{3}list_buckets\0\u{3}get_changes\0\u{3}get_join_token\0\u{3}list_join_tokens\0\u{3}list_backups\0\u{3}get_disk_mark\0\u{3}list_access_key_uses\0\u{3}get_documents\0\u{3}find_deleted\0\u{3}get_iam_changes\0\u{4}'get_conversion_control\0\u{3}get_migration\0\u{3}list_migration_buckets\0\u{3}get_migration_settings\0\u{3}list_migration_failures\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}get_bucket\0\u{3}list_buckets\0\u{3}get_changes\0\u{3}get_join_token\0\u{3}list_join_tokens\0\u{3}list_backups\0\u{3}get_disk_mark\0\u{3}list_access_key_uses\0\u{3}get_documents\0\u{3}find_deleted\0\u{3}get_iam_changes\0\u{4}'get_conversion_control\0\u{3}get_migration\0\u{3}list_migration_buckets\0\u{3}get_migration_settings\0\u{3}list_migration_failures\0\u{3}list_targets\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -6871,6 +7008,19 @@ nonisolated extension ProtoSystemQuery: SwiftProtobuf.Message, SwiftProtobuf._Me
           self.kind = .listMigrationFailures(v)
         }
       }()
+      case 55: try {
+        var v: ProtoListTargets?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .listTargets(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .listTargets(v)
+        }
+      }()
       default: break
       }
     }
@@ -6946,6 +7096,10 @@ nonisolated extension ProtoSystemQuery: SwiftProtobuf.Message, SwiftProtobuf._Me
       guard case .listMigrationFailures(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 54)
     }()
+    case .listTargets?: try {
+      guard case .listTargets(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 55)
+    }()
     case nil: break
     }
     try unknownFields.traverse(visitor: &visitor)
@@ -6960,7 +7114,7 @@ nonisolated extension ProtoSystemQuery: SwiftProtobuf.Message, SwiftProtobuf._Me
 
 nonisolated extension ProtoSystemAnswer: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SystemAnswer"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}bucket\0\u{1}buckets\0\u{1}changes\0\u{3}join_token\0\u{3}join_tokens\0\u{1}backups\0\u{3}disk_mark\0\u{3}access_key_uses\0\u{1}documents\0\u{1}deleted\0\u{3}iam_changes\0\u{4}%conversion_control\0\u{1}migration\0\u{3}migration_buckets\0\u{3}migration_settings\0\u{3}migration_failures\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}bucket\0\u{1}buckets\0\u{1}changes\0\u{3}join_token\0\u{3}join_tokens\0\u{1}backups\0\u{3}disk_mark\0\u{3}access_key_uses\0\u{1}documents\0\u{1}deleted\0\u{3}iam_changes\0\u{4}%conversion_control\0\u{1}migration\0\u{3}migration_buckets\0\u{3}migration_settings\0\u{3}migration_failures\0\u{1}targets\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -7173,6 +7327,19 @@ nonisolated extension ProtoSystemAnswer: SwiftProtobuf.Message, SwiftProtobuf._M
           self.kind = .migrationFailures(v)
         }
       }()
+      case 55: try {
+        var v: ProtoTargetList?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .targets(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .targets(v)
+        }
+      }()
       default: break
       }
     }
@@ -7253,6 +7420,10 @@ nonisolated extension ProtoSystemAnswer: SwiftProtobuf.Message, SwiftProtobuf._M
     case .migrationFailures?: try {
       guard case .migrationFailures(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 54)
+    }()
+    case .targets?: try {
+      guard case .targets(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 55)
     }()
     case nil: break
     }

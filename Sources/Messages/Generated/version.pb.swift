@@ -168,6 +168,12 @@ package nonisolated struct ProtoBucketSettings: Sendable {
   /// between BeginImport and EndImport; else 0
   package var migration: UInt64 = 0
 
+  /// Both since feature version 4.
+  package var hasConsumers_p: Bool = false
+
+  /// It has had replication rules or replicas, so the sequences of new versions follow the clock.
+  package var isReplicated: Bool = false
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -601,11 +607,21 @@ package nonisolated struct ProtoDeleteMarker: Sendable {
   /// Clears the value of `origin`. Subsequent reads from it will return its default value.
   package mutating func clearOrigin() {self._origin = nil}
 
+  package var replication: ProtoReplicationState {
+    get {_replication ?? ProtoReplicationState()}
+    set {_replication = newValue}
+  }
+  /// Returns true if `replication` has been explicitly set.
+  package var hasReplication: Bool {self._replication != nil}
+  /// Clears the value of `replication`. Subsequent reads from it will return its default value.
+  package mutating func clearReplication() {self._replication = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
   fileprivate var _origin: ProtoOrigin? = nil
+  fileprivate var _replication: ProtoReplicationState? = nil
 }
 
 // MARK: - Code below here is support for the SwiftProtobuf runtime.
@@ -692,7 +708,7 @@ nonisolated extension ProtoGetBucketSettings: SwiftProtobuf.Message, SwiftProtob
 
 nonisolated extension ProtoBucketSettings: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".BucketSettings"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}versioning\0\u{3}is_lock_enabled\0\u{3}default_retention\0\u{1}migration\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}versioning\0\u{3}is_lock_enabled\0\u{3}default_retention\0\u{1}migration\0\u{3}has_consumers\0\u{3}is_replicated\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -704,6 +720,8 @@ nonisolated extension ProtoBucketSettings: SwiftProtobuf.Message, SwiftProtobuf.
       case 2: try { try decoder.decodeSingularBoolField(value: &self.isLockEnabled) }()
       case 3: try { try decoder.decodeSingularMessageField(value: &self._defaultRetention) }()
       case 4: try { try decoder.decodeSingularFixed64Field(value: &self.migration) }()
+      case 5: try { try decoder.decodeSingularBoolField(value: &self.hasConsumers_p) }()
+      case 6: try { try decoder.decodeSingularBoolField(value: &self.isReplicated) }()
       default: break
       }
     }
@@ -726,6 +744,12 @@ nonisolated extension ProtoBucketSettings: SwiftProtobuf.Message, SwiftProtobuf.
     if self.migration != 0 {
       try visitor.visitSingularFixed64Field(value: self.migration, fieldNumber: 4)
     }
+    if self.hasConsumers_p != false {
+      try visitor.visitSingularBoolField(value: self.hasConsumers_p, fieldNumber: 5)
+    }
+    if self.isReplicated != false {
+      try visitor.visitSingularBoolField(value: self.isReplicated, fieldNumber: 6)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -734,6 +758,8 @@ nonisolated extension ProtoBucketSettings: SwiftProtobuf.Message, SwiftProtobuf.
     if lhs.isLockEnabled != rhs.isLockEnabled {return false}
     if lhs._defaultRetention != rhs._defaultRetention {return false}
     if lhs.migration != rhs.migration {return false}
+    if lhs.hasConsumers_p != rhs.hasConsumers_p {return false}
+    if lhs.isReplicated != rhs.isReplicated {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1383,7 +1409,7 @@ nonisolated extension ProtoVersionList: SwiftProtobuf.Message, SwiftProtobuf._Me
 
 nonisolated extension ProtoDeleteMarker: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DeleteMarker"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}version\0\u{3}modified_ms\0\u{1}origin\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}version\0\u{3}modified_ms\0\u{1}origin\0\u{1}replication\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1394,6 +1420,7 @@ nonisolated extension ProtoDeleteMarker: SwiftProtobuf.Message, SwiftProtobuf._M
       case 1: try { try decoder.decodeSingularBytesField(value: &self.version) }()
       case 2: try { try decoder.decodeSingularInt64Field(value: &self.modifiedMs) }()
       case 3: try { try decoder.decodeSingularMessageField(value: &self._origin) }()
+      case 4: try { try decoder.decodeSingularMessageField(value: &self._replication) }()
       default: break
       }
     }
@@ -1413,6 +1440,9 @@ nonisolated extension ProtoDeleteMarker: SwiftProtobuf.Message, SwiftProtobuf._M
     try { if let v = self._origin {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
     } }()
+    try { if let v = self._replication {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1420,6 +1450,7 @@ nonisolated extension ProtoDeleteMarker: SwiftProtobuf.Message, SwiftProtobuf._M
     if lhs.version != rhs.version {return false}
     if lhs.modifiedMs != rhs.modifiedMs {return false}
     if lhs._origin != rhs._origin {return false}
+    if lhs._replication != rhs._replication {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
