@@ -223,6 +223,9 @@ let package = Package(
                 "ObjectStore", "Access", "MinIO", "Placement", nioCore, nioSSL,
             ]),
 
+        module("Delivery", ["Core", "Messages", "ObjectStore", logging]),
+        module("EventSinks", ["Core", "Messages", "Delivery"]),
+
         // 4: the parts of a gateway. Each may use those before it.
         module(
             "ClusterClient",

@@ -172,7 +172,7 @@ extension ObjectStoreError {
     init?(_ failure: ProtoCatalogueFailure, detail: String) {
         switch failure {
         case .none: return nil
-        case .noSuchBucket: self = .noSuchBucket
+        case .noSuchBucket, .noSuchConsumer: self = .noSuchBucket
         case .noSuchKey: self = .noSuchKey
         case .isDeleteMarker, .versionChanged, .needsNewVersion, .overridden: self = .versionChanged
         case .noSuchVersion: self = .noSuchVersion

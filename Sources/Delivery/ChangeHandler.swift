@@ -1,0 +1,31 @@
+import Messages
+
+/// What became of one change. Reasons are shown to operators, so they contain no secrets.
+package enum DeliveryOutcome: Hashable, Sendable {
+    /// The target has it, or there is nothing left to send.
+    case delivered(remoteVersion: String = "")
+    /// The target will not take this change, but may take others.
+    case refused(String)
+    /// It may or may not have arrived, and is sent again later.
+    case failed(String)
+}
+
+/// Delivers changes to one target. It connects when it needs to, and again after a failure.
+package protocol ChangeHandler: Sendable {
+    /// Records in one call of ``deliver(_:of:timeline:)``.
+    var batchMax: Int { get }
+    /// Calls in flight.
+    var concurrencyMax: Int { get }
+
+    /// No two records in flight have the same consumer and key. Returns soon after a cancellation.
+    ///
+    /// - Returns: One outcome for each record.
+    func deliver(
+        _ records: [ProtoChangeRecord], of consumer: ProtoConsumer, timeline: UInt64
+    ) async -> [DeliveryOutcome]
+
+    /// - Returns: Why the target cannot be reached or refuses the credentials; `nil` if it works.
+    func probe() async -> String?
+
+    func close() async
+}

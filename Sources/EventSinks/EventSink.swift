@@ -1,0 +1,28 @@
+import Delivery
+
+/// One event on its way to a target.
+package struct EventMessage: Hashable, Sendable {
+    /// The same in every delivery of this event, so that receivers can drop duplicates. ASCII.
+    package let id: String
+    /// `BUCKET/KEY`.
+    package let key: String
+    /// JSON.
+    package let body: [UInt8]
+
+    package init(id: String, key: String, body: [UInt8]) {
+        self.id = id
+        self.key = key
+        self.body = body
+    }
+}
+
+/// A webhook or a message broker. Its members mean what those of `ChangeHandler` do.
+package protocol EventSink: Sendable {
+    var batchMax: Int { get }
+    var concurrencyMax: Int { get }
+
+    /// A message counts as delivered only once the target has acknowledged it.
+    func publish(_ messages: [EventMessage]) async -> [DeliveryOutcome]
+    func probe() async -> String?
+    func close() async
+}

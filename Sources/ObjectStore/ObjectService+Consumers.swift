@@ -1,0 +1,29 @@
+import Core
+import Foundation
+import Messages
+
+// The notification and replication configurations of a bucket. Its range keeps them, so they
+// apply to every change that begins after they were acknowledged.
+extension ObjectService {
+    /// - Parameter document: What clients read back; empty to remove the configuration.
+    package func setConsumers(
+        _ consumers: [ProtoConsumerSpec], kind: ProtoConsumerKind, document: [UInt8],
+        of bucket: BucketID
+    ) async throws(ObjectStoreError) {
+        var command = ProtoSetConsumers()
+        (command.bucket, command.kind) = (bucket.rawValue, kind)
+        (command.document, command.consumers) = (Data(document), consumers)
+        _ = try await commit(.setConsumers(command), bucket: bucket)
+    }
+
+    /// Needs feature version 4.
+    ///
+    /// - Returns: `nil` if the bucket has no such configuration.
+    package func consumerDocument(
+        _ kind: ProtoConsumerKind, of bucket: BucketID
+    ) async throws(ObjectStoreError) -> [UInt8]? {
+        let query = ProtoGetConsumerDocument.with { ($0.bucket, $0.kind) = (bucket.rawValue, kind) }
+        let document = try await ask(.getConsumerDocument(query), bucket: bucket).consumerDocument
+        return document.isEmpty ? nil : Array(document)
+    }
+}
