@@ -200,6 +200,8 @@ package struct ClusterReport: Codable, Sendable, Equatable {
     package var conversion: ConversionStatus?
     /// Absent unless a migration is in progress.
     package var migration: MigrationStatus?
+    /// Of notifications and bucket replication; absent if there are none, or they cannot be read.
+    package var targets: [TargetStatus]?
     /// The last comparison of the catalogue with the storage nodes; `nil` if none is known.
     package var census: CensusReport?
     /// `nil`: no hold is set.

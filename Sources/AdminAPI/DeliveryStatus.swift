@@ -1,0 +1,141 @@
+/// What a target receives. The raw value is the name of its `dstnode` command.
+package enum DeliveryKind: String, Codable, CaseIterable, Sendable {
+    case notification, replication
+}
+
+package enum DeliveryAction: String, Sendable {
+    case status, failures, retry, clear, resync
+
+    package var method: String { self == .status || self == .failures ? "GET" : "POST" }
+}
+
+extension AdminPaths {
+    package static func queues(of kind: DeliveryKind) -> String {
+        root + (kind == .notification ? "/notifications" : "/replication")
+    }
+
+    /// Without a bucket or a target, the action covers all.
+    package static func queues(
+        of kind: DeliveryKind, _ action: DeliveryAction, bucket: String?, target: String?
+    ) -> String {
+        let path = [queues(of: kind), bucket.map(segment), action.rawValue].compactMap { $0 }
+        return path.joined(separator: "/") + (target.map { "?target=" + segment($0) } ?? "")
+    }
+}
+
+/// Of one queue, or of several together.
+package struct DeliveryCounts: Codable, Sendable, Equatable {
+    /// Changes that wait for delivery, without those that a scan has yet to find.
+    package var backlog: UInt64 = 0
+    /// The size of the new versions among them.
+    package var backlogBytes: UInt64 = 0
+    /// The age of the oldest of them.
+    package var lagMilliseconds: Int64 = 0
+    package var delivered: UInt64 = 0
+    /// Changes that the target has refused.
+    package var failed: UInt64 = 0
+    /// Events that were dropped since the last `clear`.
+    package var gap: UInt64 = 0
+    package var scans = 0
+
+    package init() {}
+
+    package init(of queues: [QueueStatus]) {
+        for counts in queues.map(\.counts) {
+            backlog &+= counts.backlog
+            backlogBytes &+= counts.backlogBytes
+            lagMilliseconds = max(lagMilliseconds, counts.lagMilliseconds)
+            delivered &+= counts.delivered
+            failed &+= counts.failed
+            gap &+= counts.gap
+            scans += counts.scans
+        }
+    }
+
+    package var isDrained: Bool { backlog == 0 && scans == 0 }
+}
+
+/// The changes of one bucket for one target and, in replication, one bucket there.
+package struct QueueStatus: Codable, Sendable, Equatable {
+    package enum ScanReason: String, Codable, Sendable {
+        case existing, overflow, resync
+    }
+
+    package var bucket: String
+    package var target: String
+    package var destination: String?
+    package var counts = DeliveryCounts()
+    package var scan: ScanReason?
+    package var scannedVersions: UInt64?
+    package var lastDropMilliseconds: Int64?
+    package var lastResyncMilliseconds: Int64?
+    package var isBucketDeleted = false
+
+    package init(bucket: String, target: String) {
+        self.bucket = bucket
+        self.target = target
+    }
+}
+
+/// How deliveries to a target go. It has nothing that only administrators may see.
+package struct TargetStatus: Codable, Sendable, Equatable {
+    package enum State: String, Codable, Sendable {
+        /// `missing`: a bucket's configuration names a target that does not exist.
+        case active, unused, paused, failing, missing
+    }
+
+    package var name: String
+    package var kind: DeliveryKind
+    package var state: State
+    package var failure: String?
+    package var failingMilliseconds: Int64?
+    /// The name of the gateway that holds its lease.
+    package var gateway: String?
+    package var counts = DeliveryCounts()
+    /// In the range where its queues are largest.
+    package var queueBytes: UInt64 = 0
+    package var queueLimitBytes: UInt64 = 0
+
+    package init(name: String, kind: DeliveryKind, state: State) {
+        self.name = name
+        self.kind = kind
+        self.state = state
+    }
+}
+
+/// What `dstnode notification status` and `dstnode replication status` show.
+package struct DeliveryStatus: Codable, Sendable, Equatable {
+    package var targets: [TargetStatus] = []
+    package var queues: [QueueStatus] = []
+    package var total = DeliveryCounts()
+    package var problems: [String] = []
+
+    package init() {}
+}
+
+package struct DeliveryFailureList: Codable, Sendable, Equatable {
+    package struct Failure: Codable, Sendable, Equatable {
+        package var bucket: String
+        package var target: String
+        package var destination: String?
+        package var key: String
+        package var versionId: String?
+        /// Such as `put` or `deleteMarker`.
+        package var change = ""
+        package var changedMilliseconds: Int64 = 0
+        package var reason: String
+
+        package init(bucket: String, target: String, key: String, reason: String) {
+            self.bucket = bucket
+            self.target = target
+            self.key = key
+            self.reason = reason
+        }
+    }
+
+    package var failures: [Failure] = []
+    /// How many more there are.
+    package var unlisted: UInt64 = 0
+
+    package init() {}
+}
