@@ -252,7 +252,7 @@ let package = Package(
             "Jobs",
             [
                 "Core", "Messages", "AdminAPI", "Placement", "S3", "Wire", "Backup", "ClusterView",
-                "ObjectStore", "ClusterClient", "Access", "Migration", nioCore, logging,
+                "ObjectStore", "ClusterClient", "Access", "Migration", "Delivery", nioCore, logging,
             ]),
         module(
             "AdminServer",

@@ -20,7 +20,7 @@ protocol AdminRoute: Sendable {
 package struct AdminContext: JobContext {
     package let pool: WirePool
     package let follower: ClusterFollower
-    let catalogue: any CatalogueDoor
+    package let catalogue: any CatalogueDoor
     let chunks: ChunksOverWire
     package let objects: ObjectService
     package let access: AccessStore
@@ -28,7 +28,7 @@ package struct AdminContext: JobContext {
     package let clocks: any Clocks
     package let logger: Logger
     /// The region that buckets are reported to be in.
-    let region: String
+    package let region: String
 
     package init(
         pool: WirePool, follower: ClusterFollower, catalogue: any CatalogueDoor,

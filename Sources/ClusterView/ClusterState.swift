@@ -69,6 +69,8 @@ package struct ClusterState: PartitionMap, Sendable {
     package private(set) var iamRevision: UInt64 = 0
     /// The same for the migration's record; 0 if there has never been one.
     package private(set) var migrationRevision: UInt64 = 0
+    /// The same for the targets of notifications and replication.
+    package private(set) var targetsRevision: UInt64 = 0
     /// Its generation is 0 until the first gateway has created it.
     package private(set) var keyRing = ProtoKeyRing()
     package private(set) var replicationFactor = 0
@@ -216,6 +218,7 @@ package struct ClusterState: PartitionMap, Sendable {
         censusAlarm = changes.censusAlarm
         iamRevision = changes.iamRevision
         migrationRevision = changes.migrationRevision
+        targetsRevision = changes.targetsRevision
         if changes.hasKeyRing { keyRing = changes.keyRing }
         return true
     }

@@ -9,6 +9,7 @@ package struct BackgroundJobs: Sendable {
     package let salvage: SalvageService
     package let conversion: ConversionService
     package let migration: MigrationService
+    package let delivery: DeliveryService
     private let scheduler: BackupScheduler?
 
     /// - Parameter version: The version of this binary.
@@ -21,6 +22,7 @@ package struct BackgroundJobs: Sendable {
         salvage = SalvageService(context)
         conversion = ConversionService(context, keyCheck: keyCheck)
         migration = MigrationService(context, keys: keys, kms: kmsRules, keyCheck: keyCheck)
+        delivery = DeliveryService(context, keys: keys)
         scheduler = backupSchedule.map { [backups] in
             BackupScheduler(schedule: $0, backups: backups, keyCheck: keyCheck)
         }

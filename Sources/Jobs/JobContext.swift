@@ -10,10 +10,12 @@ import Wire
 package protocol JobContext: Sendable {
     var pool: WirePool { get }
     var follower: ClusterFollower { get }
+    var catalogue: any CatalogueDoor { get }
     var objects: ObjectService { get }
     var system: AdminCatalogue { get }
     var access: AccessStore { get }
     var ring: KeyRing { get }
     var clocks: any Clocks { get }
     var logger: Logger { get }
+    var region: String { get }
 }

@@ -161,7 +161,7 @@ extension ObjectService {
 }
 
 extension ObjectStoreError {
-    init(_ error: CatalogueDoorError) {
+    package init(_ error: CatalogueDoorError) {
         switch error {
         case .unavailable(let why): self = .slowDown(why)
         case .uncertain(let why): self = .uncertain(why)
@@ -169,7 +169,7 @@ extension ObjectStoreError {
     }
 
     /// - Returns: `nil` for no failure.
-    init?(_ failure: ProtoCatalogueFailure, detail: String) {
+    package init?(_ failure: ProtoCatalogueFailure, detail: String) {
         switch failure {
         case .none: return nil
         case .noSuchBucket, .noSuchConsumer: self = .noSuchBucket

@@ -1,0 +1,22 @@
+import Delivery
+import Messages
+
+/// Creates the handler for each type of target.
+struct ChangeHandlers: Sendable {
+    let context: any JobContext
+    let log: ChangeLog
+
+    func make(for target: TargetDefinition) throws(InvalidTarget) -> any ChangeHandler {
+        switch target.record.type {
+        case .webhook, .nats, .redis, .kafka:
+            throw Self.unknownType
+        case .unknown, .UNRECOGNIZED:
+            throw Self.unknownType
+        case .s3:
+            throw Self.unknownType
+        }
+    }
+
+    private static let unknownType = InvalidTarget(
+        "This gateway does not know the target's type. Upgrade it.")
+}
