@@ -116,7 +116,7 @@ extension SystemLimits {
             case .policy, .acl, .ownershipControls, .publicAccessBlock, .cors, .website,
                 .lifecycle, .tagging, .encryption:
                 break
-            case .acceleration, .mfaDelete, .transitionMinimum:
+            case .acceleration, .mfaDelete, .transitionMinimum, .namesRequesters:
                 if version < FeatureVersion.interoperability { fallthrough }
             case .unknown, .UNRECOGNIZED: return "an unknown kind of document"
             }

@@ -198,7 +198,9 @@ final class UserAndDocumentTests {
         #expect(outcomes == [.none, .tooMany, .none, .none])
     }
 
-    @Test(arguments: [ProtoDocumentKind.acceleration, .mfaDelete, .transitionMinimum])
+    @Test(arguments: [
+        ProtoDocumentKind.acceleration, .mfaDelete, .transitionMinimum, .namesRequesters,
+    ])
     func `a kind of version 4 is unknown until then`(kind: ProtoDocumentKind) throws {
         try upgrade()
         let (new, unknown) = ([document(kind)], try change(1, put: [document(.unknown)]))

@@ -183,6 +183,9 @@ package nonisolated enum ProtoDocumentKind: SwiftProtobuf.Enum, Swift.CaseIterab
   case acceleration // = 10
   case mfaDelete // = 11
   case transitionMinimum // = 12
+
+  /// A flag: the bucket has had notifications, so gateways fill in RangeCommand.requester.
+  case namesRequesters // = 13
   case UNRECOGNIZED(Int)
 
   package init() {
@@ -204,6 +207,7 @@ package nonisolated enum ProtoDocumentKind: SwiftProtobuf.Enum, Swift.CaseIterab
     case 10: self = .acceleration
     case 11: self = .mfaDelete
     case 12: self = .transitionMinimum
+    case 13: self = .namesRequesters
     default: self = .UNRECOGNIZED(rawValue)
     }
   }
@@ -223,6 +227,7 @@ package nonisolated enum ProtoDocumentKind: SwiftProtobuf.Enum, Swift.CaseIterab
     case .acceleration: return 10
     case .mfaDelete: return 11
     case .transitionMinimum: return 12
+    case .namesRequesters: return 13
     case .UNRECOGNIZED(let i): return i
     }
   }
@@ -242,6 +247,7 @@ package nonisolated enum ProtoDocumentKind: SwiftProtobuf.Enum, Swift.CaseIterab
     .acceleration,
     .mfaDelete,
     .transitionMinimum,
+    .namesRequesters,
   ]
 
 }
@@ -2806,7 +2812,7 @@ nonisolated extension ProtoBucketMigration: SwiftProtobuf._ProtoNameProviding {
 }
 
 nonisolated extension ProtoDocumentKind: SwiftProtobuf._ProtoNameProviding {
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0DOCUMENT_KIND_UNKNOWN\0\u{1}DOCUMENT_KIND_POLICY\0\u{1}DOCUMENT_KIND_ACL\0\u{1}DOCUMENT_KIND_OWNERSHIP_CONTROLS\0\u{1}DOCUMENT_KIND_PUBLIC_ACCESS_BLOCK\0\u{1}DOCUMENT_KIND_CORS\0\u{1}DOCUMENT_KIND_WEBSITE\0\u{1}DOCUMENT_KIND_LIFECYCLE\0\u{1}DOCUMENT_KIND_TAGGING\0\u{1}DOCUMENT_KIND_ENCRYPTION\0\u{1}DOCUMENT_KIND_ACCELERATION\0\u{1}DOCUMENT_KIND_MFA_DELETE\0\u{1}DOCUMENT_KIND_TRANSITION_MINIMUM\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0DOCUMENT_KIND_UNKNOWN\0\u{1}DOCUMENT_KIND_POLICY\0\u{1}DOCUMENT_KIND_ACL\0\u{1}DOCUMENT_KIND_OWNERSHIP_CONTROLS\0\u{1}DOCUMENT_KIND_PUBLIC_ACCESS_BLOCK\0\u{1}DOCUMENT_KIND_CORS\0\u{1}DOCUMENT_KIND_WEBSITE\0\u{1}DOCUMENT_KIND_LIFECYCLE\0\u{1}DOCUMENT_KIND_TAGGING\0\u{1}DOCUMENT_KIND_ENCRYPTION\0\u{1}DOCUMENT_KIND_ACCELERATION\0\u{1}DOCUMENT_KIND_MFA_DELETE\0\u{1}DOCUMENT_KIND_TRANSITION_MINIMUM\0\u{1}DOCUMENT_KIND_NAMES_REQUESTERS\0")
 }
 
 nonisolated extension ProtoHoldCause: SwiftProtobuf._ProtoNameProviding {
