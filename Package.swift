@@ -226,6 +226,13 @@ let package = Package(
         module("Delivery", ["Core", "Messages", "ObjectStore", logging]),
         module("EventSinks", ["Core", "Messages", "Delivery"]),
 
+        module(
+            "Replication",
+            [
+                "Core", "Messages", "S3", "Cloud", "S3Client", "ObjectStore", "Access", "Delivery",
+                asyncHTTPClient, nioCore, nioHTTP1, nioSSL, protobuf,
+            ]),
+
         // 4: the parts of a gateway. Each may use those before it.
         module(
             "ClusterClient",
@@ -342,7 +349,7 @@ let package = Package(
             "Migration",
             [
                 "Migration", "AdminAPI", "Cloud", "Core", "Messages", "ObjectStore", "Placement",
-                "S3", "S3Lifecycle",
+                "S3", "S3Client", "S3Lifecycle",
             ]),
         tests("Backup", ["Backup", "Jobs", "S3Client", "Cloud", "Core", nioCore]),
         tests("ClusterView", ["ClusterView"]),
@@ -429,7 +436,7 @@ if isTested {
         "Access", "AdminServer", "Audit", "ClusterClient", "HTTPServer", "Jobs", "AdminAPI",
         "Backup", "Cloud", "Discovery", "Gateway", "NodeConfiguration", "ObjectStoreModel",
         "Provisioning", "S3", "S3Base", "S3Client", "S3Lifecycle", "Vault", "dstnode",
-        "IAM", "IAMAPI", "OIDC", "MinIO", "Migration",
+        "IAM", "IAMAPI", "OIDC", "MinIO", "Migration", "Replication",
     ]
     for target in package.targets where unoptimized.contains(target.name) {
         target.swiftSettings?.append(.unsafeFlags(["-Onone"]))

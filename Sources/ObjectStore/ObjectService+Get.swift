@@ -132,7 +132,7 @@ extension ObjectService {
         return (Int(part.offset)..<Int(part.offset + part.size), checksum)
     }
 
-    private func parts(
+    func parts(
         of found: FoundVersion, _ bucket: BucketInfo, after: Int, limit: Int
     ) async throws(ObjectStoreError) -> ProtoPartList {
         if found.remote != nil {

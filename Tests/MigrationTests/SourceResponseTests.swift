@@ -4,6 +4,7 @@ import Foundation
 import Messages
 import ObjectStore
 import S3
+import S3Client
 import Testing
 
 @testable import Migration
@@ -23,9 +24,9 @@ import Testing
 
     private func fault(
         _ status: Int, _ code: String?, _ message: String = "", headers: [(String, String)] = []
-    ) -> SourceFault {
+    ) -> RemoteFault {
         let body = code.map { "<Error><Code>\($0)</Code><Message>\(message)</Message></Error>" }
-        return SourceFault(
+        return RemoteFault(
             status: status, headers: S3Headers(headers), body: Array((body ?? message).utf8))
     }
 
@@ -128,7 +129,7 @@ import Testing
             ("s3.amazonaws.com", "a.invalid/", nil),
         ] as [(String, String, String?)])
     func aRegionChangesOnlyAnAmazonHost(host: String, region: String, expected: String?) {
-        let route = SourceRoute(
+        let route = S3Route(
             endpoint: CloudEndpoint(isSecure: true, host: host), region: "first")
         #expect(route.moved(to: region)?.endpoint.host == expected)
     }

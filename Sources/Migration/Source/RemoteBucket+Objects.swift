@@ -148,7 +148,7 @@ extension RemoteBucket {
     }
 
     private func error(
-        of fault: SourceFault, _ key: ObjectKey, version: VersionID?
+        of fault: RemoteFault, _ key: ObjectKey, version: VersionID?
     ) async throws(SourceError) -> SourceError {
         guard fault.isDeleteMarker else {
             return fault.error(ofObjectNeeding: "s3:GetObject and s3:GetObjectVersion")

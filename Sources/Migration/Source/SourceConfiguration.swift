@@ -35,7 +35,7 @@ package struct SourceConfiguration: Equatable, Sendable {
     }
 
     /// No refusal repeats the URL, which may contain a secret.
-    func route() throws(SourceError) -> SourceRoute {
+    func route() throws(SourceError) -> S3Route {
         guard !url.contains("@") else {
             throw .refused(
                 "the source's URL contains credentials: put them in SOURCE_ACCESS_KEY and "
@@ -49,12 +49,12 @@ package struct SourceConfiguration: Equatable, Sendable {
                 "the source's URL has a path or query: use \(endpoint), and name buckets with "
                     + "--bucket")
         }
-        guard region.map(SourceRoute.isRegion) ?? true else {
+        guard region.map(S3Route.isRegion) ?? true else {
             throw .refused(
                 "the source's region must be 1 to \(S3Limits.regionBytesMax) letters, digits, "
                     + "dots, hyphens or underscores")
         }
-        return SourceRoute(endpoint: endpoint, region: region ?? "us-east-1")
+        return S3Route(endpoint: endpoint, region: region ?? "us-east-1")
     }
 
     func checkCredentials() throws(SourceError) {

@@ -33,7 +33,7 @@ struct SourceRequest {
 enum SourceResponse<Content> {
     case success(Content)
     /// Specific to the request: outages and general refusals are thrown.
-    case fault(SourceFault)
+    case fault(RemoteFault)
 }
 
 /// The stores whose deviations from S3 cannot be seen in the affected response.
@@ -64,8 +64,8 @@ final class SourceConnection: Sendable {
 
     let configuration: SourceConfiguration
     private let tls: TLSConfiguration?
-    private let firstRoute: SourceRoute
-    private let routes = Mutex<[String: SourceRoute]>([:])
+    private let firstRoute: S3Route
+    private let routes = Mutex<[String: S3Route]>([:])
     private let recognized = Mutex<SourceProduct?>(nil)
 
     init(_ configuration: SourceConfiguration) throws(SourceError) {
@@ -127,7 +127,7 @@ final class SourceConnection: Sendable {
         }
         let body = try await download.collect(
             upTo: SourceLimits.errorBytes, within: SourceLimits.idle)
-        let fault = SourceFault(
+        let fault = RemoteFault(
             status: download.status, headers: download.headers, body: body ?? [])
         if mayMove, let moved = fault.region.flatMap(route.moved) {
             routes.withLock {
@@ -146,7 +146,7 @@ final class SourceConnection: Sendable {
         return .fault(fault)
     }
 
-    private func start(_ request: SourceRequest, on route: SourceRoute) async throws -> Download {
+    private func start(_ request: SourceRequest, on route: S3Route) async throws -> Download {
         var signer = SigV4Signer(
             accessKey: configuration.accessKey, secret: configuration.secretKey,
             region: route.region)

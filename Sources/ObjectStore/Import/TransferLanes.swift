@@ -41,7 +41,7 @@ package final class TransferLanes: Sendable {
     }
 
     /// Runs on the caller's lane and on idle ones. The first error cancels the rest.
-    func map<Item: Sendable, Value: Sendable>(
+    package func map<Item: Sendable, Value: Sendable>(
         _ items: [Item], _ body: @escaping @Sendable (Item) async throws -> Value
     ) async throws -> [Value] {
         guard items.count > 1 else { return items.isEmpty ? [] : [try await body(items[0])] }

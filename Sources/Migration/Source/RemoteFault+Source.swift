@@ -6,55 +6,9 @@ import ObjectStore
 import S3
 import S3Client
 
-/// An error response of the source, and what it means.
-struct SourceFault {
-    let status: Int
-    let headers: S3Headers
-    /// Empty unless the response is an S3 error. A proxy's error page is not.
-    let code: String
-    let hasBody: Bool
-    /// The region that the request should have been signed for.
-    let region: String?
-    private let message: String
-
-    init(status: Int, headers: S3Headers, body: [UInt8]) {
-        self.status = status
-        self.headers = headers
-        hasBody = !body.isEmpty
-        let root = (try? XMLReader.read(body)).flatMap { $0.name == "Error" ? $0 : nil }
-        code = (root?.text(of: "Code") ?? headers["x-minio-error-code"] ?? "").prefix(64).printable
-        message = root?.text(of: "Message") ?? String(decoding: body.prefix(512), as: UTF8.self)
-        let isMisdirected =
-            [301, 307].contains(status)
-            || [
-                "AuthorizationHeaderMalformed", "InvalidRegion",
-                "IllegalLocationConstraintException",
-            ]
-            .contains(code)
-        region = isMisdirected ? root?.text(of: "Region") ?? headers["x-amz-bucket-region"] : nil
-    }
-
-    var summary: String {
-        code.isEmpty
-            ? "HTTP \(status) without an S3 error document"
-            : "\(status) \(code): \(message.prefix(200).printable)"
-    }
-
-    var isDenied: Bool { status == 403 && !code.isEmpty }
-    var isDeleteMarker: Bool {
-        [404, 405].contains(status) && headers["x-amz-delete-marker"] == "true"
-    }
+/// What an error response of the source means for a migration.
+extension RemoteFault {
     var isLoop: Bool { status == 409 && headers.has(SourceConfiguration.loopHeader) }
-    var isMissingObject: Bool { code == "NoSuchKey" || code == "NoSuchVersion" }
-
-    var isUnsupported: Bool {
-        ["NotImplemented", "XNotImplemented", "MethodNotAllowed", "UnsupportedOperation"]
-            .contains(code) && !isDeleteMarker
-    }
-
-    var isTransient: Bool {
-        status >= 500 && !isUnsupported || [408, 429].contains(status) || code == "RequestTimeout"
-    }
 
     /// The source cannot have an object with such a key or version id.
     var isInvalidName: Bool {
@@ -136,8 +90,6 @@ struct SourceFault {
             ? " (its key needs \(right))" : code.isEmpty ? "; check that the URL is its S3 API" : ""
         return .refused("cannot \(action): the source responded with \(summary)\(remedy)")
     }
-
-    private func mentions(_ words: String) -> Bool { message.lowercased().contains(words) }
 }
 
 extension SourceError {

@@ -1,12 +1,17 @@
 import Cloud
-import S3
+import S3Base
 
 /// Where the requests for a bucket go, and the region that they are signed for.
-struct SourceRoute: Equatable {
-    var endpoint: CloudEndpoint
-    var region: String
+package struct S3Route: Equatable, Sendable {
+    package var endpoint: CloudEndpoint
+    package var region: String
 
-    static func isRegion(_ text: String) -> Bool {
+    package init(endpoint: CloudEndpoint, region: String) {
+        self.endpoint = endpoint
+        self.region = region
+    }
+
+    package static func isRegion(_ text: String) -> Bool {
         (1...S3Limits.regionBytesMax).contains(text.utf8.count)
             && text.utf8.allSatisfy(PercentCoding.isUnreserved)
     }
@@ -14,9 +19,9 @@ struct SourceRoute: Equatable {
     /// Only an endpoint of Amazon S3 changes, and only to another: no response chooses a host.
     ///
     /// - Returns: `nil` if the region is invalid or changes nothing.
-    func moved(to region: String) -> SourceRoute? {
+    package func moved(to region: String) -> S3Route? {
         guard Self.isRegion(region) else { return nil }
-        var moved = SourceRoute(endpoint: endpoint, region: region)
+        var moved = S3Route(endpoint: endpoint, region: region)
         if let host = amazonHost(in: region) {
             moved.endpoint = CloudEndpoint(
                 isSecure: endpoint.isSecure, host: host, port: endpoint.port)

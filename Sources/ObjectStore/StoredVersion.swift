@@ -1,0 +1,44 @@
+import Core
+import Messages
+
+/// A version that replication has looked up, with the key that decrypts it. No policy applies.
+package struct StoredVersion: Sendable {
+    private let service: ObjectService
+    private let found: FoundVersion
+    private let bucket: BucketInfo
+    private let key: ObjectKey
+
+    /// Fetches the key of SSE-KMS. A version with SSE-C cannot be read.
+    package init(
+        _ item: ProtoReplicationItem, key: ObjectKey, in bucket: BucketInfo,
+        of service: ObjectService
+    ) async throws(ObjectStoreError) {
+        var answer = ProtoRangeAnswer()
+        answer.object = .with { ($0.head, $0.body) = (item.head, item.body) }
+        answer.versioning = .enabled
+        let locked = try FoundVersion(answer, to: ProtoGetObject())
+        if locked.info.kms != nil, service.importKeys == nil { throw .kms(.kmsNotConfigured) }
+        found = try await locked.unlocked(
+            by: RequestKeys(kms: service.importKeys), at: ObjectAddress(bucket: bucket, key: key))
+        (self.service, self.bucket, self.key) = (service, bucket, key)
+    }
+
+    /// With its checksum decrypted.
+    package var info: ObjectInfo { found.info }
+
+    /// In order; empty unless it was uploaded in parts.
+    package func parts() async throws(ObjectStoreError) -> [PartInfo] {
+        var parts: [PartInfo] = []
+        while parts.count < info.partCount {
+            let page = try await service.parts(
+                of: found, bucket, after: parts.last?.number ?? 0, limit: 1000)
+            guard !page.parts.isEmpty else { throw .damaged("an object lacks some of its parts") }
+            parts += page.parts.map { PartInfo($0, found.encryption) }
+        }
+        return parts
+    }
+
+    package func open(_ range: Range<Int>) async throws(ObjectStoreError) -> ObjectBody {
+        try await service.open(found, bucket, range, key: key)
+    }
+}
