@@ -49,7 +49,8 @@ extension BucketChange {
 
     /// Writes the new current version, and finishes the change.
     mutating func commit(
-        _ write: Write, head: ProtoObjectHead, tags: ProtoTagSet, body: ProtoBody
+        _ write: Write, as kind: ProtoChangeKind, head: ProtoObjectHead, tags: ProtoTagSet,
+        body: ProtoBody
     ) throws(SQLiteError) -> RangeResult {
         var head = head
         var result = ProtoRangeResult()
@@ -66,6 +67,7 @@ extension BucketChange {
             head.complete(with: result, tags: tags)
         }
         if head.modifiedMs == 0 { head.modifiedMs = range.time }
+        try log(kind, key: write.key, head: &head, tags: tags)
         try supersede(write.current, replacing: write.replaced)
         if Mutation.isOn(.overwriteLeaksChunks) { garbage = [] }
         if Mutation.isOn(.overwriteQueuesNewChunks), write.replaced != nil {

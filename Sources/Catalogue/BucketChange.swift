@@ -70,7 +70,10 @@ struct BucketChange {
     /// Gives a new version or delete marker its id and its place in the order.
     mutating func identify(_ head: inout ProtoObjectHead) {
         (head.version, head.nullSequence) = (Data(), 0)
-        if head.hasOrigin, writer.rules >= FeatureVersion.interoperability { head.clearOrigin() }
+        if head.hasOrigin || head.hasReplication, writer.rules >= FeatureVersion.interoperability {
+            head.clearOrigin()
+            head.clearReplication()
+        }
         guard settings.versioning != .never || isMigrating, let last = usage?.lastSequence
         else { return }
         usage?.lastSequence = last + 1
@@ -142,14 +145,15 @@ struct BucketChange {
     /// - Returns: The id of the new delete marker.
     mutating func insertMarker(
         _ key: Data, over current: StoredVersion?, replacing replaced: LockRules.Removable?,
-        owner: String
+        owner: String, as kind: ProtoChangeKind
     ) throws(SQLiteError) -> Data {
-        try supersede(current, replacing: replaced)
-        if let current, current.isInHeads { try deleteRow(of: current) }
         var head = ProtoObjectHead()
         head.modifiedMs = range.time
         if !owner.isEmpty { head.access.owner = owner }
         identify(&head)
+        try log(kind, key: key, head: &head, tags: ProtoTagSet())
+        try supersede(current, replacing: replaced)
+        if let current, current.isInHeads { try deleteRow(of: current) }
         let position = StoredVersion.position(sequence: UInt64(usage?.lastSequence ?? 0))
         try insertMarkerRow(head, key: key, position: position)
         try recordLocalWrite(key)
@@ -173,10 +177,13 @@ struct BucketChange {
     // MARK: Changing
 
     /// A client's change. During a migration, the version stops following the source.
-    func update(_ version: StoredVersion, head: ProtoObjectHead, modified: Int64)
-        throws(SQLiteError)
-    {
+    func update(
+        _ version: StoredVersion, as kind: ProtoChangeKind, head: ProtoObjectHead, modified: Int64
+    ) throws(SQLiteError) {
         var head = head
+        let needsTags = settings.hasConsumers_p && head.tagCount > 0
+        let tags = needsTags ? try table.tags(bucket, version.key, id: version.id) : ProtoTagSet()
+        try log(kind, key: version.key, head: &head, tags: tags)
         if isMigrating, version.isImported {
             head.origin.isEdited = true
             try recordLocalChange(version.key, overriding: .version(version.id))

@@ -23,6 +23,9 @@ package protocol CatalogueStore: AnyObject, Sendable {
     /// The version of the ``CatalogueRules`` in force, by what is applied; 1 at first.
     var rules: Int { get }
 
+    /// Of the change log, by what is applied; 0 without one.
+    var changeRevision: UInt64 { get }
+
     /// Bytes of the store's files: about what a snapshot takes. Looks at the disk.
     var byteCount: Int { get }
 
@@ -98,6 +101,7 @@ extension CatalogueStore {
         try install(snapshot: path)
     }
 
+    package var changeRevision: UInt64 { 0 }
     package func digest(token: UInt64) -> ProtoSpanDigest? { nil }
     package func checkFileExists() throws(CatalogueError) {}
 }

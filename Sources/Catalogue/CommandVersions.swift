@@ -13,6 +13,8 @@ enum CommandVersions {
             .revokeJoinToken, .raiseRules:
             1
         case .controlConversion, .changeIam, .setAccountLimits: FeatureVersion.interoperability
+        case .putTarget, .deleteTarget, .acquireTarget, .renewTarget:
+            FeatureVersion.interoperability
         case .setHold, .releaseHold, .beginTimeline, .beginBackup, .changeBackup,
             .endBackupSchedule, .requestCensus, .setRepairDelay, .putKeyRing,
             .raiseDiskMarks, .digestSpan, .setAccessKeyExpiry, .recordAccessKeyUses, .createUser,
@@ -35,6 +37,8 @@ enum CommandVersions {
             .setObjectAccess, .setQuota, .countUsage, .setVersioning, .setObjectLock,
             .deleteVersions, .updateVersion, .expireVersions:
             FeatureVersion.recovery
+        case .setConsumers, .putWatch, .setQueueLimit, .ackChanges, .controlConsumer:
+            FeatureVersion.interoperability
         case .setConversionPolicy, .swapChunk, .advanceConversion: FeatureVersion.interoperability
         case .beginImport, .endImport, .importVersion: FeatureVersion.interoperability
         }

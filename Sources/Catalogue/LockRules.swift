@@ -10,6 +10,7 @@ struct CommandClocks {
 
     var earlier: Int64 { Mutation.isOn(.retentionByOneClock) ? proposer : min(proposer, leader) }
     var later: Int64 { max(proposer, leader) }
+    var leaderIfKnown: Int64 { leader > 0 ? leader : proposer }
     var isProposerFarAhead: Bool {
         leader > 0 && proposer - leader > CatalogueLimits.clockAheadMillisecondsMax
     }

@@ -88,29 +88,32 @@ extension BucketChange {
 
     /// A delete that names no version.
     fileprivate mutating func delete(
-        _ key: Data, current: StoredVersion?, owner: String = ""
+        _ key: Data, current: StoredVersion?, owner: String = "", isExpiry: Bool = false
     ) throws(SQLiteError) -> ProtoDeleteOutcome {
         guard settings.versioning != .never else {
             // The source may have enabled versioning since its settings were copied.
             try recordLocalChange(key, overriding: .all)
             guard let current else { return ProtoDeleteOutcome() }
-            return try delete(version: current, bypassing: false)
+            return try delete(version: current, bypassing: false, isExpiry: isExpiry)
         }
         let old = try replaced(under: current)
         let removable = old.flatMap { LockRules.removable($0, at: range.clocks, bypassing: false) }
         if old != nil, removable == nil { return ProtoDeleteOutcome(.objectLocked) }
         var outcome = ProtoDeleteOutcome()
-        outcome.version = try insertMarker(key, over: current, replacing: removable, owner: owner)
+        outcome.version = try insertMarker(
+            key, over: current, replacing: removable, owner: owner,
+            as: isExpiry ? .expireMarker : .deleteMarker)
         (outcome.isMarker, outcome.isRemoved) = (true, old != nil)
         outcome.removedBytes = UInt64(clamping: old?.size ?? 0)
         return outcome
     }
 
     private mutating func delete(
-        version: StoredVersion, bypassing: Bool
+        version: StoredVersion, bypassing: Bool, isExpiry: Bool = false
     ) throws(SQLiteError) -> ProtoDeleteOutcome {
         guard let removable = LockRules.removable(version, at: range.clocks, bypassing: bypassing)
         else { return ProtoDeleteOutcome(.objectLocked) }
+        try logRemoval(isExpiry ? .expire : .delete, of: version)
         try remove(removable)
         return .with {
             ($0.version, $0.isMarker, $0.isRemoved) = (version.id, version.isMarker, true)
@@ -126,8 +129,9 @@ extension BucketChange {
         guard let found = try find(expiry.key, version: isCurrent ? nil : expiry.expected.version),
             try isAsJudged(found, expiry) || Mutation.isOn(.expiryUnconditional)
         else { return ProtoDeleteOutcome(.versionChanged) }
-        if isCurrent { return try delete(expiry.key, current: found) }
-        return try delete(version: found, bypassing: false)
+        if try awaitsReplication(found) { return ProtoDeleteOutcome(.versionChanged) }
+        if isCurrent { return try delete(expiry.key, current: found, isExpiry: true) }
+        return try delete(version: found, bypassing: false, isExpiry: true)
     }
 
     private func isAsJudged(

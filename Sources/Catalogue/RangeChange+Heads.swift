@@ -29,7 +29,7 @@ extension RangeChange {
         head.userMetadata = command.userMetadata
         head.modifiedMs = command.modifiedMs == 0 ? time : command.modifiedMs
         try change.update(
-            old, head: head,
+            old, as: .copy, head: head,
             modified: Mutation.isOn(.listKeepsOldTime) ? command.ifModifiedMs : head.modifiedMs)
         return .done
     }
@@ -38,7 +38,7 @@ extension RangeChange {
         if try isFenced(command.bucket) { return RangeResult(.noSuchBucket) }
         return try BucketChange(self, bucket: command.bucket).edit(
             command.key, version: command.hasVersion ? command.version : nil,
-            expected: command.hasExpected ? command.expected : nil
+            expected: command.hasExpected ? command.expected : nil, as: .putAcl
         ) { head in
             let isSame =
                 head.etag == command.ifEtag && head.modifiedMs == command.ifModifiedMs
@@ -53,14 +53,18 @@ extension RangeChange {
         if try isFenced(command.bucket) { return RangeResult(.noSuchBucket) }
         let change = try BucketChange(self, bucket: command.bucket)
         if let refusal = change.clockRefusal { return refusal }
-        switch command.change {
-        case .retention, .legalHold:
-            guard change.settings.isLockEnabled else { return RangeResult(.lockNotEnabled) }
-        case .tags, nil: break
+        let kind: ProtoChangeKind =
+            switch command.change {
+            case .retention: .putRetention
+            case .legalHold: .putLegalHold
+            case .tags, nil: command.tags.tags.isEmpty ? .deleteTags : .putTags
+            }
+        if kind == .putRetention || kind == .putLegalHold, !change.settings.isLockEnabled {
+            return RangeResult(.lockNotEnabled)
         }
         return try change.edit(
             command.key, version: command.hasVersion ? command.version : nil,
-            expected: command.hasExpected ? command.expected : nil
+            expected: command.hasExpected ? command.expected : nil, as: kind
         ) { head throws(SQLiteError) in
             switch command.change {
             case .tags(let tags):
@@ -84,7 +88,7 @@ extension RangeChange {
 extension BucketChange {
     /// - Parameter edit: Changes the head, or returns why it may not.
     fileprivate func edit(
-        _ key: Data, version: Data?, expected: ProtoExpectedVersion?,
+        _ key: Data, version: Data?, expected: ProtoExpectedVersion?, as kind: ProtoChangeKind,
         _ edit: (inout ProtoObjectHead) throws(SQLiteError) -> ProtoCatalogueFailure?
     ) throws(SQLiteError) -> RangeResult {
         var result = ProtoRangeResult()
@@ -98,7 +102,7 @@ extension BucketChange {
         if let expected, try !table.matches(found, expected) { return RangeResult(.versionChanged) }
         var head = try decode(ProtoObjectHead.self, found.head)
         if let failure = try edit(&head) { return RangeResult(failure) }
-        try update(found, head: head, modified: found.modifiedMs)
+        try update(found, as: kind, head: head, modified: found.modifiedMs)
         result.version = found.id
         return RangeResult(result)
     }

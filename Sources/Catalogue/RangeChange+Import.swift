@@ -16,6 +16,9 @@ extension RangeChange {
             return RangeResult(.invalidBucketState, "another migration has the bucket")
         }
         if try holdsAnything(command.bucket) { return RangeResult(.bucketNotEmpty) }
+        if try hasReplication(command.bucket) {
+            return RangeResult(.invalidBucketState, "the bucket has a replication configuration")
+        }
         try imports.create()
         usage.settings.migration = command.migration
         usage.lastSequence = max(usage.lastSequence, Int64(VersionID.importedSequenceEnd))

@@ -23,6 +23,7 @@ extension RangeChange {
             "INSERT INTO fences (bucket, fenced, is_confirmed) VALUES (?1, ?2, 0)"
         ).bind(1, RangeSchema.column(command.bucket)).bind(2, time).run()
         try usageTable?.remove(command.bucket)
+        try closeConsumers(of: command.bucket)
         return .done
     }
 

@@ -3,7 +3,13 @@ import Messages
 /// Versioning and object lock of a bucket. The bucket need not exist in the system range yet.
 extension RangeChange {
     func setVersioning(_ command: ProtoSetVersioning) throws(SQLiteError) -> RangeResult {
-        try changeSettings(of: command.bucket) { settings in
+        if command.versioning != .enabled, try hasReplication(command.bucket) {
+            return RangeResult(
+                .invalidBucketState,
+                "A replication configuration is present on this bucket, so the versioning state "
+                    + "cannot be changed.")
+        }
+        return try changeSettings(of: command.bucket) { settings in
             if settings.isLockEnabled, command.versioning != .enabled {
                 return "versioning cannot be suspended in a bucket with object lock"
             }

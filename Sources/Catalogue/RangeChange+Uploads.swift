@@ -88,7 +88,8 @@ extension RangeChange {
 
         change.count(.upload(command.upload, of: command.key, count: -1, bytes: -partBytes))
         let body = try close(command, sizes: sizes)
-        let result = try change.commit(write, head: command.head, tags: command.tags, body: body)
+        let result = try change.commit(
+            write, as: .completeUpload, head: command.head, tags: command.tags, body: body)
         try queueConversion(of: command)
         try moveDamage(
             ofUpload: ProtoBodyAddress(

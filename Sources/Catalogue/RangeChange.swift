@@ -12,6 +12,7 @@ struct RangeChange {
     let ledgerTime: Int64
     /// Bits of the command's id, for the ids of new versions.
     let random: UInt64
+    var requester: ProtoRequester?
 
     /// The proposer's clock.
     var time: Int64 { clocks.proposer }
@@ -30,8 +31,10 @@ struct RangeChange {
         case .refused(let result): return result
         case .admitted(let write):
             try named.add(command.body)
+            let cause = requester?.cause
             let result = try change.commit(
-                write, head: command.head, tags: command.tags, body: command.body)
+                write, as: cause == .post ? .post : cause == .copy ? .copy : .put,
+                head: command.head, tags: command.tags, body: command.body)
             try queueRepairs(command.missing)
             try queueConversion(of: command.body.chunked.chunks, command.bucket, command.key)
             return result

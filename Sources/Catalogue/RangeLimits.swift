@@ -54,7 +54,7 @@ enum RangeLimits {
         case .garbageDone(let command): return rows(command.rows)
         case .garbagePartsDone(let command): return rows([command.row])
         case .repairDone(let command): return rows(command.rows)
-        case .raiseSweepFence, .raiseRules: return nil
+        case .raiseSweepFence, .raiseRules, .controlConsumer: return nil
         case .setVersioning, .setObjectLock, .deleteVersions, .updateVersion, .expireVersions:
             return nil
         case .pinGarbage(let command): return backup(command.backup)
@@ -71,6 +71,11 @@ enum RangeLimits {
         case .beginImport(let command): return ImportLimits.migration(command.migration)
         case .endImport(let command): return ImportLimits.migration(command.migration)
         case .importVersion(let command): return ImportLimits.broken(by: command)
+        case .setConsumers(let command): return ChangeLogLimits.broken(by: command)
+        case .putWatch(let command): return ChangeLogLimits.broken(by: command)
+        case .ackChanges(let command): return ChangeLogLimits.broken(by: command)
+        case .setQueueLimit(let command):
+            return ChangeLogLimits.target(command.target, queueBytes: command.bytes)
         case .setObjectAccess(let command): return key(command.key)
         case .setQuota(let command):
             return max(command.quota.bytes, command.quota.objects) <= Int64.max

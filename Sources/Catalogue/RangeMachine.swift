@@ -11,7 +11,8 @@ struct RangeMachine: StoreMachine {
     var rules = CatalogueRules.current
     let largeTables: Set<String> = [
         "heads", "bodies", "parts", "layouts", "named", "commands", "damaged", "repair_index",
-        "versions", "tags", "version_aliases", "changed_keys", "overrides",
+        "versions", "tags", "version_aliases", "changed_keys", "overrides", "changes",
+        "consumer_documents",
     ]
 
     /// Version 1 had no table of the chunks that are named.
@@ -28,6 +29,11 @@ struct RangeMachine: StoreMachine {
             (0...CatalogueLimits.timeMillisecondsMax).contains(command.timeMs)
         else { return RangeResult(.invalidCommand, "the command cannot be decoded").bytes }
         if let broken = RangeLimits.broken(by: kind, rules: writer.rules) {
+            return RangeResult(.invalidCommand, broken).bytes
+        }
+        if command.hasRequester, writer.rules >= FeatureVersion.interoperability,
+            let broken = ChangeLogLimits.broken(by: command.requester)
+        {
             return RangeResult(.invalidCommand, broken).bytes
         }
         switch try CommandLedger.find(time: command.timeMs, id: command.id, in: writer) {
@@ -56,7 +62,8 @@ struct RangeMachine: StoreMachine {
             ledgerTime: envelope.timeMs,
             random: envelope.id.withUnsafeBytes {
                 UInt64(bigEndian: $0.loadUnaligned(fromByteOffset: 8, as: UInt64.self))
-            })
+            }, requester: envelope.hasRequester ? envelope.requester : nil)
+        try change.purgeDroppedQueue()
         switch kind {
         case .putObject(let command): return try change.put(command)
         case .deleteObjects(let command): return try change.delete(command)
@@ -78,7 +85,9 @@ struct RangeMachine: StoreMachine {
         case .expireVersions(let command): return try change.expire(command)
         case .setQuota(let command): return try change.setQuota(command)
         case .countUsage(let command): return try change.countUsage(command)
-        case .raiseSweepFence(let command): return change.raiseSweepFence(command)
+        case .raiseSweepFence(let command):
+            try change.removeExpiredWatches()
+            return change.raiseSweepFence(command)
         case .pinGarbage(let command): return try change.pin(command)
         case .unpinGarbage(let command): return try change.unpin(command)
         case .recordFindings(let command): return try change.record(command)
@@ -89,7 +98,13 @@ struct RangeMachine: StoreMachine {
         case .beginImport(let command): return try change.beginImport(command)
         case .endImport(let command): return try change.endImport(command)
         case .importVersion(let command): return try change.importVersion(command)
+        case .setConsumers(let command): return try change.setConsumers(command)
+        case .putWatch(let command): return try change.putWatch(command)
+        case .setQueueLimit(let command): return try change.setQueueLimit(command)
+        case .ackChanges(let command): return try change.acknowledge(command)
+        case .controlConsumer(let command): return try change.control(command)
         case .digestSpan(let command):
+            try writer.consumers.write(to: writer.connection)
             try writer.digest(command)
             return .done
         case .raiseRules(let command): return try change.raiseRules(command)

@@ -38,6 +38,10 @@ struct RangeReader {
             return Self.bytes { $0.conversionQueue = queue }
         case .findOverrides(let query): return try overrides(query)
         case .listChangedKeys(let query): return try changedKeys(query)
+        case .listConsumers(let query): return try consumers(query)
+        case .readChanges(let query): return try changes(query)
+        case .getConsumerDocument(let query): return try document(query)
+        case .getReplicationItem(let query): return try item(query)
         case .getCensus: return try census()
         case .listDamaged(let query): return try damaged(query)
         case .findQueued(let query): return try queued(query)

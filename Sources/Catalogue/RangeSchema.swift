@@ -94,7 +94,7 @@ enum RangeSchema {
             """,
             // See BucketUsage. bytes_max, objects_max: the quota, or NULL. after_key, after_upload:
             // the cursor; the first is NULL once all is counted, the second while objects are.
-            // settings: BucketSettings; NULL if it was never versioned and is not being migrated.
+            // settings: BucketSettings; NULL without versioning, a migration and consumers.
             """
             CREATE TABLE bucket_usage (
                 bucket INTEGER PRIMARY KEY, objects INTEGER NOT NULL, object_bytes INTEGER NOT NULL,

@@ -34,6 +34,7 @@ package final class RangeStore: CatalogueStore {
     package var appliedIndex: UInt64 { file.appliedIndex }
     package var durableIndex: UInt64 { file.durableIndex }
     package var rules: Int { file.rules }
+    package var changeRevision: UInt64 { file.changeRevision.load(ordering: .acquiring) }
     package var byteCount: Int { file.byteCount }
     package var reusableBytes: Int { get throws(CatalogueError) { try file.reusableBytes } }
     package var note: [UInt8] { file.note }

@@ -12,6 +12,10 @@ struct Registers {
         case rules = 6
         case simulatedCount = 7
         // A range of the object index.
+        /// 0: ``ChangeLogTables`` do not exist.
+        case changeRevision = 8
+        /// The revision at which a consumer was last removed.
+        case consumerRemoval = 9
         case lastRow = 10
         case objectCount = 11
         case objectBytes = 12
@@ -34,9 +38,12 @@ struct Registers {
         case isCountingUsage = 24
         /// The buckets below this id are counted.
         case nextUsageBucket = 25
+        case droppedQueueCount = 26
         // The system range.
         /// Of the last change to the migration; 0: ``MigrationTables`` do not exist.
         case migrationRevision = 27
+        /// The same for targets and ``TargetTable``.
+        case targetsRevision = 28
         case revision = 30
         case epoch = 31
         case nodeCount = 32

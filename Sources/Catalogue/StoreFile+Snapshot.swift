@@ -115,6 +115,7 @@ extension StoreFile {
         // be played over what a checkpoint has brought meanwhile.
         try FileSync.syncDirectory(of: path)
         noteBytes.withLock { $0 = opened.note }
+        changeRevision.store(opened.writer.changeRevision, ordering: .releasing)
         rulesInForce.store(opened.writer.rules, ordering: .releasing)
         applied.store(snapshot.appliedIndex, ordering: .releasing)
         durable.store(snapshot.appliedIndex, ordering: .releasing)

@@ -32,6 +32,7 @@ final class StoreFile: Sendable {
     let durable: Atomic<UInt64>
     let noteBytes: Mutex<[UInt8]>
     let rulesInForce: Atomic<Int>
+    let changeRevision: Atomic<UInt64>
     let digests = RecentDigests()
 
     init(path: String, machine: any StoreMachine, identity: Int64, space: FileSpace = .kept)
@@ -47,6 +48,7 @@ final class StoreFile: Sendable {
         durable = Atomic(0)
         noteBytes = Mutex(opened.note)
         rulesInForce = Atomic(opened.writer.rules)
+        changeRevision = Atomic(opened.writer.changeRevision)
         writer = Mutex(opened.writer)
         checkpointer = Mutex(nil)
         readers = (0..<CatalogueLimits.readersMax).map { _ in ReaderSlot() }
@@ -106,6 +108,7 @@ final class StoreFile: Sendable {
             }
             applied.store(next - 1, ordering: .releasing)
             rulesInForce.store(writer.rules, ordering: .releasing)
+            changeRevision.store(writer.changeRevision, ordering: .releasing)
             if let note { noteBytes.withLock { $0 = note } }
             return results
         }
@@ -127,6 +130,7 @@ final class StoreFile: Sendable {
             } catch {
                 guard writer.unreadableSpans.count > failures else { throw error }
                 (writer.registers, writer.digests) = (registers, [])
+                writer.consumers = ConsumerCache()
             }
         }
     }
@@ -153,6 +157,7 @@ final class StoreFile: Sendable {
             if let last = entries.last {
                 writer.registers[.applied] = Int64(bitPattern: last.index)
             }
+            try writer.consumers.write(to: connection)
             try writer.registers.write(to: connection)
             if let note { try StoreSchema.write(note: note, to: connection) }
             try connection.statement("COMMIT").run()

@@ -39,12 +39,15 @@ extension StoreMachine {
 final class StoreWriter: @unchecked Sendable {
     let connection: SQLiteConnection
     var registers: Registers
+    var consumers = ConsumerCache()
     /// Set by an error: memory and file may differ, so nothing more is applied.
     var isBroken = false
     /// Taken in the current batch; published when it commits.
     var digests: [(token: UInt64, digest: ProtoSpanDigest)] = []
     /// The read errors of the current batch's digests, by token.
     var unreadableSpans: [UInt64: String] = [:]
+
+    var changeRevision: UInt64 { UInt64(clamping: registers[.changeRevision]) }
 
     init(connection: SQLiteConnection) throws(SQLiteError) {
         self.connection = connection

@@ -40,6 +40,7 @@ struct StoredVersion {
         var marker = ProtoDeleteMarker()
         (marker.version, marker.modifiedMs) = (id, modifiedMs)
         if isImported { marker.origin = state.origin }
+        if state.hasReplication { marker.replication = state.replication }
         return marker
     }
 

@@ -38,6 +38,7 @@ extension SystemChange {
         if command.hasSoleCoordinator { try add(coordinator: command.soleCoordinator) }
         try endRunningBackup(because: command.cause)
         try restartMigrationPass()
+        try releaseTargets()
         try hold(because: command.cause, command.reason)
         // An older catalogue may reference chunks that have been deleted since.
         return requestCensus()

@@ -58,6 +58,10 @@ struct SystemChange {
         case .acquireMigration(let command): return try acquireMigration(command)
         case .recordMigration(let command): return try recordMigration(command)
         case .markMigrationBucket(let command): return try markBucket(command)
+        case .putTarget(let command): return try putTarget(command.target)
+        case .deleteTarget(let command): return try deleteTarget(command.name)
+        case .acquireTarget(let command): return try acquireTarget(command)
+        case .renewTarget(let command): return try renewTarget(command)
         case .digestSpan(let command):
             try writer.digest(command)
             return result(.none)

@@ -42,6 +42,10 @@ struct SystemReader {
         case .listMigrationFailures(let query):
             let list = try migrationTables()?.failures(after: query.after)
             return bytes { $0.migrationFailures = list ?? .init() }
+        case .listTargets:
+            let revision = try Registers.read(.targetsRevision, on: connection)
+            let targets = try TargetTable(connection: connection, revision: revision).read()
+            return bytes { $0.targets.targets = targets }
         case .getDiskMark(let query):
             let hasTable = try Registers.read(.rules, on: connection) >= FeatureVersion.recovery
             let mark = hasTable ? try StoredDiskMarks.read(query.node, on: connection) : 0
@@ -203,6 +207,7 @@ struct SystemReader {
             changes.censusAlarm = UInt64(try Registers.read(.censusAlarm, on: connection))
         }
         changes.iamRevision = UInt64(try Registers.read(.iamRevision, on: connection))
+        changes.targetsRevision = UInt64(try Registers.read(.targetsRevision, on: connection))
         changes.migrationRevision = UInt64(try Registers.read(.migrationRevision, on: connection))
         // Every node asks every second, and no row is newer than the range.
         if from == revision, !isFull { return changes }

@@ -59,7 +59,9 @@ struct UsageTable {
             .bind(5, usage.amount.uploadBytes).bind(10, usage.amount.noncurrent)
             .bind(11, usage.amount.noncurrentBytes).bind(12, usage.amount.markers)
             .bind(13, usage.lastSequence)
-        if usage.settings.versioning == .never, usage.settings.migration == 0 {
+        if usage.settings.versioning == .never, usage.settings.migration == 0,
+            !usage.settings.hasConsumers_p
+        {
             row.bindNothing(14)
         } else {
             row.bind(14, encode(usage.settings))

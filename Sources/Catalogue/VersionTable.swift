@@ -41,6 +41,35 @@ struct VersionTable {
         ) { $0.bind(3, position) }
     }
 
+    /// The oldest version or delete marker with at least this sequence.
+    func oldest(
+        _ bucket: UInt64, _ key: Data, from sequence: UInt64
+    ) throws(SQLiteError) -> StoredVersion? {
+        let row = try first(
+            """
+            SELECT position, noncurrent, size, modified, etag, kind, body_row, head, body
+            FROM versions WHERE bucket = ?1 AND key = ?2 AND position <= ?3
+            ORDER BY position DESC LIMIT 1
+            """, bucket, key
+        ) { $0.bind(3, StoredVersion.position(sequence: sequence)) }
+        if let row, row.sequence >= sequence { return row }
+        return try head(bucket, key).flatMap { $0.sequence >= sequence ? $0 : nil }
+    }
+
+    /// The next key that has a version or a delete marker.
+    func key(_ bucket: UInt64, after key: Data) throws(SQLiteError) -> Data? {
+        let row = try connection.statement(
+            """
+            SELECT min(key) FROM (
+                SELECT min(key) AS key FROM heads WHERE bucket = ?1 AND key > ?2
+                UNION ALL SELECT min(key) FROM versions WHERE bucket = ?1 AND key > ?2
+            )
+            """)
+        row.bind(1, RangeSchema.column(bucket)).bind(2, key)
+        defer { row.reset() }
+        return try row.step() && !row.isNothing(0) ? row.data(0) : nil
+    }
+
     /// The row of `versions` with this id.
     func row(_ bucket: UInt64, _ key: Data, id: Data) throws(SQLiteError) -> StoredVersion? {
         if id.isEmpty {
@@ -84,9 +113,13 @@ struct VersionTable {
 
     func tags(of version: StoredVersion) throws(SQLiteError) -> ProtoTagSet {
         guard version.state.tagCount > 0 else { return ProtoTagSet() }
+        return try tags(version.bucket, version.key, id: version.id)
+    }
+
+    func tags(_ bucket: UInt64, _ key: Data, id: Data) throws(SQLiteError) -> ProtoTagSet {
         let row = try connection.statement(
             "SELECT value FROM tags WHERE bucket = ?1 AND key = ?2 AND id = ?3")
-        row.bind(1, RangeSchema.column(version.bucket)).bind(2, version.key).bind(3, version.id)
+        row.bind(1, RangeSchema.column(bucket)).bind(2, key).bind(3, id)
         defer { row.reset() }
         return try decode(ProtoTagSet.self, try row.step() ? row.bytes(0) : [])
     }

@@ -33,7 +33,10 @@ extension ObjectService {
             command.versioning = enabled ? .enabled : .suspended
             do throws(ObjectStoreError) {
                 _ = try await commit(.setVersioning(command), bucket: bucket.id)
-            } catch .invalidBucketState {
+            } catch .invalidBucketState(let reason) {
+                guard try await settings(of: BucketReference.pinned(bucket)).isLockEnabled else {
+                    throw .invalidBucketState(reason)
+                }
                 throw .invalidBucketState(
                     "An Object Lock configuration is present on this bucket, so the versioning "
                         + "state cannot be changed.")

@@ -43,6 +43,7 @@ final class ApplyLane: Sendable {
     let range: RangeID
     let store: any CatalogueStore
     let thread: DiskThread
+    let changeWaiters: ChangeWaiters
     private let inbox: HostInbox
     private let observer: any ConsensusObserver
     private let state: Mutex<State>
@@ -60,6 +61,7 @@ final class ApplyLane: Sendable {
                 position: quarantinedAt?.rawValue ?? store.appliedIndex))
         self.range = range
         self.store = store
+        changeWaiters = ChangeWaiters(revision: store.changeRevision)
         self.note = Mutex(note)
         self.inbox = inbox
         self.observer = observer
@@ -252,6 +254,7 @@ final class ApplyLane: Sendable {
         inbox.post(.applied(range, .applied(last)))
         let answers = Mutation.isOn(.swapAnswers) ? results.reversed() : results
         for (item, result) in zip(items, answers) { item.done?(.done(result)) }
+        changeWaiters.advance(to: store.changeRevision)
         observer.applied(range, index: last.index.rawValue)
     }
 
@@ -278,6 +281,7 @@ final class ApplyLane: Sendable {
             )
         }
         note.withLock { $0 = expected }
+        changeWaiters.advance(to: store.changeRevision)
     }
 }
 

@@ -50,6 +50,7 @@ enum CatalogueAccess {
         case .changeBackup(let command):
             if case .releasePin = command.change { [] } else { [.gateway] }
         case .putMigration, .acquireMigration, .recordMigration, .markMigrationBucket: [.gateway]
+        case .putTarget, .deleteTarget, .acquireTarget, .renewTarget: [.gateway]
         case .controlConversion, .changeIam, .setAccountLimits: [.gateway]
         // The leader of a range finishes a bucket deletion that a gateway began.
         case .deleteBucket, .requestCensus: [.gateway, .coordinator]
@@ -70,6 +71,7 @@ enum CatalogueAccess {
             .updateVersion, .setConversionPolicy, .swapChunk, .advanceConversion, .beginImport,
             .endImport, .importVersion:
             [.gateway]
+        case .setConsumers, .putWatch, .setQueueLimit, .ackChanges, .controlConsumer: [.gateway]
         // The system leader raises the data ranges before its own.
         case .raiseRules: [.coordinator]
         case .garbageDone, .garbagePartsDone, .repairDone, .raiseSweepFence, .unpinGarbage,
@@ -81,7 +83,7 @@ enum CatalogueAccess {
     private static func senders(of kind: ProtoSystemQuery.OneOf_Kind?) -> [NodeRole] {
         switch kind {
         case .getBucket, .listBuckets, .listJoinTokens, .listAccessKeyUses, .findDeleted: [.gateway]
-        case .getConversionControl, .getIamChanges: [.gateway]
+        case .getConversionControl, .getIamChanges, .listTargets: [.gateway]
         case .getMigration, .listMigrationBuckets, .getMigrationSettings, .listMigrationFailures:
             [.gateway]
         // The leader of a range reads lifecycle rules.
@@ -99,6 +101,7 @@ enum CatalogueAccess {
             .usage, .walk, .listDamaged, .getBucketUsage, .checkQuota, .getBucketSettings,
             .listVersions, .getConversionQueue, .walkConversion, .findOverrides, .listChangedKeys:
             [.gateway]
+        case .listConsumers, .readChanges, .getConsumerDocument, .getReplicationItem: [.gateway]
         case .listGarbage, .listRepairs, .listFences, .findUnnamed, .listStaleUploads, .getCensus,
             .findQueued, nil:
             []

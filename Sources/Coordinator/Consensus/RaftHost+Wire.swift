@@ -99,6 +99,16 @@ extension RaftHost: RunningConsensus {
         }
         if let refusal = refusal(of: range, seenIndex: request.seenIndex) { return done(refusal) }
         let bytes = [UInt8](request.query)
+        if case .listConsumers(let poll) = kind, let handle = handles[range],
+            poll.waitMs > 0, handle.state.isServing
+        {
+            let wait = min(poll.waitMs, ChangeLogLimits.waitMillisecondsMax)
+            let deadline = call.deadline
+            // The response must arrive before the caller gives up on this attempt.
+            let end = min(now + .milliseconds(Int64(wait)), deadline - .milliseconds(500))
+            return handle.lane.changeWaiters.wait(since: poll.since, until: end, on: call.eventLoop)
+            { [weak self] in self?.query(range, bytes, deadline: deadline, done: done) }
+        }
         guard case .getObject = kind, let handle = handles[range],
             handle.fence.isOpen({ clocks.monotonic })
         else { return query(range, bytes, deadline: call.deadline, done: done) }

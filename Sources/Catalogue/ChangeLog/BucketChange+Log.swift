@@ -1,0 +1,92 @@
+import Core
+import Foundation
+import Messages
+
+/// Appends a bucket's changes to the queues of its consumers, in the transaction of the change.
+extension BucketChange {
+    var consumers: [ConsumerQueue] {
+        get throws(SQLiteError) { settings.hasConsumers_p ? try range.queues.all(of: bucket) : [] }
+    }
+
+    /// Logs a new version or delete marker, or an edit. Call it before `head` is stored and before
+    /// the key's other rows move: it updates the replication state in both.
+    ///
+    /// - Parameters:
+    ///   - tags: The version's, after the change.
+    ///   - isFromPeer: Another site has replicated the change, so it is not replicated again.
+    func log(
+        _ kind: ProtoChangeKind, key: Data, head: inout ProtoObjectHead, tags: ProtoTagSet,
+        isFromPeer: Bool = false
+    ) throws(SQLiteError) {
+        guard settings.hasConsumers_p || settings.isReplicated else { return }
+        let isEdit = ProtoChangeKind.edits.contains(kind)
+        if isEdit, settings.isReplicated, !isFromPeer {
+            head.replication.stamp(kind, at: range.time)
+        }
+        var record = record(kind, key: key)
+        (record.version, record.size, record.etag) = (head.version, head.size, head.etag)
+        record.isMarker = kind == .deleteMarker || kind == .expireMarker
+        record.isFromPeer = isFromPeer
+        for queue in try consumers {
+            if !queue.isReplication {
+                try notify(queue, of: record)
+            } else if !isFromPeer,
+                let rule = queue.spec.replicationRule(
+                    for: kind, key: key, tags: tags.tags, state: head.replication)
+            {
+                if !isEdit { try queueHistory(of: key, for: queue) }
+                record.rule = rule.id
+                let sequence = try range.queues.append(record, to: queue)
+                if sequence == nil { range.queues.scanAfterOverflow(queue, at: key) }
+                try markPending(&head, for: queue, sequence: sequence ?? 0)
+            }
+        }
+    }
+
+    /// Call it before the version is removed.
+    func logRemoval(
+        _ kind: ProtoChangeKind, of version: StoredVersion, isFromPeer: Bool = false
+    ) throws(SQLiteError) {
+        for queue in try consumers {
+            var record = record(kind, of: version)
+            record.isFromPeer = isFromPeer
+            if !queue.isReplication {
+                try notify(queue, of: record)
+            } else if !isFromPeer, let rule = try rule(of: queue, for: kind, version) {
+                record.rule = rule.id
+                record.remoteVersion = version.state.replication[queue.spec.id]?.remoteVersion ?? ""
+                try appendOrCountGap(record, to: queue)
+            }
+        }
+    }
+
+    func record(_ kind: ProtoChangeKind, of version: StoredVersion) -> ProtoChangeRecord {
+        var record = record(kind, key: version.key)
+        (record.version, record.etag) = (version.id, version.etag)
+        (record.size, record.isMarker) = (UInt64(clamping: version.size), version.isMarker)
+        return record
+    }
+
+    private func record(_ kind: ProtoChangeKind, key: Data) -> ProtoChangeRecord {
+        var record = ProtoChangeRecord()
+        (record.kind, record.key, record.timeMs) = (kind, key, range.time)
+        record.isVersioned = settings.versioning != .never
+        return record
+    }
+
+    private func notify(_ queue: ConsumerQueue, of record: ProtoChangeRecord) throws(SQLiteError) {
+        guard let rule = queue.spec.notificationRule(for: record.kind, key: record.key) else {
+            return
+        }
+        var record = record
+        record.rule = rule.id
+        if let requester = range.requester { record.requester = requester }
+        try appendOrCountGap(record, to: queue)
+    }
+
+    private func appendOrCountGap(
+        _ record: consuming ProtoChangeRecord, to queue: ConsumerQueue
+    ) throws(SQLiteError) {
+        if try range.queues.append(record, to: queue) == nil { range.queues.countGap(of: queue) }
+    }
+}

@@ -1,0 +1,157 @@
+import Core
+import Foundation
+import Messages
+
+/// The replication state of versions, and the scan that queues those without a change record.
+extension BucketChange {
+    /// Versions that one scan command examines.
+    private static var scanRowsMax: Int { ProcessDoors.limit(500, tight: 3) }
+    /// A scan waits at this backlog, because new changes queue behind its records.
+    private static let scanBacklogMax: UInt64 = 1_000
+    /// Older versions that a write queues ahead of the scan.
+    private static let historyMax = 16
+
+    func rule(
+        of queue: ConsumerQueue, for kind: ProtoChangeKind, _ version: StoredVersion
+    ) throws(SQLiteError) -> ProtoChangeRule? {
+        queue.spec.replicationRule(
+            for: kind, key: version.key, tags: try table.tags(of: version).tags,
+            state: version.state.replication)
+    }
+
+    /// Whether a destination still lacks the version, so that lifecycle rules must keep it.
+    func awaitsReplication(_ version: StoredVersion) throws(SQLiteError) -> Bool {
+        for queue in try consumers where queue.isReplication {
+            if let state = version.state.replication[queue.spec.id], state.status != .completed {
+                return true
+            }
+            let progress = queue.state.progress
+            let isResync = progress.scan.isResync && !progress.scan.hasPassed(version)
+            if progress.hasScan, try isDue(version, for: queue, isResync: isResync) { return true }
+        }
+        return false
+    }
+
+    /// Also forgets the destinations that the bucket no longer has, which bounds the head's size.
+    func markPending(
+        _ head: inout ProtoObjectHead, for queue: ConsumerQueue, sequence: UInt64
+    ) throws(SQLiteError) {
+        var state = head.replication[queue.spec.id] ?? ProtoDestinationState()
+        (state.status, state.sequence) = (.pending, sequence)
+        head.replication[queue.spec.id] = state
+        guard head.replication.destinations.count > 1 else { return }
+        let current = try consumers.map(\.spec.id)
+        head.replication.destinations.removeAll { !current.contains($0.consumer) }
+    }
+
+    func markPending(
+        _ version: StoredVersion, for queue: ConsumerQueue, sequence: UInt64
+    ) throws(SQLiteError) {
+        var head = try decode(ProtoObjectHead.self, version.head)
+        try markPending(&head, for: queue, sequence: sequence)
+        try updateRow(version, head: head, modified: version.modifiedMs)
+    }
+
+    /// Keeps a new version from overtaking the older ones that the scan has yet to queue.
+    func queueHistory(of key: Data, for queue: ConsumerQueue) throws(SQLiteError) {
+        guard queue.state.progress.hasScan else { return }
+        var history: [StoredVersion] = []
+        var next = try find(key)
+        while let version = next, history.count < Self.historyMax {
+            history.append(version)
+            next = try table.next(bucket, key, after: version.position)
+        }
+        for version in history.reversed() {
+            guard try queueIfDue(version, for: queue, isResync: false) else { return }
+        }
+    }
+
+    /// - Returns: How many versions it examined.
+    func advanceScan(of queue: ConsumerQueue) throws(SQLiteError) -> Int {
+        guard queue.state.progress.hasScan else { return 0 }
+        var scan = queue.state.progress.scan
+        var count = 0
+        while count < Self.scanRowsMax, queue.state.backlog < Self.scanBacklogMax {
+            guard let version = try version(at: scan) else {
+                range.queues.finishScan(of: queue)
+                return count
+            }
+            guard try queueIfDue(version, for: queue, isResync: scan.isResync) else { break }
+            (scan.key, scan.nextSequence) = (version.key, version.sequence &+ 1)
+            count += 1
+        }
+        scan.examined += UInt64(count)
+        queue.state.progress.scan = scan
+        if count > 0 { range.queues.announce(queue) }
+        return count
+    }
+
+    private func version(at scan: ProtoReplicationScan) throws(SQLiteError) -> StoredVersion? {
+        if let version = try table.oldest(bucket, scan.key, from: scan.nextSequence) {
+            return version
+        }
+        guard let key = try table.key(bucket, after: scan.key) else { return nil }
+        return try table.oldest(bucket, key, from: 0)
+    }
+
+    /// - Returns: `false` if the queue is full.
+    private func queueIfDue(
+        _ version: StoredVersion, for queue: ConsumerQueue, isResync: Bool
+    ) throws(SQLiteError) -> Bool {
+        guard try isDue(version, for: queue, isResync: isResync) else { return true }
+        var record = record(version.creation, of: version)
+        record.rule = try rule(of: queue, for: version.creation, version)?.id ?? ""
+        (record.isScanned, record.isResync) = (true, isResync)
+        guard let sequence = try range.queues.append(record, to: queue) else { return false }
+        try markPending(version, for: queue, sequence: sequence)
+        return true
+    }
+
+    private func isDue(
+        _ version: StoredVersion, for queue: ConsumerQueue, isResync: Bool
+    ) throws(SQLiteError) -> Bool {
+        let state = version.state.replication[queue.spec.id]
+        // An earlier consumer with this id took its records with it.
+        if let state, state.status != .completed, state.sequence < queue.state.created {
+            return true
+        }
+        guard isResync || (state == nil && !version.state.replication.isReplica),
+            let rule = try rule(of: queue, for: version.creation, version)
+        else { return false }
+        return isResync || rule.includesExisting
+    }
+}
+
+extension StoredVersion {
+    fileprivate var creation: ProtoChangeKind { isMarker ? .deleteMarker : .put }
+}
+
+extension ChangeQueues {
+    /// A scan that is in progress finishes first, so that repeated requests cannot starve its end.
+    func requestScan(of queue: ConsumerQueue) {
+        if queue.state.progress.hasScan {
+            if !queue.state.progress.scan.key.isEmpty { queue.state.progress.scan.repeats = true }
+        } else {
+            queue.state.progress.scan.startedMs = range.time
+        }
+        announce(queue)
+    }
+
+    func scanAfterOverflow(_ queue: ConsumerQueue, at key: Data) {
+        let (hasScan, scan) = (queue.state.progress.hasScan, queue.state.progress.scan)
+        let isCovered = hasScan && (scan.repeats || scan.key.lexicographicallyPrecedes(key))
+        if !isCovered { requestScan(of: queue) } else if !scan.isOverflow { announce(queue) }
+        queue.state.progress.scan.isOverflow = true
+    }
+
+    fileprivate func finishScan(of queue: ConsumerQueue) {
+        let scan = queue.state.progress.scan
+        if scan.isResync { queue.state.progress.resyncedMs = range.time }
+        queue.state.progress.clearScan()
+        if scan.repeats {
+            queue.state.progress.scan.startedMs = scan.startedMs
+            queue.state.progress.scan.isOverflow = scan.isOverflow
+        }
+        announce(queue)
+    }
+}

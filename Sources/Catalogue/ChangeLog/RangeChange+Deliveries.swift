@@ -1,0 +1,119 @@
+import Foundation
+import Messages
+
+/// What the gateway that delivers a queue reports, and what operators ask of it.
+extension RangeChange {
+    func acknowledge(_ command: ProtoAckChanges) throws(SQLiteError) -> RangeResult {
+        guard let queue = try queues.find(command.consumer) else {
+            return RangeResult(.noSuchConsumer)
+        }
+        let change = try BucketChange(self, bucket: command.consumer.bucket)
+        var delivered: UInt64 = 0
+        for ack in command.acks {
+            guard let row = try queues.tables.record(of: queue.number, sequence: ack.sequence),
+                row.record.nonce == ack.nonce
+            else { continue }
+            try queues.remove(row, from: queue)
+            if ack.failure.isEmpty { delivered += 1 } else { queues.announce(queue) }
+            if queue.isReplication, row.record.kind != .delete {
+                try change.settle(row.record, of: queue, by: ack)
+            } else if !ack.failure.isEmpty, try !queues.keepFailed(row.record.with(ack), of: queue)
+            {
+                queues.countGap(of: queue)
+            }
+        }
+        queue.state.progress.delivered += delivered
+        try removeIfFinished(queue)
+        return .done
+    }
+
+    func control(_ command: ProtoControlConsumer) throws(SQLiteError) -> RangeResult {
+        guard let queue = try queues.find(command.consumer) else {
+            return RangeResult(.noSuchConsumer)
+        }
+        let change = try BucketChange(self, bucket: command.consumer.bucket)
+        switch command.action {
+        case .scan:
+            let count = try change.advanceScan(of: queue)
+            return RangeResult(.with { $0.deletedCount = UInt32(count) })
+        case .resync:
+            guard queue.isReplication else {
+                return RangeResult(.preconditionFailed, "only replication can be resynced")
+            }
+            try change.retryFailed(of: queue)
+            queue.state.progress.scan = .with { ($0.isResync, $0.startedMs) = (true, time) }
+        case .retry: try change.retryFailed(of: queue)
+        case .clear:
+            try queues.takeFailed(of: queue)
+            (queue.state.progress.gap, queue.state.progress.failedUnlisted) = (0, 0)
+        case .drop:
+            guard queue.spec.kind == .watch || queue.state.progress.isClosed else {
+                return RangeResult(.preconditionFailed, "the bucket still has this configuration")
+            }
+            try remove(queue)
+            try reloadConsumers(of: command.consumer.bucket)
+            return .done
+        case .unknown, .UNRECOGNIZED: return RangeResult(.invalidCommand, "an unknown action")
+        }
+        queues.announce(queue)
+        try removeIfFinished(queue)
+        return .done
+    }
+}
+
+extension BucketChange {
+    /// Only a version's newest record decides its status.
+    fileprivate func settle(
+        _ record: ProtoChangeRecord, of queue: ConsumerQueue, by ack: ProtoChangeAck
+    ) throws(SQLiteError) {
+        guard let version = try find(record.key, version: record.version),
+            var state = version.state.replication[queue.spec.id]
+        else { return }
+        let isNewest = state.sequence == record.sequence
+        if ack.failure.isEmpty {
+            state.isStored = true
+            if !ack.remoteVersion.isEmpty { state.remoteVersion = ack.remoteVersion }
+            if isNewest { (state.status, state.sequence) = (.completed, 0) }
+        } else {
+            if record.isResync { state.isStored = false }
+            if isNewest { state.status = .failed }
+            if isNewest, try !range.queues.keepFailed(record.with(ack), of: queue) {
+                state.sequence = 0
+                queue.state.progress.failedUnlisted += 1
+            }
+        }
+        var head = try decode(ProtoObjectHead.self, version.head)
+        head.replication[queue.spec.id] = state
+        try updateRow(version, head: head, modified: version.modifiedMs)
+    }
+
+    fileprivate func retryFailed(of queue: ConsumerQueue) throws(SQLiteError) {
+        for var record in try range.queues.takeFailed(of: queue) {
+            var version: StoredVersion?
+            if queue.isReplication, record.kind != .delete {
+                version = try find(record.key, version: record.version)
+                // Otherwise it has been deleted, or a later change has queued it again.
+                guard version?.state.replication[queue.spec.id]?.sequence == record.sequence else {
+                    continue
+                }
+            }
+            // The time of an event is part of it; that of a replica only measures the lag.
+            if queue.isReplication { record.timeMs = range.time }
+            if record.firstSequence == 0 { record.firstSequence = record.sequence }
+            let sequence = try range.queues.append(record, to: queue, ignoresLimit: true)
+            if let version, let sequence {
+                try markPending(version, for: queue, sequence: sequence)
+            }
+        }
+        if queue.state.progress.failedUnlisted > 0 { range.queues.requestScan(of: queue) }
+        queue.state.progress.failedUnlisted = 0
+    }
+}
+
+extension ProtoChangeRecord {
+    fileprivate func with(_ refusal: ProtoChangeAck) -> Self {
+        var record = self
+        record.failure = refusal.failure
+        return record
+    }
+}

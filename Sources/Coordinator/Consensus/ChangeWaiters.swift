@@ -1,0 +1,56 @@
+import NIOCore
+import Synchronization
+
+/// The long polls that wait for one range's change log to grow.
+final class ChangeWaiters: Sendable {
+    private struct Waiter {
+        let timer: Scheduled<Void>
+        let resume: @Sendable () -> Void
+    }
+
+    private struct State {
+        var revision: UInt64
+        var lastID: UInt64 = 0
+        var waiters: [UInt64: Waiter] = [:]
+    }
+
+    private static let countMax = 4_096
+
+    private let state: Mutex<State>
+
+    init(revision: UInt64) { state = Mutex(State(revision: revision)) }
+
+    /// Calls `resume` once: when the revision is no longer `since`, or at the deadline. That is at
+    /// once if too many wait.
+    func wait(
+        since: UInt64, until deadline: NIODeadline, on loop: any EventLoop,
+        resume: @escaping @Sendable () -> Void
+    ) {
+        let isWaiting = state.withLock { state in
+            guard state.revision == since, state.waiters.count < Self.countMax else { return false }
+            state.lastID += 1
+            let timer = loop.scheduleTask(deadline: deadline) { [id = state.lastID] in
+                self.expire(id)
+            }
+            state.waiters[state.lastID] = Waiter(timer: timer, resume: resume)
+            return true
+        }
+        if !isWaiting { resume() }
+    }
+
+    func advance(to revision: UInt64) {
+        let woken: [Waiter] = state.withLock { state in
+            guard state.revision != revision else { return [] }
+            defer { (state.revision, state.waiters) = (revision, [:]) }
+            return state.waiters.sorted { $0.key < $1.key }.map(\.value)
+        }
+        for waiter in woken {
+            waiter.timer.cancel()
+            waiter.resume()
+        }
+    }
+
+    private func expire(_ id: UInt64) {
+        state.withLock { $0.waiters.removeValue(forKey: id) }?.resume()
+    }
+}
