@@ -29,6 +29,16 @@ package enum BackupError: Error, Equatable, Sendable {
     case leaseEnded
     /// The files are complete, but the cluster did not confirm that it recorded them.
     case unrecorded(location: String, reason: String)
+    /// A backup without a readable manifest may need any pack.
+    case dataInUse(backup: String, location: String)
+
+    /// Whether the backup itself is faulty, and not the way to it.
+    package var isDamage: Bool {
+        switch self {
+        case .truncated, .altered: true
+        default: false
+        }
+    }
 }
 
 extension BackupError: CustomStringConvertible {
@@ -62,6 +72,10 @@ extension BackupError: CustomStringConvertible {
         case .sameCluster(let location):
             "\(location) is a bucket of this same cluster, so the backup would be lost together "
                 + "with the catalogue; use a directory or another S3 service"
+        case .dataInUse(let backup, let location):
+            "backup \(backup) has no readable manifest, and may need any of the data in "
+                + "\(location); wait until it is complete, or remove it with "
+                + "`dstnode backup delete \(backup) --from \(location)`"
         case .leaseEnded: "the backup was cancelled, or its lease expired"
         case .unrecorded(let location, let reason):
             "the backup at \(location) is complete, but the cluster may not have recorded it "

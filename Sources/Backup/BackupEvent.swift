@@ -9,13 +9,15 @@ package enum BackupEvent: Equatable, Sendable {
     case waiting
     /// Begins a range's file. A second one for the same range replaces the first.
     case file(RangeID, snapshotBytes: Int)
+    /// In a complete backup, begins the chunk list of the range whose file came before.
+    case list(RangeID, count: Int)
     case data(ByteBuffer)
     /// The content of the ``ManifestFile``. Ends the backup.
     case manifest([UInt8])
     /// Ends the backup with a reason.
     case failure(String)
 
-    private enum Kind: UInt8 { case waiting = 1, file, data, manifest, failure }
+    private enum Kind: UInt8 { case waiting = 1, file, data, manifest, failure, list }
 
     private static let headerBytes = 5
 
@@ -26,6 +28,8 @@ package enum BackupEvent: Equatable, Sendable {
             case .waiting: (.waiting, ByteBuffer())
             case .file(let range, let bytes):
                 (.file, ByteBuffer(bytes: range.rawValue.bigEndianBytes + bytes.bigEndianBytes))
+            case .list(let range, let count):
+                (.list, ByteBuffer(bytes: range.rawValue.bigEndianBytes + count.bigEndianBytes))
             case .data(let bytes): (.data, bytes)
             case .manifest(let bytes): (.manifest, ByteBuffer(bytes: bytes))
             case .failure(let text): (.failure, ByteBuffer(string: text))
@@ -54,6 +58,11 @@ package enum BackupEvent: Equatable, Sendable {
         case .data: return .data(payload)
         case .manifest: return .manifest(Array(payload.readableBytesView))
         case .failure: return .failure(String(buffer: payload))
+        case .list:
+            guard let (range, count) = payload.readMultipleIntegers(as: (UInt32, Int).self),
+                (1...BackupLimits.chunksMax).contains(count)
+            else { throw malformed }
+            return .list(RangeID(rawValue: range), count: count)
         case .file:
             guard let (range, bytes) = payload.readMultipleIntegers(as: (UInt32, Int).self),
                 (1...BackupLimits.snapshotBytesMax).contains(bytes)

@@ -12,6 +12,8 @@ package struct BackupInventory: Sendable {
         /// The ID, or the location if that is one backup's directory with an unreadable manifest.
         package let name: String
         package let state: State
+        /// The size of its ``BackupClaim``, if it has one.
+        var claimBytes: Int?
 
         package var backup: StoredBackup? {
             if case .complete(let backup) = state { backup } else { nil }
@@ -25,7 +27,10 @@ package struct BackupInventory: Sendable {
     /// - Parameters:
     ///   - target: Holds backups, or is the directory of one.
     ///   - id: Reads only this backup.
-    package init(of target: any BackupTarget, only id: BackupID? = nil) async throws {
+    ///   - skipped: Does not read these.
+    package init(
+        of target: any BackupTarget, only id: BackupID? = nil, except skipped: Set<BackupID> = []
+    ) async throws {
         location = target.location
         let root = try await target.list("")
         let ids = root.directories.compactMap(BackupID.init).sorted()
@@ -36,10 +41,12 @@ package struct BackupInventory: Sendable {
             if case .complete(let backup) = state { name = "\(backup.manifest.id)" }
             if id == nil || name == id?.description { entries = [Entry(name: name, state: state)] }
         }
-        for found in ids where id == nil || found == id {
+        for found in ids where (id == nil || found == id) && !skipped.contains(found) {
             let name = "\(found)"
-            let state = try await Self.state(of: name, try await target.list(name), in: target)
-            entries.append(Entry(name: name, state: state))
+            let listing = try await target.list(name)
+            let state = try await Self.state(of: name, listing, in: target)
+            entries.append(
+                Entry(name: name, state: state, claimBytes: listing.files[BackupClaim.name]))
         }
     }
 

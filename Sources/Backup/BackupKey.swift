@@ -15,6 +15,16 @@ package struct BackupKey: Sendable {
         HMACSHA256.derive(from: secret, salt: salt, info: "dstorage backup 1 range \(range)")
     }
 
+    func listKey(of backup: BackupID) -> [UInt8] {
+        HMACSHA256.derive(from: secret, info: "dstorage backup 1 chunk list \(backup)")
+    }
+
+    func secretsKey(salt: [UInt8]) -> [UInt8] {
+        HMACSHA256.derive(from: secret, salt: salt, info: "dstorage backup 1 secrets")
+    }
+
+    var packKey: [UInt8] { HMACSHA256.derive(from: secret, info: "dstorage backup 1 packs") }
+
     func tag(ofManifestDigest digest: [UInt8]) -> [UInt8] {
         HMACSHA256.of(
             digest, key: HMACSHA256.derive(from: secret, info: "dstorage backup 1 manifest"))

@@ -16,6 +16,34 @@ package enum BackupLimits {
     static let entriesMax = 100_000
     static let locationBytesMax = 900
 
+    /// Of one range.
+    static let chunksMax = 1 << 32
+    static let packsMax = Int(packDirectories) * entriesMax / 2
+    /// The directories that a range's packs are spread over. Part of the format.
+    static let packDirectories: UInt64 = 64
+    /// A pack ends with the chunk that reaches either.
+    static let packBytes = 64 << 20
+    static let packChunksMax = 1_024
+    /// Of one request for chunks.
+    package static let batchBytes = Limits.chunkBytesMax
+    package static let batchChunksMax = 256
+    static let entriesPerRead = 32_768
+    /// Unreadable chunks that a backup may omit.
+    static let omittedMax = 10_000
+    /// At most 40 KiB each.
+    static let cachedIndexesMax = 1_024
+    /// Concurrent operations on a target: small ones, reads of a batch, and listings.
+    static let requestsAtOnce = 8
+    static let readsAtOnce = 4
+    static let listingsAtOnce = 4
+    /// Packs that are retired before a pruner looks for claims again.
+    static let prunedPerRound = 256
+    static let reportedDamageMax = 20
+    /// The lowest rate limit, in bytes per second.
+    package static let rateMin = 64 << 10
+
+    /// For each step that ends a backup.
+    static let cleanUpTimeout = Duration.seconds(15)
     static let requestTimeout = Duration.seconds(50)
     static let requestAttemptsMax = 4
     /// Doubles after each attempt.

@@ -108,6 +108,20 @@ package enum BackupLocation: Equatable, Sendable, CustomStringConvertible {
         name.isEmpty ? description : description + (description == "/" ? "" : "/") + name
     }
 
+    /// The location that contains this one. A root is its own parent.
+    var parent: BackupLocation {
+        func up(_ path: String) -> String {
+            path.split(separator: "/").dropLast().joined(separator: "/")
+        }
+        return switch self {
+        case .directory(let path): .directory("/" + up(path))
+        case .s3(let bucket, let prefix): .s3(bucket: bucket, prefix: up(prefix))
+        case .gcs(let bucket, let prefix): .gcs(bucket: bucket, prefix: up(prefix))
+        case .azure(let host, let container, let prefix):
+            .azure(host: host, container: container, prefix: up(prefix))
+        }
+    }
+
     /// Performs no I/O.
     package func target(s3 settings: S3TargetSettings) throws(BackupError) -> any BackupTarget {
         switch self {

@@ -52,6 +52,8 @@ package struct BackupManifest: Codable, Equatable, Sendable {
     package var keyRing: Data?
     /// The data ranges, then the system range.
     package var files: [File] = []
+    /// `nil` if the backup holds only the catalogue.
+    package var data: BackupData?
 
     package init(
         id: BackupID, cluster: ClusterID, clusterName: String, createdMilliseconds: Int64,
@@ -76,7 +78,7 @@ package struct BackupManifest: Codable, Equatable, Sendable {
     var isWellFormed: Bool {
         let ranges = Set(files.map(\.range))
         return ranges.count == files.count && ranges.contains(RangeID.system.rawValue)
-            && (0..<1 << 47).contains(createdMilliseconds)
+            && (0..<1 << 47).contains(createdMilliseconds) && data?.isWellFormed != false
             && files.allSatisfy {
                 (1...BackupLimits.snapshotBytesMax).contains($0.bytes) && Hex.decode($0.salt) != nil
             }

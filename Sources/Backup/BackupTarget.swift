@@ -1,7 +1,7 @@
 import Core
 import NIOCore
 
-/// Where backups are kept: one directory for each, named by its ``BackupID``.
+/// Where backups are kept: one directory for each, named by its ``BackupID``, and one for packs.
 ///
 /// Names are relative to the location. Every method throws ``BackupError`` or `CancellationError`.
 package protocol BackupTarget: Sendable {
@@ -42,6 +42,17 @@ package protocol TargetUpload: Sendable {
 }
 
 extension BackupTarget {
+    func readExactly(_ name: String, _ range: Range<Int>) async throws -> [UInt8] {
+        try Task.checkCancellation()
+        let bytes = try await read(name, range)
+        guard bytes.count == range.count else {
+            throw BackupError.truncated(
+                file: location.path(of: name),
+                detail: "ends after \(range.lowerBound + bytes.count) bytes")
+        }
+        return bytes
+    }
+
     /// Where an `s3://` target stores a file; `nil` for other targets.
     package func s3Object(named name: String) -> (bucket: String, key: String)? {
         guard case .s3 = location, let s3 = self as? S3Target else { return nil }
@@ -49,7 +60,7 @@ extension BackupTarget {
     }
 
     /// Removes the manifest first, so that an interrupted removal leaves no backup that looks
-    /// complete. Files that no backup would contain stay.
+    /// complete. Files that no backup would contain stay, and so do packs: see ``PackPruner``.
     ///
     /// - Returns: Whether there were any files.
     @discardableResult
@@ -57,7 +68,7 @@ extension BackupTarget {
         let names = try await list("\(id)").files.keys
         let own =
             names.filter { $0 == ManifestFile.name || $0 == ManifestFile.name + ".new" }
-            + names.filter { $0.hasSuffix(BackupManifest.File.suffix) }
+            + names.filter { $0.hasSuffix(BackupManifest.File.suffix) || BackupData.isOwn($0) }
         for name in own { try await remove("\(id)/\(name)") }
         try await removeDirectory("\(id)")
         return !own.isEmpty

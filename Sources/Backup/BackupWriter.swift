@@ -9,6 +9,7 @@ package actor BackupWriter {
 
     private struct OpenFile {
         let range: RangeID
+        let name: String
         let upload: any TargetUpload
         let total: Int
         var written = 0
@@ -19,7 +20,7 @@ package actor BackupWriter {
     private let id: BackupID
     private let progress: Progress
     private var open: OpenFile?
-    private var checksums: [UInt32: UInt32] = [:]
+    private var checksums: [String: UInt32] = [:]
     private var hasBegun = false
     private var manifestBytes: [UInt8]?
 
@@ -35,12 +36,17 @@ package actor BackupWriter {
         case .failure(let reason): throw BackupError.source(reason)
         case .manifest(let bytes): manifestBytes = bytes
         case .file(let range, let bytes):
-            if open?.range == range { try await open?.upload.abort() } else { try await close() }
-            hasBegun = true
-            let total = BackupManifest.File.encryptedBytes(of: bytes)
-            let name = "\(id)/\(BackupManifest.File.name(of: range))"
-            open = OpenFile(
-                range: range, upload: try await target.create(name, bytes: total), total: total)
+            let name = BackupManifest.File.name(of: range)
+            if open?.range == range {
+                try await open.take()?.upload.abort()
+                if checksums.removeValue(forKey: name) != nil {
+                    try await target.remove("\(id)/\(name)")
+                }
+            }
+            try await begin(name, of: range, bytes: BackupManifest.File.encryptedBytes(of: bytes))
+        case .list(let range, let count):
+            try await begin(
+                BackupData.List.name(of: range), of: range, bytes: count * ChunkEntry.byteCount)
         case .data(let bytes):
             guard var file = open, file.written + bytes.readableBytes <= file.total else {
                 throw BackupError.source("the gateway sent more data than it announced")
@@ -49,11 +55,16 @@ package actor BackupWriter {
             file.written += bytes.readableBytes
             open = file
             try await file.upload.append(bytes)
-            progress(file.range, file.written, file.total)
+            if file.name.hasSuffix(BackupManifest.File.suffix) {
+                progress(file.range, file.written, file.total)
+            }
         }
     }
 
-    package func finish() async throws -> BackupManifest {
+    /// - Parameter copyData: Runs for a complete backup, before its manifest is written.
+    package func finish(
+        copyData: @Sendable (BackupManifest) async throws -> Void = { _ in }
+    ) async throws -> BackupManifest {
         guard let manifestBytes else {
             throw BackupError.source("the gateway ended the backup before it was complete")
         }
@@ -61,24 +72,39 @@ package actor BackupWriter {
         let manifest = try ManifestFile(manifestBytes, path: "the gateway's manifest").manifest
         let sizes = try await target.list("\(id)").files
         for file in manifest.files
-        where checksums[file.range] != file.crc32c || sizes[file.name] != file.encryptedBytes {
+        where checksums[file.name] != file.crc32c || sizes[file.name] != file.encryptedBytes {
             throw BackupError.source("\(file.name) was damaged in transit; try again")
         }
+        if manifest.data != nil { try await copyData(manifest) }
         try await target.write("\(id)/\(ManifestFile.name)", manifestBytes)
+        if manifest.data != nil {
+            // From now on the manifest protects the packs. Until now the claim had to.
+            let files = try await target.list("\(id)").files
+            guard (sizes.keys + [BackupClaim.name]).allSatisfy({ files[$0] != nil }) else {
+                throw BackupError.source("the backup was deleted while it was written; try again")
+            }
+        }
         return manifest
     }
 
-    /// Removes all that was written.
+    /// Removes all that was written, except packs: the next backup continues with them.
     package func discard() async throws {
         guard hasBegun else { return }
         try await open?.upload.abort()
         try await target.removeBackup(id)
     }
 
+    private func begin(_ name: String, of range: RangeID, bytes: Int) async throws {
+        try await close()
+        hasBegun = true
+        let upload = try await target.create("\(id)/\(name)", bytes: bytes)
+        open = OpenFile(range: range, name: name, upload: upload, total: bytes)
+    }
+
     private func close() async throws {
         guard let file = open else { return }
         try await file.upload.finish()
-        checksums[file.range.rawValue] = file.checksum.value
+        checksums[file.name] = file.checksum.value
         open = nil
     }
 }

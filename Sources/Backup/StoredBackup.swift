@@ -10,6 +10,8 @@ package struct StoredBackup: Sendable {
     let directory: String
     let file: ManifestFile
     let sizes: [String: Int]
+    /// Holds the packs, if `target` is the backup's own directory.
+    var parent: (any BackupTarget)?
 
     /// Not authenticated: see ``authenticate(with:)``.
     package var manifest: BackupManifest { file.manifest }
@@ -27,7 +29,8 @@ package struct StoredBackup: Sendable {
                 "no backup \(id) found at \(location); `dstnode backup list \(location)` shows them"
             )
         }
-        let backup = try inventory.newest()
+        var backup = try inventory.newest()
+        if backup.directory.isEmpty { backup.parent = try location.parent.target(s3: settings) }
         try backup.checkUsable()
         return backup
     }
@@ -36,15 +39,32 @@ package struct StoredBackup: Sendable {
         guard manifest.featureVersion <= FeatureVersion.current else {
             throw .newerFeatureVersion(found: manifest.featureVersion, writtenBy: manifest.version)
         }
-        for file in manifest.files {
-            guard let size = sizes[file.name] else {
-                throw .truncated(file: path(of: file), detail: "is missing")
-            }
-            let detail = "has \(size) bytes instead of \(file.encryptedBytes)"
-            if size < file.encryptedBytes { throw .truncated(file: path(of: file), detail: detail) }
-            if size > file.encryptedBytes { throw .altered(file: path(of: file), detail: detail) }
+        for file in manifest.files { try checkSize(of: file.name, is: file.encryptedBytes) }
+        guard let data = manifest.data else { return }
+        // Without its claim, packs may have been pruned while the backup was written.
+        _ = try size(of: BackupClaim.name)
+        for list in data.lists {
+            try checkSize(of: list.name, is: list.fileBytes)
+            _ = try size(of: list.packsName)
         }
     }
+
+    func size(of name: String) throws(BackupError) -> Int {
+        guard let size = sizes[name] else {
+            throw .truncated(file: "\(location)/\(name)", detail: "is missing")
+        }
+        return size
+    }
+
+    private func checkSize(of name: String, is expected: Int) throws(BackupError) {
+        let (size, path) = (try size(of: name), "\(location)/\(name)")
+        let detail = "has \(size) bytes instead of \(expected)"
+        if size < expected { throw .truncated(file: path, detail: detail) }
+        if size > expected { throw .altered(file: path, detail: detail) }
+    }
+
+    /// A file's name in the target.
+    func name(of file: String) -> String { (directory.isEmpty ? "" : directory + "/") + file }
 
     /// - Parameter keys: Key-encryption keys; any of them may match.
     package func authenticate(with keys: [[UInt8]]) throws(BackupError) -> BackupReader {
@@ -93,12 +113,6 @@ package struct StoredBackup: Sendable {
     ) async throws -> [UInt8] {
         guard offset < file.encryptedBytes else { return [] }
         let range = offset..<min(offset + count, file.encryptedBytes)
-        let name = (directory.isEmpty ? "" : directory + "/") + file.name
-        let bytes = try await target.read(name, range)
-        guard bytes.count == range.count else {
-            throw BackupError.truncated(
-                file: path(of: file), detail: "ends after \(offset + bytes.count) bytes")
-        }
-        return bytes
+        return try await target.readExactly(name(of: file.name), range)
     }
 }

@@ -38,6 +38,9 @@ package nonisolated struct ProtoSnapshotRequest: Sendable {
   /// the range's leader refuses, so that it keeps serving clients
   package var followersOnly: Bool = false
 
+  /// for a complete backup. Since feature version 4.
+  package var withChunks: Bool = false
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -55,9 +58,21 @@ package nonisolated struct ProtoSnapshotReply: Sendable {
 
   package var featureVersion: UInt32 = 0
 
+  /// with_chunks: the body continues with this many ListedChunk rows, ordered by the time in the id.
+  package var chunkCount: UInt64 {
+    get {_chunkCount ?? 0}
+    set {_chunkCount = newValue}
+  }
+  /// Returns true if `chunkCount` has been explicitly set.
+  package var hasChunkCount: Bool {self._chunkCount != nil}
+  /// Clears the value of `chunkCount`. Subsequent reads from it will return its default value.
+  package mutating func clearChunkCount() {self._chunkCount = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
+
+  fileprivate var _chunkCount: UInt64? = nil
 }
 
 // MARK: - Code below here is support for the SwiftProtobuf runtime.
@@ -66,7 +81,7 @@ fileprivate nonisolated let _protobuf_package = "dst.v1"
 
 nonisolated extension ProtoSnapshotRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SnapshotRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{1}backup\0\u{1}renewals\0\u{3}followers_only\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{1}backup\0\u{1}renewals\0\u{3}followers_only\0\u{3}with_chunks\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -78,6 +93,7 @@ nonisolated extension ProtoSnapshotRequest: SwiftProtobuf.Message, SwiftProtobuf
       case 2: try { try decoder.decodeSingularStringField(value: &self.backup) }()
       case 3: try { try decoder.decodeSingularUInt64Field(value: &self.renewals) }()
       case 4: try { try decoder.decodeSingularBoolField(value: &self.followersOnly) }()
+      case 5: try { try decoder.decodeSingularBoolField(value: &self.withChunks) }()
       default: break
       }
     }
@@ -96,6 +112,9 @@ nonisolated extension ProtoSnapshotRequest: SwiftProtobuf.Message, SwiftProtobuf
     if self.followersOnly != false {
       try visitor.visitSingularBoolField(value: self.followersOnly, fieldNumber: 4)
     }
+    if self.withChunks != false {
+      try visitor.visitSingularBoolField(value: self.withChunks, fieldNumber: 5)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -104,6 +123,7 @@ nonisolated extension ProtoSnapshotRequest: SwiftProtobuf.Message, SwiftProtobuf
     if lhs.backup != rhs.backup {return false}
     if lhs.renewals != rhs.renewals {return false}
     if lhs.followersOnly != rhs.followersOnly {return false}
+    if lhs.withChunks != rhs.withChunks {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -111,7 +131,7 @@ nonisolated extension ProtoSnapshotRequest: SwiftProtobuf.Message, SwiftProtobuf
 
 nonisolated extension ProtoSnapshotReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SnapshotReply"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}applied_index\0\u{1}bytes\0\u{3}feature_version\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}applied_index\0\u{1}bytes\0\u{3}feature_version\0\u{3}chunk_count\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -122,12 +142,17 @@ nonisolated extension ProtoSnapshotReply: SwiftProtobuf.Message, SwiftProtobuf._
       case 1: try { try decoder.decodeSingularUInt64Field(value: &self.appliedIndex) }()
       case 2: try { try decoder.decodeSingularUInt64Field(value: &self.bytes) }()
       case 3: try { try decoder.decodeSingularUInt32Field(value: &self.featureVersion) }()
+      case 4: try { try decoder.decodeSingularUInt64Field(value: &self._chunkCount) }()
       default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
     if self.appliedIndex != 0 {
       try visitor.visitSingularUInt64Field(value: self.appliedIndex, fieldNumber: 1)
     }
@@ -137,6 +162,9 @@ nonisolated extension ProtoSnapshotReply: SwiftProtobuf.Message, SwiftProtobuf._
     if self.featureVersion != 0 {
       try visitor.visitSingularUInt32Field(value: self.featureVersion, fieldNumber: 3)
     }
+    try { if let v = self._chunkCount {
+      try visitor.visitSingularUInt64Field(value: v, fieldNumber: 4)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -144,6 +172,7 @@ nonisolated extension ProtoSnapshotReply: SwiftProtobuf.Message, SwiftProtobuf._
     if lhs.appliedIndex != rhs.appliedIndex {return false}
     if lhs.bytes != rhs.bytes {return false}
     if lhs.featureVersion != rhs.featureVersion {return false}
+    if lhs._chunkCount != rhs._chunkCount {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -350,7 +350,7 @@ package nonisolated enum ProtoPinState: SwiftProtobuf.Enum, Swift.CaseIterable {
   /// released because storage nodes were nearly full
   case lowSpace // = 2
 
-  /// the backup failed
+  /// the backup failed, or holds the chunks itself
   case none // = 3
   case UNRECOGNIZED(Int)
 
@@ -1207,6 +1207,39 @@ package nonisolated struct ProtoBackupRecord: Sendable {
 
   package var pinExpiresMs: Int64 = 0
 
+  /// absent: it holds only the catalogue. Since feature version 4.
+  package var data: ProtoBackupData {
+    get {_data ?? ProtoBackupData()}
+    set {_data = newValue}
+  }
+  /// Returns true if `data` has been explicitly set.
+  package var hasData: Bool {self._data != nil}
+  /// Clears the value of `data`. Subsequent reads from it will return its default value.
+  package mutating func clearData() {self._data = nil}
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+
+  fileprivate var _data: ProtoBackupData? = nil
+}
+
+/// The chunks of a complete backup, as its writer last reported. Sizes are of the plaintext.
+package nonisolated struct ProtoBackupData: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var bytes: UInt64 = 0
+
+  /// those that the target did not have
+  package var newBytes: UInt64 = 0
+
+  package var copiedBytes: UInt64 = 0
+
+  /// the cluster could not read them
+  package var omittedChunks: UInt64 = 0
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -1214,28 +1247,31 @@ package nonisolated struct ProtoBackupRecord: Sendable {
 
 /// PRECONDITION_FAILED while another backup runs. A scheduled one also fails unless `previous` is
 /// the newest scheduled record, so that gateways that find it due together start only one.
-package nonisolated struct ProtoBeginBackup: Sendable {
+package nonisolated struct ProtoBeginBackup: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   /// id, target, is_scheduled, interval_ms, started_ms, pin_expires_ms
   package var record: ProtoBackupRecord {
-    get {_record ?? ProtoBackupRecord()}
-    set {_record = newValue}
+    get {_storage._record ?? ProtoBackupRecord()}
+    set {_uniqueStorage()._record = newValue}
   }
   /// Returns true if `record` has been explicitly set.
-  package var hasRecord: Bool {self._record != nil}
+  package var hasRecord: Bool {_storage._record != nil}
   /// Clears the value of `record`. Subsequent reads from it will return its default value.
-  package mutating func clearRecord() {self._record = nil}
+  package mutating func clearRecord() {_uniqueStorage()._record = nil}
 
-  package var previous: String = String()
+  package var previous: String {
+    get {_storage._previous}
+    set {_uniqueStorage()._previous = newValue}
+  }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _record: ProtoBackupRecord? = nil
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 /// PRECONDITION_FAILED if the record is missing or in no state for the change.
@@ -1297,6 +1333,16 @@ package nonisolated struct ProtoChangeBackup: Sendable {
     set {change = .delete(newValue)}
   }
 
+  /// with renew_lease, for a record that has data
+  package var data: ProtoBackupData {
+    get {_data ?? ProtoBackupData()}
+    set {_data = newValue}
+  }
+  /// Returns true if `data` has been explicitly set.
+  package var hasData: Bool {self._data != nil}
+  /// Clears the value of `data`. Subsequent reads from it will return its default value.
+  package mutating func clearData() {self._data = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Change: Equatable, Sendable {
@@ -1311,6 +1357,8 @@ package nonisolated struct ProtoChangeBackup: Sendable {
   }
 
   package init() {}
+
+  fileprivate var _data: ProtoBackupData? = nil
 }
 
 /// No scheduled backup is expected any more, until the next one begins.
@@ -4437,7 +4485,7 @@ nonisolated extension ProtoBeginTimeline: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension ProtoBackupRecord: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".BackupRecord"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}target\0\u{3}is_scheduled\0\u{3}interval_ms\0\u{3}started_ms\0\u{3}finished_ms\0\u{1}state\0\u{1}failure\0\u{1}bytes\0\u{1}renewals\0\u{1}pin\0\u{3}pin_expires_ms\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}target\0\u{3}is_scheduled\0\u{3}interval_ms\0\u{3}started_ms\0\u{3}finished_ms\0\u{1}state\0\u{1}failure\0\u{1}bytes\0\u{1}renewals\0\u{1}pin\0\u{3}pin_expires_ms\0\u{1}data\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -4457,12 +4505,17 @@ nonisolated extension ProtoBackupRecord: SwiftProtobuf.Message, SwiftProtobuf._M
       case 10: try { try decoder.decodeSingularUInt64Field(value: &self.renewals) }()
       case 11: try { try decoder.decodeSingularEnumField(value: &self.pin) }()
       case 12: try { try decoder.decodeSingularInt64Field(value: &self.pinExpiresMs) }()
+      case 13: try { try decoder.decodeSingularMessageField(value: &self._data) }()
       default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
     if !self.id.isEmpty {
       try visitor.visitSingularStringField(value: self.id, fieldNumber: 1)
     }
@@ -4499,6 +4552,9 @@ nonisolated extension ProtoBackupRecord: SwiftProtobuf.Message, SwiftProtobuf._M
     if self.pinExpiresMs != 0 {
       try visitor.visitSingularInt64Field(value: self.pinExpiresMs, fieldNumber: 12)
     }
+    try { if let v = self._data {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -4515,6 +4571,52 @@ nonisolated extension ProtoBackupRecord: SwiftProtobuf.Message, SwiftProtobuf._M
     if lhs.renewals != rhs.renewals {return false}
     if lhs.pin != rhs.pin {return false}
     if lhs.pinExpiresMs != rhs.pinExpiresMs {return false}
+    if lhs._data != rhs._data {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoBackupData: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".BackupData"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bytes\0\u{3}new_bytes\0\u{3}copied_bytes\0\u{3}omitted_chunks\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.bytes) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.newBytes) }()
+      case 3: try { try decoder.decodeSingularUInt64Field(value: &self.copiedBytes) }()
+      case 4: try { try decoder.decodeSingularUInt64Field(value: &self.omittedChunks) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.bytes != 0 {
+      try visitor.visitSingularUInt64Field(value: self.bytes, fieldNumber: 1)
+    }
+    if self.newBytes != 0 {
+      try visitor.visitSingularUInt64Field(value: self.newBytes, fieldNumber: 2)
+    }
+    if self.copiedBytes != 0 {
+      try visitor.visitSingularUInt64Field(value: self.copiedBytes, fieldNumber: 3)
+    }
+    if self.omittedChunks != 0 {
+      try visitor.visitSingularUInt64Field(value: self.omittedChunks, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoBackupData, rhs: ProtoBackupData) -> Bool {
+    if lhs.bytes != rhs.bytes {return false}
+    if lhs.newBytes != rhs.newBytes {return false}
+    if lhs.copiedBytes != rhs.copiedBytes {return false}
+    if lhs.omittedChunks != rhs.omittedChunks {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -4524,36 +4626,74 @@ nonisolated extension ProtoBeginBackup: SwiftProtobuf.Message, SwiftProtobuf._Me
   package static let protoMessageName: String = _protobuf_package + ".BeginBackup"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}record\0\u{1}previous\0")
 
+  fileprivate class _StorageClass {
+    var _record: ProtoBackupRecord? = nil
+    var _previous: String = String()
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _record = source._record
+      _previous = source._previous
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
+
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularMessageField(value: &self._record) }()
-      case 2: try { try decoder.decodeSingularStringField(value: &self.previous) }()
-      default: break
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularMessageField(value: &_storage._record) }()
+        case 2: try { try decoder.decodeSingularStringField(value: &_storage._previous) }()
+        default: break
+        }
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    try { if let v = self._record {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
-    } }()
-    if !self.previous.isEmpty {
-      try visitor.visitSingularStringField(value: self.previous, fieldNumber: 2)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      try { if let v = _storage._record {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
+      } }()
+      if !_storage._previous.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._previous, fieldNumber: 2)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoBeginBackup, rhs: ProtoBeginBackup) -> Bool {
-    if lhs._record != rhs._record {return false}
-    if lhs.previous != rhs.previous {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._record != rhs_storage._record {return false}
+        if _storage._previous != rhs_storage._previous {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -4561,7 +4701,7 @@ nonisolated extension ProtoBeginBackup: SwiftProtobuf.Message, SwiftProtobuf._Me
 
 nonisolated extension ProtoChangeBackup: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ChangeBackup"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}renew_lease\0\u{3}complete_bytes\0\u{1}fail\0\u{3}extend_pin_ms\0\u{3}release_pin\0\u{1}delete\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}renew_lease\0\u{3}complete_bytes\0\u{1}fail\0\u{3}extend_pin_ms\0\u{3}release_pin\0\u{1}delete\0\u{1}data\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -4618,6 +4758,7 @@ nonisolated extension ProtoChangeBackup: SwiftProtobuf.Message, SwiftProtobuf._M
           self.change = .delete(v)
         }
       }()
+      case 8: try { try decoder.decodeSingularMessageField(value: &self._data) }()
       default: break
       }
     }
@@ -4658,12 +4799,16 @@ nonisolated extension ProtoChangeBackup: SwiftProtobuf.Message, SwiftProtobuf._M
     }()
     case nil: break
     }
+    try { if let v = self._data {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoChangeBackup, rhs: ProtoChangeBackup) -> Bool {
     if lhs.id != rhs.id {return false}
     if lhs.change != rhs.change {return false}
+    if lhs._data != rhs._data {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
