@@ -338,6 +338,7 @@ package enum Mutation: String, CaseIterable, Sendable {
     case retentionByOneClock = "retention-by-one-clock"
     case repeatForgetsVersion = "repeat-forgets-version"
     case expiryUnconditional = "expiry-unconditional"
+    case failedChangeOvertaken = "failed-change-overtaken"
     case anySlotConfirms = "any-slot-confirms"
     case slotReplacedUnverified = "slot-replaced-unverified"
     case conversionUnconditional = "conversion-unconditional"

@@ -194,3 +194,12 @@ extension ConversionStatus {
     /// Rises with each chunk and each page.
     fileprivate var progress: UInt64 { examinedBytes &+ convertedBytes }
 }
+
+extension LeaseWatch {
+    mutating func isAvailable(
+        _ control: ProtoConversionControl, to gateway: NodeID, at now: MonotonicTime
+    ) -> Bool {
+        isAvailable(
+            holder: NodeID(bytes: control.holder), renewals: control.renewals, to: gateway, at: now)
+    }
+}

@@ -1,22 +1,12 @@
-import Core
-import Messages
-
 /// Decides when a gateway may take a job's lease. It uses only its own monotonic clock: the
 /// lease has expired once its count of renewals has stayed the same for a whole term. Pure.
-struct LeaseWatch {
+package struct LeaseWatch: Sendable {
     private let termMilliseconds: UInt64
     private var seen: (renewals: UInt64, since: MonotonicTime)?
 
-    init(termMilliseconds: UInt64 = 15_000) { self.termMilliseconds = termMilliseconds }
+    package init(termMilliseconds: UInt64 = 15_000) { self.termMilliseconds = termMilliseconds }
 
-    mutating func isAvailable(
-        _ control: ProtoConversionControl, to gateway: NodeID, at now: MonotonicTime
-    ) -> Bool {
-        isAvailable(
-            holder: NodeID(bytes: control.holder), renewals: control.renewals, to: gateway, at: now)
-    }
-
-    mutating func isAvailable(
+    package mutating func isAvailable(
         holder: NodeID?, renewals: UInt64, to gateway: NodeID, at now: MonotonicTime
     ) -> Bool {
         guard let holder, holder != gateway else { return true }
