@@ -95,19 +95,31 @@ install_conda_packages() {
     echo "$*" >"$prefix/packages.txt"
 }
 
-# Unpacks Debian's glewlwyd into .build/glewlwyd. Installing that package would start a service.
-install_glewlwyd() {
-    local prefix=$ROOT/.build/glewlwyd libraries unpacked
-    install_packages glewlwyd-common openssl
-    read -ra libraries < <(apt-cache depends glewlwyd | sed -n 's/^ *Depends: \(lib.*\)/\1/p' | xargs)
+# unpack_package PACKAGE: into .build/PACKAGE, with its libraries installed. For a package whose
+# installation would start a service.
+unpack_package() {
+    local prefix=$ROOT/.build/$1 libraries unpacked
+    apt-cache show "$1" >/dev/null 2>&1 || as_root flock /run/lock/dstorage-packages apt-get update -qq
+    read -ra libraries < <(apt-cache depends "$1" | sed -n 's/^ *Depends: \(lib.*\)/\1/p' | xargs)
     install_packages "${libraries[@]}"
     [ ! -d "$prefix" ] || return 0
     mkdir -p "$ROOT/.build"
     unpacked=$(mktemp -d "$prefix.XXXXXX")
-    (cd "$unpacked" && apt-get download -qq glewlwyd && dpkg-deb --extract glewlwyd_*.deb .) ||
-        die "cannot download glewlwyd"
+    (cd "$unpacked" && apt-get download -qq "$1" && dpkg-deb --extract "$1"_*.deb .) ||
+        die "cannot download $1"
     # Another process may have been faster.
     mv -T "$unpacked" "$prefix" 2>/dev/null || rm -r "$unpacked"
+}
+
+install_glewlwyd() {
+    install_packages glewlwyd-common openssl
+    unpack_package glewlwyd
+}
+
+# For Tests/Integration/event_receivers.py. The binary of redis-server is in redis-tools.
+install_brokers() {
+    install_packages librdkafka1 redis-tools
+    command -v nats-server >/dev/null || unpack_package nats-server
 }
 
 # Sets HELM, unless that already names a binary. Returns like install_conda_packages.
@@ -120,7 +132,7 @@ install_build_packages() {
     command -v swift >/dev/null ||
         die "no swift on the PATH: install the Swift 6.3 toolchain (https://swift.org/install)"
     install_packages ca-certificates git pkg-config libsqlite3-dev libssl-dev libxxhash-dev libyaml-dev \
-        libisal-dev zlib1g-dev
+        libisal-dev librdkafka-dev zlib1g-dev
 }
 
 # boto3, in an environment of its own unless the machine has it; what runs it in PYTHON.

@@ -51,6 +51,7 @@ prepare() { as_root env "PATH=$PATH" "PYTHONPATH=Tests/Integration:Tests/Compose
 
 integration_setup() {
     install_packages gcc libc6-dev prometheus
+    install_brokers
     install_sources
     install_chromium
     install_vault
