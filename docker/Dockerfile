@@ -15,7 +15,7 @@ ARG RUNTIME_IMAGE=debian:bookworm-slim
 FROM ${RUNTIME_IMAGE} AS root
 RUN apt-get update \
     && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
-        ca-certificates curl libisal2 libsqlite3-0 libssl3 libstdc++6 zlib1g \
+        ca-certificates curl libisal2 librdkafka1 libsqlite3-0 libssl3 libstdc++6 zlib1g \
     && groupadd --gid 10001 dstorage \
     && useradd --uid 10001 --gid dstorage --no-create-home --home-dir /var/lib/dstorage \
         --shell /usr/sbin/nologin dstorage \
@@ -33,6 +33,16 @@ RUN apt-get update \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/* /var/cache/debconf/*-old /var/log/* \
         /usr/share/man/* /usr/share/info/* /usr/share/locale/* /usr/share/groff/* \
         /usr/lib/*/gconv/* /usr/share/zoneinfo/right /var/lib/dpkg/info/*.symbols
+# Tools for a machine's disks, consoles and logins go too, and Perl's Unicode tables and debconf's
+# translations. apt must still work: for derived images, and for packaging/pack-in-container.
+RUN dpkg --purge --force-remove-protected --force-remove-essential e2fsprogs libext2fs2 libss2 logsave \
+    && dpkg --listfiles bsdutils login ncurses-bin util-linux util-linux-extra | grep -E '/s?bin/' \
+        | grep -vE '/(clear|findmnt|flock|getopt|ionice|logger|more|mountpoint|nologin|prlimit)$' \
+        | grep -vE '/(renice|runuser|setpriv|setsid|su|taskset|tput)$' | xargs -r rm -f \
+    && perl -0777 -pi -e 's/^(Choices|Description|Extended_description|Indices)-[a-z]{2}.*\n( .*\n)*//mg' \
+        /var/cache/debconf/templates.dat /var/lib/dpkg/info/*.templates \
+    && (cd /usr/sbin && rm -f chgpasswd cpgr cppw groupmems losetup newusers swapoff swapon vigr vipw) \
+    && rm -rf /usr/lib/*/perl-base/unicore /var/lib/dpkg/*-old /var/log/*
 COPY docker/bin/ /usr/bin/
 RUN chmod 0755 /usr/bin/docker-entrypoint.sh /usr/bin/mc
 
@@ -72,7 +82,7 @@ RUN [ -x /usr/bin/dstnode ] || [ -z "$TARGETARCH" ] \
 FROM ${BUILD_IMAGE} AS build
 RUN apt-get update \
     && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
-        libisal-dev libsqlite3-dev libssl-dev libxxhash-dev pkg-config zlib1g-dev \
+        libisal-dev librdkafka-dev libsqlite3-dev libssl-dev libxxhash-dev pkg-config zlib1g-dev \
     && rm -rf /var/lib/apt/lists/*
 WORKDIR /build
 COPY Package.swift ./
