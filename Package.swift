@@ -167,6 +167,7 @@ let package = Package(
         .target(
             name: "CConsole", exclude: ["Assets", "biome.json", "tsconfig.json", "types"],
             linkerSettings: [.linkedLibrary("z")]),
+        .target(name: "CKafka"),
         .target(name: "CSQLite", linkerSettings: [.linkedLibrary("sqlite3")]),
         .systemLibrary(
             name: "CLibCrypto", pkgConfig: "libcrypto", providers: [.apt(["libssl-dev"])]),
@@ -224,7 +225,12 @@ let package = Package(
             ]),
 
         module("Delivery", ["Core", "Messages", "ObjectStore", logging]),
-        module("EventSinks", ["Core", "Messages", "Delivery"]),
+        module(
+            "EventSinks",
+            [
+                "CKafka", "Core", "Messages", "Delivery", "Cloud", "S3Base", "S3Client",
+                asyncHTTPClient, crypto, nioCore, nioHTTP1, nioPosix, nioSSL,
+            ]),
 
         module(
             "Replication",

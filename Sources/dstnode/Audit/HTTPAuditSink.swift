@@ -3,13 +3,12 @@ import AsyncHTTPClient
 import Cloud
 import NIOCore
 import NIOSSL
+import S3Client
 
 /// Posts batches of audit records as newline-delimited JSON. Errors never name the URL, which may
 /// hold a credential.
 struct HTTPAuditSink: AuditSink {
     private static let timeout = TimeAmount.seconds(10)
-    /// A longer response is not read to its end, which closes the connection.
-    private static let responseBytesMax = 64 << 10
     /// These blame the content. Other errors, such as 401 or 404, may be fixed at the endpoint.
     private static let rejections: Set<UInt> = [400, 413, 422]
 
@@ -45,7 +44,7 @@ struct HTTPAuditSink: AuditSink {
         } catch {
             throw AuditSinkError("cannot reach the endpoint: \(ConnectionFailure.reason(error))")
         }
-        await Self.discard(response.body)
+        await response.discardBody()
         let status = response.status.code
         guard (200..<300).contains(status) else {
             throw AuditSinkError(
@@ -53,16 +52,6 @@ struct HTTPAuditSink: AuditSink {
                 isRejection: Self.rejections.contains(status))
         }
         return lines.count
-    }
-
-    /// The status alone decides. The body is read so that the connection can be reused.
-    private static func discard(_ body: HTTPClientResponse.Body) async {
-        await withTaskGroup(of: Void.self) { group in
-            group.addTask { _ = try? await body.collect(upTo: responseBytesMax) }
-            group.addTask { try? await Task.sleep(for: .seconds(1)) }
-            await group.next()
-            group.cancelAll()
-        }
     }
 
     func close() async throws(AuditSinkError) {

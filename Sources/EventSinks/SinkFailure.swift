@@ -1,0 +1,18 @@
+import Cloud
+
+/// A failure in words for operators.
+struct SinkFailure: Error {
+    static let cancelled = SinkFailure("the delivery was cancelled")
+
+    let reason: String
+
+    init(_ reason: String) { self.reason = reason }
+
+    init(describing error: any Error) {
+        switch error {
+        case let failure as SinkFailure: self = failure
+        case is CancellationError: self = .cancelled
+        default: self.init(ConnectionFailure.reason(error))
+        }
+    }
+}
