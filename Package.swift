@@ -273,7 +273,7 @@ let package = Package(
                 "Core", "Messages", "AdminAPI", "Placement", "S3", "Provisioning", "Wire", "Backup",
                 "ClusterView", "ObjectStore", "ClusterClient", "Access", "HTTPServer", "Audit",
                 "Migration", "Jobs", "IAM", "IAMAPI", "MinIO", "Vault", httpTypes, nioCore, logging,
-                protobuf,
+                protobuf, "Delivery", "EventSinks",
             ]),
 
         // 5: the roles.
@@ -324,7 +324,7 @@ let package = Package(
                 "Coordinator", "StorageNode", "Simulation", "S3", "S3Base", "S3Client", "IAM",
                 "NodeConfiguration", "AdminAPI", "Backup", "HTTPServer", "Audit", "Jobs",
                 "AdminServer", "Vault", "Provisioning", "MinIO", argumentParser, asyncHTTPClient,
-                histogram,
+                histogram, "Delivery", "EventSinks",
                 lifecycle, unixSignals,
                 logging, metrics, coreMetrics, nioCore, nioPosix, nioHTTP1, nioSSL,
             ] + pinnedOnly,

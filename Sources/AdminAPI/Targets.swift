@@ -7,8 +7,6 @@ extension AdminPaths {
 package enum TargetType: String, Codable, CaseIterable, Sendable {
     case webhook, nats, redis, kafka, s3
 
-    package var kind: DeliveryKind { self == .s3 ? .replication : .notification }
-
     /// How a bucket's configuration names a target of this type.
     package func arn(of name: String) -> String {
         self == .s3

@@ -30,6 +30,7 @@ package final class AdminApplication: Sendable {
     private let cluster: @Sendable () -> ClusterState
     private let access: AccessStore?
     private let migration: MigrationService?
+    private let targets: AdminTargets?
     private let routes: [any AdminRoute]
     private let clocks: any Clocks
     private let logger: Logger
@@ -41,11 +42,12 @@ package final class AdminApplication: Sendable {
         report: @escaping @Sendable () async -> ClusterReport,
         fingerprint: @escaping @Sendable () -> String?,
         access: AccessStore? = nil, migration: MigrationService? = nil,
-        routes: [any AdminRoute] = []
+        targets: AdminTargets? = nil, routes: [any AdminRoute] = []
     ) {
         self.routes = routes
         self.access = access
         self.migration = migration
+        self.targets = targets
         self.catalogue = catalogue
         self.keys = keys
         self.clocks = clocks
@@ -183,9 +185,9 @@ package final class AdminApplication: Sendable {
             report.count += clientSecrets.count
             report.unreadable += clientSecrets.unreadable
         }
-        if let sourceKey = try await migration?.reseal() {
-            report.count += sourceKey.count
-            report.unreadable += sourceKey.unreadable
+        for case let part? in [try await migration?.reseal(), try await targets?.reseal()] {
+            report.count += part.count
+            report.unreadable += part.unreadable
         }
         logger.notice(
             "access keys re-encrypted",

@@ -69,6 +69,8 @@ extension AdminApplication {
         keyRing: KeyRingController, provisioner: Provisioner
     ) {
         let follower = context.follower
+        let monitor = DeliveryMonitor(jobs.delivery, follower: follower, clocks: context.clocks)
+        let targets = AdminTargets(context: context, monitor: monitor)
         self.init(
             catalogue: context.catalogue, keys: keys, clocks: context.clocks,
             logger: context.logger, cluster: { follower.state },
@@ -78,6 +80,7 @@ extension AdminApplication {
                 var report = await StatusReport.ask(context.pool, follower)
                 await jobs.backups.describe(in: &report)
                 await jobs.conversion.describe(in: &report)
+                await monitor.describe(in: &report)
                 jobs.migration.describe(in: &report)
                 let remedies = WriteObstacles.spaceRemedies(
                     in: follower.state, backup: report.backup)
@@ -86,7 +89,7 @@ extension AdminApplication {
                 return report
             },
             fingerprint: { context.pool.authorityFingerprint },
-            access: context.access, migration: jobs.migration,
+            access: context.access, migration: jobs.migration, targets: targets,
             routes: [
                 AdminHold(context), AdminUpgrade(context),
                 AdminSalvage(context: context, salvage: jobs.salvage),
@@ -97,6 +100,8 @@ extension AdminApplication {
                 AdminErasure(context: context, conversion: jobs.conversion),
                 AdminMigrationChecks(context: context, migration: jobs.migration),
                 AdminMigration(context: context, migration: jobs.migration),
+                targets, AdminQueues(kind: .notification, context: context, monitor: monitor),
+                AdminQueues(kind: .replication, context: context, monitor: monitor),
                 AdminUsers(context: context, keys: keys),
                 AdminTraffic(context: context, counters: traffic),
                 AdminIAMImport(

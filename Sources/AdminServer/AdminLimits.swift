@@ -1,3 +1,4 @@
+import Messages
 import NIOCore
 
 /// The limits of this module.
@@ -15,6 +16,11 @@ package enum AdminLimits {
     static let statusDeadline = TimeAmount.seconds(3)
     /// How long a migration's dry run waits for nodes that have just started to report their space.
     static let spaceReportTimeout = Duration.seconds(5)
+    static let targetProbeTimeout = Duration.seconds(20)
+    /// Of a definition, which leaves space for its revision and for pausing it.
+    static let targetBytesMax = ChangeLogLimits.targetBytesMax - 1_024
+    /// Refused changes in one response.
+    static let deliveryFailuresMax = 1_000
     /// Missing copies are made within seconds, unless something stands in the way: then the status
     /// report says so.
     static let missingSecondsMax = 60

@@ -12,6 +12,8 @@ package enum AdminRights {
         .getStatus: [
             "GET /status", "GET /traffic", "GET /hold", "GET /upgrade", "GET /repair", "GET /fsck",
             "GET /scrub", "GET /scrub/*", "GET /erasure", "GET /migration",
+            "GET /notifications/status", "GET /notifications/*/status", "GET /replication/status",
+            "GET /replication/*/status",
         ],
         .getSettings: ["GET /settings"],
         .getEncryption: ["GET /encryption"],
@@ -31,6 +33,11 @@ package enum AdminRights {
         .finalizeUpgrade: ["POST /upgrade/finalize"],
         .setRedundancy: ["POST /settings", "POST /erasure"],
         .controlConversion: ["POST /erasure/pause", "POST /erasure/resume", "POST /erasure/rate"],
+        .controlDelivery: [
+            "POST /targets/*/test", "POST /targets/*/pause", "POST /targets/*/resume",
+            "POST /notifications/retry", "POST /notifications/*/retry", "POST /replication/retry",
+            "POST /replication/*/retry",
+        ],
         .setBucketQuota: ["PUT /buckets/*/quota"],
         .setAccountLimits: ["PUT /users/*/limits"],
         .revokeJoinToken: ["DELETE /tokens/*"],

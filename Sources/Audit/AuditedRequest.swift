@@ -17,7 +17,7 @@ package struct AuditedRequest {
     var partNumber: Int?
     var isPresigned = false
     var isAdmin = false
-    /// The access key, token, node, backup, user or bucket that an admin request names or creates.
+    /// The key, token, node, backup, user, target or bucket that an admin request names or creates.
     package var resource: String?
     var isForced = false
     /// Only if no operation could be derived from it.
@@ -70,8 +70,10 @@ package struct AuditedRequest {
         // Node names may look like actions, and so may a mistyped key or token.
         let collection = "\(AdminPaths.root)/\(segments[0])"
         let takesID =
-            [AdminPaths.buckets, AdminPaths.nodes, AdminPaths.scrub, AdminPaths.users].contains(
-                collection)
+            [
+                AdminPaths.buckets, AdminPaths.nodes, AdminPaths.scrub, AdminPaths.users,
+                AdminPaths.targets,
+            ].contains(collection)
             || method == "DELETE" && [AdminPaths.keys, AdminPaths.tokens].contains(collection)
         if segments.count == 3 || segments.count == 2 && (takesID || !Self.isWord(segments[1])) {
             let decoded = PercentCoding.decode(segments[1].utf8) ?? Array(segments[1].utf8)

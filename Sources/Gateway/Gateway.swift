@@ -272,6 +272,7 @@ package final class Gateway: Service {
     package var conversionStatus: ConversionStatus? { jobs.conversion.status }
     /// For metrics; `nil` unless a migration is in progress.
     package var migrationStatus: MigrationStatus? { jobs.migration.recentStatus }
+    package var delivery: DeliveryService { jobs.delivery }
 
     /// Its machine is about to go: not ready from now on, so that load balancers turn away; what
     /// still comes is served.

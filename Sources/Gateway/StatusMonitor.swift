@@ -35,12 +35,14 @@ package final class StatusMonitor: Sendable {
     /// Polls until cancelled.
     package func run() async {
         let follower = gateway.follower
+        let targets = DeliveryMonitor(gateway.delivery, follower: follower, clocks: clocks)
         // A gateway that has only just started would report that it has no contact.
         _ = await follower.wait(atMost: .seconds(Self.intervalSecondsMin)) { $0.cluster != nil }
         while !Task.isCancelled {
             let (polledAt, before) = (clocks.monotonic.milliseconds, activity)
             var report = await StatusReport.ask(pool, follower)
             report.problems += gateway.backupStatus?.problems ?? []
+            await targets.describe(in: &report)
             last.withLock { $0 = report }
             // All gateways together send each coordinator at most one request a second.
             let gateways = report.nodes.count { $0.role == "gateway" && $0.state == "up" }

@@ -33,7 +33,7 @@ package enum BuiltInPolicies {
     private static let operating: [AdminAction] = [
         .explainPolicy, .runFsck, .startScrub, .startBackup, .drainNode, .removeNode, .setHold,
         .releaseHold, .finalizeUpgrade, .setRedundancy, .controlConversion, .setBucketQuota,
-        .setAccountLimits, .revokeJoinToken,
+        .setAccountLimits, .revokeJoinToken, .controlDelivery,
     ]
 
     static let byID = Dictionary(uniqueKeysWithValues: all.map { ($0.id, $0) })

@@ -15,6 +15,7 @@ struct Dstnode: AsyncParsableCommand {
             ConfigCommand.self, StatusCommand.self, UserCommand.self,
             KeyCommand.self, IAMCommand.self,
             BucketCommand.self, ApplyCommand.self, MigrateCommand.self,
+            TargetCommand.self, NotificationCommand.self, BucketReplicationCommand.self,
             PolicyCommand.self,
             TokenCommand.self, NodeCommand.self, DiskCommand.self, DrainCommand.self,
             UpgradeCommand.self,

@@ -23,6 +23,7 @@ package enum AdminAction: String, CaseIterable, Sendable {
     case finalizeUpgrade = "FinalizeUpgrade"
     case setRedundancy = "SetRedundancy"
     case controlConversion = "ControlConversion"
+    case controlDelivery = "ControlDelivery"
     case setBucketQuota = "SetBucketQuota"
     case setAccountLimits = "SetAccountLimits"
     case revokeJoinToken = "RevokeJoinToken"

@@ -32,7 +32,7 @@ enum AdminActionNames {
                 "UpdateServiceAccount", "RemoveServiceAccount", "AddUserToGroup",
                 "RemoveUserFromGroup",
                 "CreatePolicy", "DeletePolicy", "AttachUserOrGroupPolicy",
-                "UpdatePolicyAssociation",
+                "UpdatePolicyAssociation", "SetBucketTarget",
             ]
         ),
         (

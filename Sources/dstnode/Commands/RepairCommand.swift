@@ -1,4 +1,5 @@
 import AdminAPI
+import AdminServer
 import ArgumentParser
 import Core
 import Foundation
@@ -105,8 +106,6 @@ enum RepairText {
     private static func size(_ bytes: UInt64) -> String { ByteSize.format(Int(clamping: bytes)) }
 
     private static func time(_ seconds: UInt64) -> String {
-        if seconds < 120 { return "\(seconds) s" }
-        return seconds < 7200
-            ? "\(seconds / 60) min" : "\(seconds / 3600) h \(seconds / 60 % 60) min"
+        DurationText.rounded(seconds: seconds)
     }
 }

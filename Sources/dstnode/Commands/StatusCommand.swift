@@ -162,6 +162,7 @@ enum StatusText {
         if let migration = report.migration {
             notes.append("migration " + migration.summary.printable)
         }
+        notes += (report.targets ?? []).map(TargetText.summary)
         return notes + (report.notes ?? []).map(\.printable) + ZoneText.notes(on: report)
     }
 

@@ -45,7 +45,7 @@ struct MetricDescription: Sendable {
 enum MetricDescriptions {
     static let sections = [
         node, process, discovery, requests, gateway, cluster, systemLeader, raft, catalogue,
-        lifecycleRules,
+        lifecycleRules, targets, deliveries,
         maintenance, storage, storageMaintenance, deprecated,
     ]
 

@@ -89,17 +89,7 @@ extension MigrateCommand {
 
         /// - Returns: 0 for no limit.
         func bytesPerSecond() throws -> UInt64? {
-            guard let rate else { return nil }
-            if ["unlimited", "none"].contains(rate.lowercased()) { return 0 }
-            let range = MigrationStart.bytesPerSecondRange
-            let size = ByteSize.parse(rate.hasSuffix("/s") ? String(rate.dropLast(2)) : rate)
-            guard let bytes = size.flatMap({ UInt64(exactly: $0) }), range.contains(bytes) else {
-                throw ValidationError(
-                    "--rate must be a size from \(BucketText.size(range.lowerBound)) to "
-                        + "\(BucketText.size(range.upperBound)), or unlimited; "
-                        + "'\(rate.printable)' is not")
-            }
-            return bytes
+            try rate.map { try RateOption.parse($0, flag: "--rate") }
         }
     }
 }

@@ -39,7 +39,9 @@ struct SourceOptions: ParsableArguments {
         var source = MigrationStart(url: from.trimmed, accessKey: accessKey, secretKey: secretKey)
         source.region = sourceRegion?.trimmed
         source.sessionToken = try Self.secret("SOURCE_SESSION_TOKEN", in: environment)
-        source.caCertificates = try sourceCaFile.map { try Self.certificates(in: $0.trimmed) }
+        source.caCertificates = try sourceCaFile.map {
+            try Self.certificates(in: $0.trimmed, flag: "--source-ca-file")
+        }
         return source
     }
 
@@ -59,7 +61,7 @@ struct SourceOptions: ParsableArguments {
     }
 
     /// Encoded again, so that a private key in the same file stays on this machine.
-    private static func certificates(in path: String) throws -> String {
+    static func certificates(in path: String, flag: String) throws -> String {
         do {
             return try PEMFile.read(path).certificates().map { certificate in
                 let lines = try Data(certificate.toDERBytes()).base64EncodedString(
@@ -67,7 +69,7 @@ struct SourceOptions: ParsableArguments {
                 return "-----BEGIN CERTIFICATE-----\n\(lines.trimmed)\n-----END CERTIFICATE-----\n"
             }.joined()
         } catch {
-            throw CommandFailure("--source-ca-file: \(error)")
+            throw CommandFailure("\(flag): \(error)")
         }
     }
 }

@@ -1,5 +1,6 @@
 import AdminAPI
 import Gateway
+import Jobs
 import Vault
 
 /// A gateway's own metrics, and the cluster's status, which only gateways may request.
@@ -21,6 +22,10 @@ enum GatewayMetrics {
         base.metrics.add { [weak gateway] in gateway.map(vaultSamples) ?? [] }
         base.metrics.add { [weak gateway] in
             samples(of: gateway?.migrationStatus ?? MigrationStatus(state: .none))
+        }
+        base.metrics.add { [weak monitor] in monitor?.report.map(TargetMetrics.samples) ?? [] }
+        base.metrics.add { [weak gateway] in
+            TargetMetrics.samples(of: gateway?.delivery.counters ?? [:])
         }
         async let _: Void = monitor.run()
         try await gateway.run()

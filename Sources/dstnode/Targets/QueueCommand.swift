@@ -1,0 +1,162 @@
+import AdminAPI
+import ArgumentParser
+
+/// A command whose subcommands act on the queues of one kind.
+protocol QueueCommand: AsyncParsableCommand, SendableMetatype {
+    static var kind: DeliveryKind { get }
+}
+
+extension QueueCommand {
+    static var shared: [any ParsableCommand.Type] {
+        [
+            Queues<Self>.Status.self, Queues<Self>.Failures.self, Queues<Self>.Retry.self,
+            Queues<Self>.Clear.self, Queues<Self>.Wait.self,
+        ]
+    }
+}
+
+struct NotificationCommand: QueueCommand {
+    static let kind = DeliveryKind.notification
+    static let configuration = CommandConfiguration(
+        commandName: kind.rawValue, abstract: "Follow the delivery of bucket notifications.",
+        subcommands: shared)
+}
+
+struct BucketReplicationCommand: QueueCommand {
+    static let kind = DeliveryKind.replication
+    static let configuration = CommandConfiguration(
+        commandName: kind.rawValue, abstract: "Follow the replication of buckets to other stores.",
+        discussion: "For the number of copies within this cluster, see `dstnode settings`.",
+        subcommands: shared + [Resync.self])
+
+    struct Resync: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract:
+                "Replicate all versions that the rules select, as after a loss at the target.",
+            discussion: "Give a bucket, --target, or both.")
+
+        @OptionGroup var queues: QueueSelection
+
+        func validate() throws {
+            guard queues.bucket == nil, queues.target == nil else { return }
+            throw ValidationError("give a bucket, --target, or both")
+        }
+
+        func run() async throws {
+            try await queues.show(kind, .resync) { (_: DeliveryStatus) in
+                "resync started; `dstnode replication wait` waits for its end"
+            }
+        }
+    }
+}
+
+struct QueueSelection: ParsableArguments {
+    @Argument(help: "Only this bucket.")
+    var bucket: String?
+    @Option(help: "Only this target.")
+    var target: String?
+    @OptionGroup var options: TargetCommand.Options
+
+    func validate() throws {
+        if bucket == "" { throw ValidationError("the bucket's name is empty") }
+    }
+
+    func path(_ kind: DeliveryKind, _ action: DeliveryAction) -> String {
+        AdminPaths.queues(of: kind, action, bucket: bucket, target: target)
+    }
+
+    func show<Response: Codable>(
+        _ kind: DeliveryKind, _ action: DeliveryAction, text: (Response) -> String
+    ) async throws {
+        try await options.show(action.method, path(kind, action), text: text)
+    }
+}
+
+/// The subcommands that `dstnode notification` and `dstnode replication` share.
+enum Queues<Parent: QueueCommand> {
+    struct Status: AsyncParsableCommand {
+        static var configuration: CommandConfiguration {
+            CommandConfiguration(
+                commandName: "status",
+                abstract: "Show the backlog, lag and failures of each bucket.",
+                discussion: "Exits with code 0 in any state.")
+        }
+
+        @OptionGroup var queues: QueueSelection
+
+        func run() async throws {
+            try await queues.show(Parent.kind, .status) { TargetText.status($0, of: Parent.kind) }
+        }
+    }
+
+    struct Failures: AsyncParsableCommand {
+        static var configuration: CommandConfiguration {
+            CommandConfiguration(
+                commandName: "failures",
+                abstract: "List the changes that a target has refused, with the reasons.")
+        }
+
+        @OptionGroup var queues: QueueSelection
+
+        func run() async throws {
+            try await queues.show(Parent.kind, .failures, text: TargetText.failures)
+        }
+    }
+
+    struct Retry: AsyncParsableCommand {
+        static var configuration: CommandConfiguration {
+            CommandConfiguration(commandName: "retry", abstract: "Queue the refused changes again.")
+        }
+
+        @OptionGroup var queues: QueueSelection
+
+        func run() async throws {
+            try await queues.show(Parent.kind, .retry) { (before: DeliveryStatus) in
+                "\(before.total.failed) queued again"
+            }
+        }
+    }
+
+    struct Clear: AsyncParsableCommand {
+        static var configuration: CommandConfiguration {
+            CommandConfiguration(
+                commandName: "clear",
+                abstract: Parent.kind == .notification
+                    ? "Discard the refused events, and reset the count of dropped ones."
+                    : "Stop retrying and reporting the refused changes.",
+                discussion: "The backlog stays.")
+        }
+
+        @Flag(help: "Do not ask for confirmation.")
+        var yes = false
+        @OptionGroup var queues: QueueSelection
+
+        func run() async throws {
+            if !yes { try Terminal.confirm("discard the refused changes") }
+            try await queues.show(Parent.kind, .clear) { (before: DeliveryStatus) in
+                "\(before.total.failed) discarded"
+                    + (before.total.gap > 0 ? "; a gap of \(before.total.gap) reset" : "")
+            }
+        }
+    }
+
+    struct Wait: AsyncParsableCommand {
+        static var configuration: CommandConfiguration {
+            CommandConfiguration(
+                commandName: "wait", abstract: "Wait until nothing is left to deliver.",
+                discussion: """
+                    Stop the writers first. Exits with code 0 if every change has arrived, with code 2 \
+                    if some were refused or dropped, and with code 1 if nothing is configured, a \
+                    target with a backlog is paused or missing, or --timeout passes.
+                    """)
+        }
+
+        @Option(help: "How long to wait. Delivery continues after that.")
+        var timeout: DurationOption = "30d"
+        @OptionGroup var queues: QueueSelection
+
+        func run() async throws {
+            try await QueueWait(kind: Parent.kind, queues: queues, timeout: timeout).run()
+        }
+    }
+}

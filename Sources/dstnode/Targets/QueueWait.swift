@@ -1,0 +1,55 @@
+import AdminAPI
+import ArgumentParser
+
+/// Follows queues with progress on standard error, and prints their last status.
+struct QueueWait {
+    let kind: DeliveryKind
+    let queues: QueueSelection
+    let timeout: DurationOption
+
+    func run() async throws {
+        let (status, obstacle) = try await follow()
+        if queues.options.json {
+            try Terminal.sayJSON(status)
+        } else {
+            Terminal.say(TargetText.status(status, of: kind))
+        }
+        if let obstacle { throw CommandFailure(obstacle) }
+        if status.total.failed > 0 || status.total.gap > 0 { throw ExitCode(2) }
+    }
+
+    private func follow() async throws -> (DeliveryStatus, obstacle: String?) {
+        let end = try ContinuousClock.now + timeout.value(of: "--timeout")
+        var client = RetryingClient(client: try queues.options.connection.client(), deadline: end)
+        var (line, pause) = (ProgressLine(), Duration.milliseconds(50))
+        var mayVanish = false
+        defer { Terminal.endProgress() }
+        while true {
+            let status = try await client.json(
+                "GET", queues.path(kind, .status), as: DeliveryStatus.self)
+            // Success would tell a script that data has arrived which was never sent.
+            if status.queues.isEmpty, !mayVanish {
+                return (status, "there is nothing to wait for; check the bucket's configuration")
+            }
+            // Only the queues of deleted buckets go by being delivered.
+            mayVanish = status.queues.allSatisfy(\.isBucketDeleted)
+            if status.total.isDrained { return (status, nil) }
+            for target in status.targets
+            where [.paused, .missing].contains(target.state) && !target.counts.isDrained {
+                let remedy = "dstnode target \(target.state == .paused ? "resume" : "add")"
+                return (
+                    status, "target \(target.name) is \(target.state.rawValue); see `\(remedy)`"
+                )
+            }
+            guard ContinuousClock.now < end else {
+                return (status, "changes still wait after \(timeout); delivery continues")
+            }
+            let failures = status.targets.compactMap { one in
+                one.failure.map { "; \(one.name): \($0)" }
+            }
+            line.show(TargetText.summary(of: status.total) + failures.joined())
+            try await Task.sleep(for: pause)
+            pause = min(pause * 1.25, .seconds(1))
+        }
+    }
+}
