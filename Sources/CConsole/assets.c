@@ -247,84 +247,87 @@ static const unsigned char file80[] = {
 #embed "Assets/pages/operations/backups.js"
 };
 static const unsigned char file81[] = {
-#embed "Assets/pages/operations/fsck.js"
+#embed "Assets/pages/operations/delivery.js"
 };
 static const unsigned char file82[] = {
-#embed "Assets/pages/operations/index.js"
+#embed "Assets/pages/operations/fsck.js"
 };
 static const unsigned char file83[] = {
-#embed "Assets/pages/operations/live.js"
+#embed "Assets/pages/operations/index.js"
 };
 static const unsigned char file84[] = {
-#embed "Assets/pages/operations/migration.js"
+#embed "Assets/pages/operations/live.js"
 };
 static const unsigned char file85[] = {
-#embed "Assets/pages/operations/nodes.js"
+#embed "Assets/pages/operations/migration.js"
 };
 static const unsigned char file86[] = {
-#embed "Assets/pages/operations/scrub.js"
+#embed "Assets/pages/operations/nodes.js"
 };
 static const unsigned char file87[] = {
-#embed "Assets/pages/operations/upgrade.js"
+#embed "Assets/pages/operations/scrub.js"
 };
 static const unsigned char file88[] = {
-#embed "Assets/pages/overview/chart.js"
+#embed "Assets/pages/operations/upgrade.js"
 };
 static const unsigned char file89[] = {
-#embed "Assets/pages/overview/health.js"
+#embed "Assets/pages/overview/chart.js"
 };
 static const unsigned char file90[] = {
-#embed "Assets/pages/overview/index.js"
+#embed "Assets/pages/overview/health.js"
 };
 static const unsigned char file91[] = {
-#embed "Assets/pages/overview/maintenance.js"
+#embed "Assets/pages/overview/index.js"
 };
 static const unsigned char file92[] = {
-#embed "Assets/pages/overview/nodes.js"
+#embed "Assets/pages/overview/maintenance.js"
 };
 static const unsigned char file93[] = {
-#embed "Assets/pages/overview/rates.js"
+#embed "Assets/pages/overview/nodes.js"
 };
 static const unsigned char file94[] = {
-#embed "Assets/pages/overview/redundancy.js"
+#embed "Assets/pages/overview/rates.js"
 };
 static const unsigned char file95[] = {
-#embed "Assets/pages/overview/refresh.js"
+#embed "Assets/pages/overview/redundancy.js"
 };
 static const unsigned char file96[] = {
-#embed "Assets/pages/overview/traffic.js"
+#embed "Assets/pages/overview/refresh.js"
 };
 static const unsigned char file97[] = {
-#embed "Assets/pages/sign-in/authenticate.js"
+#embed "Assets/pages/overview/traffic.js"
 };
 static const unsigned char file98[] = {
-#embed "Assets/pages/sign-in/index.js"
+#embed "Assets/pages/sign-in/authenticate.js"
 };
 static const unsigned char file99[] = {
-#embed "Assets/pages/sign-in/sso.js"
+#embed "Assets/pages/sign-in/index.js"
 };
 static const unsigned char file100[] = {
-#embed "Assets/styles/access.css"
+#embed "Assets/pages/sign-in/sso.js"
 };
 static const unsigned char file101[] = {
-#embed "Assets/styles/base.css"
+#embed "Assets/styles/access.css"
 };
 static const unsigned char file102[] = {
-#embed "Assets/styles/buckets.css"
+#embed "Assets/styles/base.css"
 };
 static const unsigned char file103[] = {
-#embed "Assets/styles/components.css"
+#embed "Assets/styles/buckets.css"
 };
 static const unsigned char file104[] = {
-#embed "Assets/styles/controls.css"
+#embed "Assets/styles/components.css"
 };
 static const unsigned char file105[] = {
-#embed "Assets/styles/objects.css"
+#embed "Assets/styles/controls.css"
 };
 static const unsigned char file106[] = {
-#embed "Assets/styles/overview.css"
+#embed "Assets/styles/objects.css"
 };
 static const unsigned char file107[] = {
+#embed "Assets/styles/overview.css"
+};
+static const unsigned char file108[] = {
 #embed "Assets/styles/shell.css"
 };
 
@@ -410,33 +413,34 @@ static const dst_console_asset assets[] = {
     {"pages/objects/upload/transfer.js", file78, sizeof file78},
     {"pages/objects/versions.js", file79, sizeof file79},
     {"pages/operations/backups.js", file80, sizeof file80},
-    {"pages/operations/fsck.js", file81, sizeof file81},
-    {"pages/operations/index.js", file82, sizeof file82},
-    {"pages/operations/live.js", file83, sizeof file83},
-    {"pages/operations/migration.js", file84, sizeof file84},
-    {"pages/operations/nodes.js", file85, sizeof file85},
-    {"pages/operations/scrub.js", file86, sizeof file86},
-    {"pages/operations/upgrade.js", file87, sizeof file87},
-    {"pages/overview/chart.js", file88, sizeof file88},
-    {"pages/overview/health.js", file89, sizeof file89},
-    {"pages/overview/index.js", file90, sizeof file90},
-    {"pages/overview/maintenance.js", file91, sizeof file91},
-    {"pages/overview/nodes.js", file92, sizeof file92},
-    {"pages/overview/rates.js", file93, sizeof file93},
-    {"pages/overview/redundancy.js", file94, sizeof file94},
-    {"pages/overview/refresh.js", file95, sizeof file95},
-    {"pages/overview/traffic.js", file96, sizeof file96},
-    {"pages/sign-in/authenticate.js", file97, sizeof file97},
-    {"pages/sign-in/index.js", file98, sizeof file98},
-    {"pages/sign-in/sso.js", file99, sizeof file99},
-    {"styles/access.css", file100, sizeof file100},
-    {"styles/base.css", file101, sizeof file101},
-    {"styles/buckets.css", file102, sizeof file102},
-    {"styles/components.css", file103, sizeof file103},
-    {"styles/controls.css", file104, sizeof file104},
-    {"styles/objects.css", file105, sizeof file105},
-    {"styles/overview.css", file106, sizeof file106},
-    {"styles/shell.css", file107, sizeof file107},
+    {"pages/operations/delivery.js", file81, sizeof file81},
+    {"pages/operations/fsck.js", file82, sizeof file82},
+    {"pages/operations/index.js", file83, sizeof file83},
+    {"pages/operations/live.js", file84, sizeof file84},
+    {"pages/operations/migration.js", file85, sizeof file85},
+    {"pages/operations/nodes.js", file86, sizeof file86},
+    {"pages/operations/scrub.js", file87, sizeof file87},
+    {"pages/operations/upgrade.js", file88, sizeof file88},
+    {"pages/overview/chart.js", file89, sizeof file89},
+    {"pages/overview/health.js", file90, sizeof file90},
+    {"pages/overview/index.js", file91, sizeof file91},
+    {"pages/overview/maintenance.js", file92, sizeof file92},
+    {"pages/overview/nodes.js", file93, sizeof file93},
+    {"pages/overview/rates.js", file94, sizeof file94},
+    {"pages/overview/redundancy.js", file95, sizeof file95},
+    {"pages/overview/refresh.js", file96, sizeof file96},
+    {"pages/overview/traffic.js", file97, sizeof file97},
+    {"pages/sign-in/authenticate.js", file98, sizeof file98},
+    {"pages/sign-in/index.js", file99, sizeof file99},
+    {"pages/sign-in/sso.js", file100, sizeof file100},
+    {"styles/access.css", file101, sizeof file101},
+    {"styles/base.css", file102, sizeof file102},
+    {"styles/buckets.css", file103, sizeof file103},
+    {"styles/components.css", file104, sizeof file104},
+    {"styles/controls.css", file105, sizeof file105},
+    {"styles/objects.css", file106, sizeof file106},
+    {"styles/overview.css", file107, sizeof file107},
+    {"styles/shell.css", file108, sizeof file108},
 };
 
 const dst_console_asset *dst_console_assets(size_t *count) {

@@ -93,3 +93,28 @@ interface MigrationFailures {
 	count: number
 	failures: {bucket: string; key?: string; version?: string; reason: string}[]
 }
+
+type DeliveryCounts = Record<'backlog' | 'lagMilliseconds' | 'delivered' | 'failed' | 'gap', number>
+
+interface DeliveryTarget {
+	name: string
+	state: string
+	counts: DeliveryCounts
+}
+
+interface DeliveryQueue {
+	bucket: string
+	isBucketDeleted: boolean
+	target: string
+	destination?: string
+	counts: DeliveryCounts
+	scan?: string
+	scannedVersions?: number
+}
+
+/** The response of `GET /notifications/status` and `GET /replication/status`. */
+interface Delivery {
+	targets: DeliveryTarget[]
+	queues: DeliveryQueue[]
+	problems: string[]
+}

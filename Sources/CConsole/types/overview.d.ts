@@ -52,6 +52,7 @@ interface Status {
 	}
 	backup?: {ageSeconds?: number; lastGood?: {bytes: number}; problems: string[]}
 	migration?: Migration
+	targets?: DeliveryTarget[]
 	isStale?: boolean
 }
 

@@ -1,7 +1,8 @@
-// Operations: nodes, migration, verification, backups and upgrades.
+// Operations: nodes, migration, targets, verification, backups and upgrades.
 
 import {can, div, pageHeader, replace} from '../../lib/index.js'
 import {backupsCard} from './backups.js'
+import {deliveryCard} from './delivery.js'
 import {fsckCard} from './fsck.js'
 import {migrationCard} from './migration.js'
 import {nodesCard} from './nodes.js'
@@ -18,6 +19,8 @@ export function render(main, {signal}) {
 		}),
 		nodesCard(signal),
 		migrationCard(signal),
+		deliveryCard('Bucket replication', '/replication', signal),
+		deliveryCard('Notifications', '/notifications', signal),
 		div('grid wide', scrubCard(signal), fsckCard(signal)),
 		can('admin:ListBackups') && backupsCard(signal),
 		upgradeCard(signal)

@@ -16,6 +16,7 @@ import {
 	userText,
 	withCommands
 } from '../../lib/index.js'
+import {targetLine} from '../operations/delivery.js'
 import {figures, healthPanel} from './health.js'
 import {maintenanceCard} from './maintenance.js'
 import {nodesCard} from './nodes.js'
@@ -34,12 +35,15 @@ async function fetchStatus(signal) {
 }
 
 /** @param {Status} status */
-function migrationNote({migration}) {
-	const actions = h('a', {href: link(['operations'])}, 'Details')
-	return (
-		migration &&
-		card({title: 'Migration', actions}, div('hint prose', withCommands(migration.summary)))
-	)
+function notes({migration, targets}) {
+	/** @type {(title: string, body: Child) => Child} */
+	const note = (title, body) =>
+		card({title, actions: h('a', {href: link(['operations'])}, 'Details')}, body)
+	const lines = targets?.map(target => div('row', targetLine(target)))
+	return [
+		migration && note('Migration', div('hint prose', withCommands(migration.summary))),
+		lines && note('Targets', div('stack', lines))
+	]
 }
 
 /** @type {(main: HTMLElement, route: Route) => void} */
@@ -65,7 +69,7 @@ export function render(main, {signal}) {
 			redraw(health, healthPanel(status))
 			redraw(stats, figures(status))
 			redraw(nodes, nodesCard(present, status))
-			redraw(redundancy, migrationNote(status), redundancyCard(status))
+			redraw(redundancy, notes(status), redundancyCard(status))
 			details.hidden = false
 		} catch (error) {
 			if (signal.aborted) return
