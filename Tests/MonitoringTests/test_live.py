@@ -12,6 +12,7 @@ from certificates import Authority
 from cluster import Cluster, wait_until
 from cluster_case import ClusterCase
 from shipped import DASHBOARDS, alerts, queries
+from targets import add_target, subscribe
 
 SECONDS_MAX = 180
 # The test machine's speed and free space decide these.
@@ -47,6 +48,8 @@ class Live(ClusterCase):
             cls.start_servers()
             cls.s3 = cls.cluster.s3()
             cls.s3.create_bucket(Bucket="traffic")
+            receiver = cls.servers.enter_context(servers.http_server(lambda *_: ""))
+            subscribe(cls.s3, "traffic", add_target(cls.cluster, "hook", "webhook", f"http://{receiver}")["arn"])
             cls.traffic()
             # The ages of the last backup, census and scrub exist only once each has run.
             backups = str(cls.cluster.directory / "backups")
