@@ -324,7 +324,7 @@ let package = Package(
                 "Coordinator", "StorageNode", "Simulation", "S3", "S3Base", "S3Client", "IAM",
                 "NodeConfiguration", "AdminAPI", "Backup", "HTTPServer", "Audit", "Jobs",
                 "AdminServer", "Vault", "Provisioning", "MinIO", argumentParser, asyncHTTPClient,
-                histogram, "Delivery", "EventSinks",
+                histogram, "Delivery", "EventSinks", "Replication",
                 lifecycle, unixSignals,
                 logging, metrics, coreMetrics, nioCore, nioPosix, nioHTTP1, nioSSL,
             ] + pinnedOnly,

@@ -34,7 +34,7 @@ package struct DeliveryCounts: Codable, Sendable, Equatable {
     package var delivered: UInt64 = 0
     /// Changes that the target has refused.
     package var failed: UInt64 = 0
-    /// Events that were dropped since the last `clear`.
+    /// Events, or deletions of replicated versions, that were dropped since the last `clear`.
     package var gap: UInt64 = 0
     package var scans = 0
 

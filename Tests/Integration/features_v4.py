@@ -13,6 +13,7 @@ SETTING = ("settings", "set", "DEFAULT_OBJECT_OWNERSHIP", "none")
 BUILT_IN_ID = "625843471264"
 FACTOR = ("settings", "set", "REPLICATION_FACTOR", "8")
 LIMIT = ("user", "limit", "dstorage", "--size", "1TiB")
+TARGET = ("target", "add", "gate", "--type", "webhook", "--url", "http://127.0.0.1:1", "--no-check")
 ERASURE = (("erasure", "set", "off"), ("erasure", "rate", "64MiB"), ("erasure", "resume"))
 
 
@@ -87,10 +88,11 @@ def assert_refused(case, cluster):
             call(**arguments)
     case.assertIn("feature version 4", cluster.dstnode(*SETTING, gateway=-1).stderr)
     case.assertIn("feature version 4", cluster.dstnode(*FACTOR, gateway=-1).stderr)
-    for command in (*ERASURE, ("migrate", "pause"), LIMIT):
+    for command in (*ERASURE, ("migrate", "pause"), LIMIT, TARGET):
         case.assertIn("feature version 4", cluster.dstnode(*command, gateway=-1).stderr)
     assert_kms_needs(case, cluster, "feature version 4")
     case.assertEqual(json.loads(cluster.dstnode("migrate", "status", "--json", gateway=-1).stdout)["state"], "none")
+    case.assertIn("no replication", cluster.dstnode("replication", "status", gateway=-1).stdout)
     case.assertIn("cluster: off", cluster.dstnode("erasure", gateway=-1).stdout)
 
 
@@ -101,6 +103,7 @@ def assert_accepted(case, cluster):
         call(**arguments)
     case.assertRaisesRegex(ClientError, "InvalidIdentityToken", exchange_token, cluster)
     case.assertIn("1 TiB", cluster.dstnode(*LIMIT, gateway=-1).stdout)
+    case.assertIn("arn:dstorage:sqs::gate:webhook", cluster.dstnode(*TARGET, gateway=-1).stdout)
     case.assertIn("not a zip file", import_iam(cluster).stderr)
     case.assertEqual(provision_user(cluster).returncode, 0)
     for command in ERASURE:

@@ -42,3 +42,9 @@ def wait_drained(cluster, kind, bucket=None, target=None, gateway=0, seconds=120
         return status["total"]
 
     return wait_until(f"the {kind} queues drain", check, seconds, pause=0.25)
+
+
+def subscribe(s3, bucket, arn):
+    """Notifies the target of each object that is created in the bucket."""
+    queue = {"QueueArn": arn, "Events": ["s3:ObjectCreated:*"]}
+    s3.put_bucket_notification_configuration(Bucket=bucket, NotificationConfiguration={"QueueConfigurations": [queue]})

@@ -200,6 +200,14 @@ ADMIN_OPERATIONS = """
     POST /migration/resume, POST /migration/finish, POST /migration/cancel
     POST /migration/survey, POST /migration/survey-bucket, POST /migration/survey-space
     POST /migration/verify, POST /migration/verify-bucket
+    GET /targets, GET /targets/{id}, PUT /targets/{id}, POST /targets/{id}/update, DELETE /targets/{id}
+    POST /targets/{id}/test, POST /targets/{id}/pause, POST /targets/{id}/resume
+    POST /notifications/retry, POST /notifications/{id}/retry, POST /replication/retry, POST /replication/{id}/retry
+    GET /notifications/status, GET /notifications/{id}/status, GET /replication/status, GET /replication/{id}/status
+    GET /notifications/failures, GET /notifications/{id}/failures
+    GET /replication/failures, GET /replication/{id}/failures
+    POST /notifications/clear, POST /notifications/{id}/clear, POST /replication/clear, POST /replication/{id}/clear
+    POST /replication/resync, POST /replication/{id}/resync
     GET /settings, POST /settings
     GET /erasure, POST /erasure, POST /erasure/pause, POST /erasure/resume, POST /erasure/rate
     GET /encryption, GET /encryption/ring, POST /encryption/adopt

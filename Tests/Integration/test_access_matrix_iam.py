@@ -46,6 +46,7 @@ VIEWER = """
     GET /status, GET /traffic, GET /hold, GET /upgrade, GET /repair, GET /fsck, GET /scrub, GET /scrub/{id}
     GET /erasure, GET /migration, GET /settings, GET /encryption, GET /users, GET /users/{id}/limits, GET /keys
     GET /keys/{id}/policy, GET /buckets, GET /buckets/{id}, GET /backups, POST /backups/authenticate, GET /tokens
+    GET /notifications/status, GET /notifications/{id}/status, GET /replication/status, GET /replication/{id}/status
 """
 # POST /settings and POST /backups/{id}/finish are an operator's only with certain bodies.
 OPERATOR = VIEWER + """
@@ -53,6 +54,8 @@ OPERATOR = VIEWER + """
     POST /backups/start, POST /nodes/{id}/drain, POST /nodes/{id}/undrain, POST /nodes/{id}/remove
     POST /hold, DELETE /hold, POST /upgrade/finalize, POST /erasure, POST /erasure/pause, POST /erasure/resume
     POST /erasure/rate, PUT /buckets/{id}/quota, PUT /users/{id}/limits, DELETE /tokens/{id}
+    POST /targets/{id}/test, POST /targets/{id}/pause, POST /targets/{id}/resume
+    POST /notifications/retry, POST /notifications/{id}/retry, POST /replication/retry, POST /replication/{id}/retry
 """
 ROUTES = {
     None: [],

@@ -12,7 +12,9 @@ from botocore.exceptions import ClientError
 
 from cluster import Cluster, http_get, wait_until
 from cluster_case import ClusterCase
+from event_receivers import Webhook
 from exposition import Scrape, signature
+from targets import add_target, subscribe, wait_drained
 
 ROOT = Path(__file__).resolve().parents[2]
 # The role and the signature of each metric that a cluster of each release exports.
@@ -101,6 +103,11 @@ class Metrics(ClusterCase):
 
     def test_reference(self):
         """the nodes export exactly the documented metrics, with their types and labels"""
+        s3, bucket = self.cluster.s3(), self.bucket()
+        with Webhook() as hook:
+            subscribe(s3, bucket, add_target(self.cluster, "hook", "webhook", hook.url)["arn"])
+            s3.put_object(Bucket=bucket, Key="k")
+            wait_drained(self.cluster, "notification")
         self.run_jobs()
 
         def agree():

@@ -209,7 +209,7 @@ struct AdminTargets: AdminRoute {
         guard users.isEmpty || force else {
             throw InvalidTarget(
                 "Changes of deleted buckets (\(DeliverySurvey.list(users.map(\.spec.bucketName)))) "
-                    + "still wait for the target. Wait, or discard them with --force.")
+                    + "have not reached the target. Deliver them, or discard them with --force.")
         }
         try await monitor.control(users, .drop)
         let revision = try await directory.delete(name)

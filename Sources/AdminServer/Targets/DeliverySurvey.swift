@@ -8,7 +8,8 @@ struct DeliverySurvey {
     /// A shorter failure, such as a restart of the target, is no problem.
     private static let failingMillisecondsMax: Int64 = 10_000
     private static let lagMillisecondsMax: Int64 = 15 * 60_000
-    private static let queuePercentMax: UInt64 = 80
+    /// A long queue drops events from 87.5 %.
+    private static let queuePercentMax: UInt64 = 70
 
     var targets: [ProtoTargetState]
     /// Without watches.
@@ -117,14 +118,18 @@ struct DeliverySurvey {
         }
         let (counts, command) = (target.counts, "dstnode \(target.kind.rawValue)")
         let percent = target.queueBytes * 100 / max(1, target.queueLimitBytes)
+        let (missed, remedy) =
+            target.kind == .notification
+            ? ("events", "reconcile its receiver with a listing")
+            : ("version deletions", "delete those versions there")
         let filling =
-            "has used \(percent) % of its queue limit, beyond which events are dropped: restore "
+            "has used \(percent) % of its queue limit, near which events are dropped: restore "
             + "delivery, or run `dstnode target update \(target.name) --queue-limit SIZE`"
         return [
             target.kind == .notification && percent >= queuePercentMax ? filling : nil,
             problem({ $0.counts.gap > 0 }) {
-                "has missed events of \($0) (\(counts.gap) dropped): reconcile its receiver with "
-                    + "a listing, then run `\(command) clear --target \(target.name)`"
+                "has missed \(missed) of \($0) (\(counts.gap) dropped): \(remedy), "
+                    + "then run `\(command) clear --target \(target.name)`"
             },
             problem({ $0.counts.failed > 0 }) {
                 "has refused changes of \($0) (\(counts.failed) failed): see "

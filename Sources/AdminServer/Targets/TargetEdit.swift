@@ -77,8 +77,8 @@ struct TargetEdit {
         try Self.require(
             !isRedirected || exposed.isEmpty || change.keepSecrets == true,
             "With this URL or CA, another server could receive the stored secrets "
-                + "(\(exposed.sorted().joined(separator: ", "))). Give them again, remove them with "
-                + "--unset, or add --keep-secrets.")
+                + "(\(exposed.sorted().joined(separator: ", "))). Give them again, remove them "
+                + "with --unset, or add --keep-secrets.")
         secrets.merge(change.secrets ?? [:]) { $1 }
         options.merge(change.options ?? [:]) { $1 }
         record.options = options.sorted { $0.key < $1.key }.map { name, value in

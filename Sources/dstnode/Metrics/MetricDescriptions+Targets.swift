@@ -3,8 +3,8 @@ extension MetricDescriptions {
         title: "Targets",
         scope: """
             Every gateway exports the same values for each [target](../operate/targets.md), so \
-            aggregate with `max`. `kind` is `notification` or `replication`. They are absent while a \
-            range has no leader.
+            aggregate with `max`. `kind` is `notification` or `replication`. They are absent while \
+            a range has no leader.
             """,
         metrics: [
             ("dst_target_failing", "1 while deliveries fail, or buckets name a missing target."),
@@ -13,7 +13,7 @@ extension MetricDescriptions {
             ("dst_target_backlog_object_bytes", "Size of the new versions among those changes."),
             ("dst_target_lag_seconds", "Age of the oldest queued change."),
             ("dst_target_refused_changes", "Refused changes that await a retry."),
-            ("dst_target_gap_events", "Events dropped since `dstnode notification clear`."),
+            ("dst_target_gap_changes", "Events or version deletions dropped since the last clear."),
             ("dst_target_scans", "Replication scans in progress, which will queue more changes."),
             ("dst_target_queue_bytes", "Size of the target's queues in the fullest range."),
             ("dst_target_queue_limit_bytes", "Limit of the target's queues in each range."),

@@ -17,7 +17,7 @@ enum TargetMetrics {
                 Sample("target.backlog.object.bytes", labels, counts.backlogBytes),
                 Sample("target.lag.seconds", labels, Double(counts.lagMilliseconds) / 1000),
                 Sample("target.refused.changes", labels, counts.failed),
-                Sample("target.gap.events", labels, counts.gap),
+                Sample("target.gap.changes", labels, counts.gap),
                 Sample("target.scans", labels, counts.scans),
                 Sample("target.queue.bytes", labels, target.queueBytes),
                 Sample("target.queue.limit.bytes", labels, target.queueLimitBytes),

@@ -121,9 +121,7 @@ enum Queues<Parent: QueueCommand> {
         static var configuration: CommandConfiguration {
             CommandConfiguration(
                 commandName: "clear",
-                abstract: Parent.kind == .notification
-                    ? "Discard the refused events, and reset the count of dropped ones."
-                    : "Stop retrying and reporting the refused changes.",
+                abstract: "Discard the refused changes, and reset the count of dropped ones.",
                 discussion: "The backlog stays.")
         }
 
@@ -145,7 +143,7 @@ enum Queues<Parent: QueueCommand> {
             CommandConfiguration(
                 commandName: "wait", abstract: "Wait until nothing is left to deliver.",
                 discussion: """
-                    Stop the writers first. Exits with code 0 if every change has arrived, with code 2 \
+                    Stop the writers first. Exits with code 0 if all has arrived, with code 2 \
                     if some were refused or dropped, and with code 1 if nothing is configured, a \
                     target with a backlog is paused or missing, or --timeout passes.
                     """)

@@ -52,7 +52,7 @@ struct TargetCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Test and add a target, and print the ARN by which buckets name it.",
             discussion: """
-                A webhook gets a generated signing-secret unless you give one. It is shown only once.
+                A webhook gets a generated signing-secret unless you give one. It is shown once.
 
                 \(TargetFlags.typesHelp)
                 """)
@@ -108,7 +108,7 @@ struct TargetCommand: AsyncParsableCommand {
                 "POST", target.path + "/update", change, text: TargetText.definition)
             guard report.type == .s3, url != nil else { return }
             Terminal.complain(
-                "If this is another store, run `dstnode replication resync --target \(report.name)`."
+                "For another store, run `dstnode replication resync --target \(report.name)`."
             )
         }
     }

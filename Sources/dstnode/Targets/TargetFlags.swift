@@ -4,23 +4,21 @@ import ArgumentParser
 import Core
 import EventSinks
 import NodeConfiguration
+import Replication
 
 extension TargetType: ExpressibleByArgument {}
 
-/// What `target add` and `target update` share. No flag takes a secret's value, because any user can
-/// list arguments.
+/// What `target add` and `target update` share. No flag takes a secret's value, because any user
+/// can list arguments.
 struct TargetFlags: ParsableArguments {
     static var typesHelp: String {
-        let events = TargetType.allCases.compactMap { type -> String? in
-            guard let schema = EventSinkSchema.of(type.stored) else { return nil }
-            let lists = [("Options", schema.options), ("Secrets", schema.secrets)]
-                .filter { !$1.isEmpty }
-                .map { "\($0): \($1.map(\.name).joined(separator: ", "))." }
-            return (["\(type.rawValue): `\(schema.url)`."] + lists).joined(separator: " ")
-        }
-        let s3 =
-            "s3: `http[s]://HOST[:PORT]`. Options: region, buckets. Secrets: access-key, secret-key."
-        return (events + [s3]).joined(separator: "\n\n")
+        TargetType.allCases.map { type in
+            let sink = EventSinkSchema.of(type.stored)
+            let options = sink?.options.map(\.name) ?? S3TargetSettings.options.map(\.name)
+            let secrets = sink?.secrets.map(\.name) ?? S3TargetSettings.secrets
+            return "\(type.rawValue): `\(sink?.url ?? S3TargetSettings.urlForm)`. Options: "
+                + "\(options.joined(separator: ", ")). Secrets: \(secrets.joined(separator: ", "))."
+        }.joined(separator: "\n\n")
     }
 
     @Option(help: ArgumentHelp("An option of the type. Repeatable.", valueName: "name=value"))

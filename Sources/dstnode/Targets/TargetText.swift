@@ -54,7 +54,7 @@ enum TargetText {
     }
 
     static func status(_ status: DeliveryStatus, of kind: DeliveryKind) -> String {
-        let own = kind == .notification ? ["GAP"] : ["TO SEND", "SCAN"]
+        let own = kind == .notification ? ["GAP"] : ["GAP", "TO SEND", "SCAN"]
         var table = TextTable(["BUCKET", "TARGET", "BACKLOG", "LAG", "DELIVERED", "FAILED"] + own)
         for queue in status.queues {
             let counts = queue.counts
@@ -62,10 +62,10 @@ enum TargetText {
             let shared = [
                 queue.bucket + (queue.isBucketDeleted ? " (deleted)" : ""),
                 place(queue.target, queue.destination), "\(counts.backlog)", lag(counts),
-                "\(counts.delivered)", "\(counts.failed)",
+                "\(counts.delivered)", "\(counts.failed)", "\(counts.gap)",
             ]
             let replicated = [BucketText.size(counts.backlogBytes), scan ?? "-"]
-            table.append(shared + (kind == .notification ? ["\(counts.gap)"] : replicated))
+            table.append(shared + (kind == .notification ? [] : replicated))
         }
         let sections = [
             status.targets.flatMap(details),
