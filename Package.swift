@@ -224,7 +224,12 @@ let package = Package(
                 "ObjectStore", "Access", "MinIO", "Placement", nioCore, nioSSL,
             ]),
 
-        module("Delivery", ["Core", "Messages", "ObjectStore", logging]),
+        module(
+            "Delivery",
+            [
+                "Core", "Messages", "ClusterView", "ObjectStore", "ClusterClient", collections,
+                logging,
+            ]),
         module(
             "EventSinks",
             [
@@ -305,7 +310,8 @@ let package = Package(
             dependencies: [
                 "CCore", "CTasks", "Core", "Messages", "Raft", "RaftLog", "Catalogue", "ChunkStore",
                 "ClusterView", "Wire", "Coordinator", "StorageNode", "ObjectStore", "ClusterClient",
-                "Placement", "Migration", collections, grdb, logging, lifecycle, nioCore, protobuf,
+                "Placement", "Migration", "Delivery", collections, grdb, logging, lifecycle,
+                nioCore, protobuf,
             ],
             swiftSettings: settings + (isTested || isFuzzed ? [] : [uncheckedAccess])),
         module(
@@ -358,6 +364,7 @@ let package = Package(
                 "S3", "S3Client", "S3Lifecycle",
             ]),
         tests("Backup", ["Backup", "Jobs", "S3Client", "Cloud", "Core", nioCore]),
+        tests("Delivery", ["Delivery", "Core", "Messages"]),
         tests("ClusterView", ["ClusterView"]),
         // What two test targets need: the catalogue as a dictionary.
         .target(
@@ -441,6 +448,7 @@ if isTested {
     let unoptimized: Set<String> = [
         "Access", "AdminServer", "Audit", "ClusterClient", "HTTPServer", "Jobs", "AdminAPI",
         "Backup", "Cloud", "Discovery", "Gateway", "NodeConfiguration", "ObjectStoreModel",
+        "Delivery",
         "Provisioning", "S3", "S3Base", "S3Client", "S3Lifecycle", "Vault", "dstnode",
         "IAM", "IAMAPI", "OIDC", "MinIO", "Migration", "Replication",
     ]

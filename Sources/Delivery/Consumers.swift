@@ -45,3 +45,7 @@ extension ProtoTarget {
         account == UserName.builtIn || accounts.contains("*") || accounts.contains(account)
     }
 }
+
+extension ProtoConsumer {
+    var hasWork: Bool { backlog > 0 || progress.hasScan }
+}

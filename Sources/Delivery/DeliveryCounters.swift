@@ -1,3 +1,6 @@
+import Core
+import Messages
+
 /// What one gateway has sent to one target since the gateway started.
 package struct DeliveryCounters: Hashable, Sendable {
     /// The upper bounds of the latency histogram's buckets, in milliseconds.
@@ -18,7 +21,22 @@ package struct DeliveryCounters: Hashable, Sendable {
 
     package init() {}
 
-    mutating func observe(latency milliseconds: Int64) {
+    mutating func count(
+        _ outcomes: [DeliveryOutcome], of records: [ProtoChangeRecord], at now: WallTime
+    ) {
+        for (record, outcome) in zip(records, outcomes) {
+            switch outcome {
+            case .refused: refused += 1
+            case .failed: failed += 1
+            case .delivered:
+                delivered += 1
+                guard !record.isScanned, record.firstSequence == 0 else { continue }
+                observe(latency: now.milliseconds &- record.timeMs)
+            }
+        }
+    }
+
+    private mutating func observe(latency milliseconds: Int64) {
         let index = Self.latencyBounds.firstIndex { milliseconds <= $0 } ?? Self.latencyBounds.count
         latencyCounts[index] += 1
         latencySumMilliseconds &+= UInt64(max(0, milliseconds))

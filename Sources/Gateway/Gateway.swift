@@ -289,10 +289,12 @@ package final class Gateway: Service {
                 // Ready no more, and missed by nobody; what is under way ends; then everything
                 // here does.
                 self.status.stop()
+                async let released: Void = self.jobs.delivery.stop()
                 await self.heartbeats.leave()
                 await self.service.waitForNotice()
                 await self.finishRequests()
                 await self.keyUses.flush()
+                await released
                 throw CancellationError()
             }
             do {

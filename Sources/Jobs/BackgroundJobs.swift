@@ -22,7 +22,7 @@ package struct BackgroundJobs: Sendable {
         salvage = SalvageService(context)
         conversion = ConversionService(context, keyCheck: keyCheck)
         migration = MigrationService(context, keys: keys, kms: kmsRules, keyCheck: keyCheck)
-        delivery = DeliveryService(context, keys: keys)
+        delivery = DeliveryService(context, keys: keys, keyCheck: keyCheck)
         scheduler = backupSchedule.map { [backups] in
             BackupScheduler(schedule: $0, backups: backups, keyCheck: keyCheck)
         }
@@ -35,6 +35,7 @@ package struct BackgroundJobs: Sendable {
             group.addTask { await backupStarter.run() }
             group.addTask { try await conversion.run() }
             group.addTask { try await migration.runner.run() }
+            group.addTask { await delivery.engine.run() }
             while try await group.next() != nil {}
         }
     }

@@ -25,6 +25,11 @@ package enum ChangeLogLimits {
     package static let failureBytesMax = 512
     package static let remoteVersionBytesMax = 1_024
     package static let waitMillisecondsMax: UInt32 = 30_000
+
+    /// With a small queue limit, a consumer keeps one refused record for each 2 KiB of it.
+    package static func failedRecordsMax(queueBytes: UInt64) -> UInt64 {
+        min(UInt64(failedRecordsMax), queueBytes / (2 << 10))
+    }
 }
 
 extension ProtoChangeKind {

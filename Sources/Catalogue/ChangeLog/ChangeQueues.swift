@@ -6,8 +6,6 @@ struct ChangeQueues {
     /// A queue shorter than this may use the last eighth of its target's limit, so that a bucket
     /// whose deliveries fail does not stop the others of that target.
     private static let shortQueue: UInt64 = 64
-    /// Of a target's limit, for each refused record that a consumer keeps.
-    private static let bytesPerFailedRecord: UInt64 = 2 << 10
 
     let range: RangeChange
 
@@ -61,9 +59,7 @@ struct ChangeQueues {
         -> Bool
     {
         let row = QueuedRecord(record)
-        let countMax = min(
-            UInt64(ChangeLogLimits.failedRecordsMax),
-            queue.spec.queueBytesMax / Self.bytesPerFailedRecord)
+        let countMax = ChangeLogLimits.failedRecordsMax(queueBytes: queue.spec.queueBytesMax)
         guard queue.state.progress.failed < countMax, fits(row, in: queue, eighths: 7) else {
             return false
         }

@@ -9,18 +9,26 @@ package final class DeliveryService: Sendable {
     package let log: ChangeLog
     package let targets: TargetDirectory
     private let handlers: ChangeHandlers
+    let engine: DeliveryEngine
 
-    init(_ context: any JobContext, keys: AccessKeys) {
+    init(_ context: any JobContext, keys: AccessKeys, keyCheck: EncryptionKeyCheck) {
         let follower = context.follower
-        log = ChangeLog(catalogue: context.catalogue, clocks: context.clocks) {
-            follower.state.ranges.map(\.startBucket)
-        }
+        log = ChangeLog(catalogue: context.catalogue, follower: follower)
         targets = TargetDirectory(system: context.system, follower: follower, keys: keys)
         handlers = ChangeHandlers(context: context, log: log)
+        engine = DeliveryEngine(
+            gateway: context.pool.identity.node, follower: follower, catalogue: context.catalogue,
+            logger: context.logger, isReady: { keyCheck.refusal == nil },
+            makeHandler: { [targets, handlers] target throws(InvalidTarget) in
+                try handlers.make(for: try targets.decrypt(target))
+            })
     }
 
+    /// Hands this gateway's targets over to the others.
+    package func stop() async { await engine.stop() }
+
     /// By target name.
-    package var counters: [String: DeliveryCounters] { [:] }
+    package var counters: [String: DeliveryCounters] { engine.counters }
 
     /// Validates the definition, without I/O. The caller closes the handler.
     package func handler(for target: TargetDefinition) throws(InvalidTarget) -> any ChangeHandler {

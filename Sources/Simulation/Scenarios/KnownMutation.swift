@@ -45,6 +45,7 @@ import Core
                 .dateOverrulesTag, .staleBodyRow, .inlineBodyStays, .abortedPartsStay,
                 .putsUncounted, .latePartReplaces,
             ],
+            "delivery": [.failedChangeOvertaken],
             "duels": [.selfCopyRewrites, .metadataForAnyVersion, .copyCommitsAnyway],
             "errands": [
                 .listKeepsOldTime, .completeTrustsGateway, .refusalDropsParts, .uploadIgnoresFence,

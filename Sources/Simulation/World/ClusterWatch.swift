@@ -32,6 +32,8 @@ final class ClusterWatch: @unchecked Sendable {
     private var acknowledged: [ChunkID: Set<NodeID>] = [:]
     private var acknowledgedSlots: [ChunkID: Set<Int>] = [:]
     private let quorum: Int
+    /// By name.
+    var targets: [String: SimulatedTarget] = [:]
     var fragments = FragmentHistory()
     /// Copies that readers found missing or corrupt, since somebody began to count.
     var badCopies: Set<String> = []

@@ -5,11 +5,16 @@ extension ClusterWorld {
 
     /// - Returns: `nil` if the scenario has no such workload.
     func startWorkload(for milliseconds: UInt64) throws -> (any Workload)? {
-        guard scenario.clients.usesVersions || scenario.clients.migrates else { return nil }
-        let workload: any Workload =
-            scenario.clients.migrates
-            ? MigrationWorkload(time, nodes, watch)
-            : VersionWorkload(time, nodes, watch, sizes: scenario.clients.versionSizes)
+        let workload: any Workload
+        if scenario.settings.deliversChanges {
+            workload = DeliveryWorkload(time, nodes, watch)
+        } else if scenario.clients.migrates {
+            workload = MigrationWorkload(time, nodes, watch)
+        } else if scenario.clients.usesVersions {
+            workload = VersionWorkload(time, nodes, watch, sizes: scenario.clients.versionSizes)
+        } else {
+            return nil
+        }
         try run("preparing the versioned buckets", of: workload) { await workload.prepare() }
         time.perform { workload.start(for: Int(milliseconds)) }
         return workload

@@ -48,6 +48,8 @@ package final class ClusterWorld: @unchecked Sendable {
         package var driftMillionthsMax: Int64 = 200
         /// Whether machines that are replaced get the next release.
         package var upgrades = false
+        /// Whether gateways deliver the change log, and a ``DeliveryWorkload`` runs.
+        package var deliversChanges = false
         package var logLevel = Logger.Level.critical
         package init() {}
 

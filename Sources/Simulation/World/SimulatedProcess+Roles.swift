@@ -148,6 +148,7 @@ extension SimulatedProcess {
         let finder = ClusterFinder(
             pool: base.pool, addresses: base.addresses, clocks: base.clocks, logger: base.logger,
             seeds: { [network = node.network] in network.seeds }, waits: follower.waits)
+        let delivery = deliveryEngine(base, follower, catalogue)
         return {
             if directory.identity.cluster == nil {
                 try base.join(try await finder.findCluster())
@@ -156,9 +157,11 @@ extension SimulatedProcess {
                 group.addTask { await follower.run() }
                 group.addTask { await objects.run() }
                 group.addTask { try await heartbeats.run() }
+                if let delivery { group.addTask { await delivery.run() } }
                 group.addTask {
                     try? await gracefulShutdown()
                     await heartbeats.leave()
+                    await delivery?.stop()
                     throw CancellationError()
                 }
                 do {
