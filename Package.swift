@@ -241,7 +241,7 @@ let package = Package(
             "Replication",
             [
                 "Core", "Messages", "S3", "Cloud", "S3Client", "ObjectStore", "Access", "Delivery",
-                asyncHTTPClient, nioCore, nioHTTP1, nioSSL, protobuf,
+                "HTTPServer", asyncHTTPClient, nioCore, nioHTTP1, nioSSL, protobuf,
             ]),
 
         // 4: the parts of a gateway. Each may use those before it.

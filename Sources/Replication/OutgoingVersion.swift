@@ -16,8 +16,6 @@ struct OutgoingVersion: Sendable {
     /// The destination's key, which the replica must be encrypted with; `nil` without SSE-KMS.
     let kmsKeyID: String?
     let storageClass: String?
-    /// Looks up another version of the key; `nil` if it no longer exists.
-    let sibling: @Sendable (VersionID) async throws -> OutgoingVersion?
 
     var head: ProtoObjectHead { item.head }
     /// Whether the destination is expected to have it, perhaps with older tags or locks.

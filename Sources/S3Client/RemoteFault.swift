@@ -51,5 +51,11 @@ package struct RemoteFault: Sendable {
         status >= 500 && !isUnsupported || [408, 429].contains(status) || code == "RequestTimeout"
     }
 
+    /// The store cannot have an object with such a key or version id.
+    package var isInvalidName: Bool {
+        ["XMinioInvalidObjectName", "XMinioInvalidResourceName", "KeyTooLongError"].contains(code)
+            || code == "InvalidArgument" && mentions("version id")
+    }
+
     package func mentions(_ words: String) -> Bool { message.lowercased().contains(words) }
 }

@@ -28,19 +28,10 @@ actor S3Upload: PartWriter {
             return
         }
         try await send(part)
-        var document = XMLWriter()
-        document.openRoot("CompleteMultipartUpload")
-        for (index, etag) in etags.enumerated() {
-            document.open("Part")
-            document.element("PartNumber", index + 1)
-            document.element("ETag", etag)
-            document.close("Part")
-        }
-        document.close("CompleteMultipartUpload")
         // A retry finds no upload if the first attempt completed it.
         _ = try await client.send(
             "POST", uploadPath, headers: [("content-type", "application/xml")],
-            body: document.bytes, tolerating: ["NoSuchUpload"])
+            body: S3Client.completion(of: zip(1..., etags)), tolerating: ["NoSuchUpload"])
         self.uploadPath = nil
     }
 
@@ -59,5 +50,21 @@ actor S3Upload: PartWriter {
         let created = path + "?uploadId=\(PercentCoding.encoded(id))"
         uploadPath = created
         return created
+    }
+}
+
+extension S3Client {
+    /// The document of CompleteMultipartUpload, from the parts' numbers and ETags.
+    package static func completion(of parts: some Sequence<(Int, String)>) -> [UInt8] {
+        var document = XMLWriter()
+        document.openRoot("CompleteMultipartUpload")
+        for (number, etag) in parts {
+            document.open("Part")
+            document.element("PartNumber", number)
+            document.element("ETag", etag)
+            document.close("Part")
+        }
+        document.close("CompleteMultipartUpload")
+        return document.bytes
     }
 }

@@ -10,12 +10,6 @@ import S3Client
 extension RemoteFault {
     var isLoop: Bool { status == 409 && headers.has(SourceConfiguration.loopHeader) }
 
-    /// The source cannot have an object with such a key or version id.
-    var isInvalidName: Bool {
-        ["XMinioInvalidObjectName", "XMinioInvalidResourceName", "KeyTooLongError"].contains(code)
-            || code == "InvalidArgument" && mentions("version id")
-    }
-
     /// A cause that affects all requests to the source or to the bucket.
     func refusal(bucket: String, now: WallTime) -> String? {
         if isLoop || code == S3ErrorCode.migrationLoop.rawValue {

@@ -13,9 +13,9 @@ package struct S3TargetSettings: Sendable {
         ("region", "The region to sign for (default: us-east-1, or the one that the store names)."),
         (
             "buckets",
-            "The remote buckets that rules may name, separated by commas; PREFIX* matches several (default: all)."
+            "The remote buckets that rules may use, such as a,b,PREFIX* (default: all)."
         ),
-        ("protocol", "auto (default), minio, or s3 to use no extension of MinIO or dstorage."),
+        ("protocol", "Whether to use MinIO's extensions: auto (default), minio or s3."),
     ]
     /// Both are required.
     package static let secrets = ["access-key", "secret-key"]

@@ -21,6 +21,8 @@ struct TargetRequest: Sendable {
     /// All are signed.
     var headers: [(String, String)] = []
     var body = Body.bytes([])
+    /// Sent before a streamed body, and counted in its length.
+    var prefix: [UInt8] = []
     var idleLimit = ReplicationLimits.idle
 
     /// Percent-encoded path and query.

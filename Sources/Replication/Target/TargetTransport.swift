@@ -35,7 +35,7 @@ final class TargetTransport: Sendable {
         switch request.body {
         case .bytes(let bytes):
             if !bytes.isEmpty { outgoing.body = .bytes(ByteBuffer(bytes: bytes)) }
-        case .stream(let open): outgoing.body = try await paced(open(), activity)
+        case .stream(let open): outgoing.body = try await paced(request.prefix, open(), activity)
         }
         outgoing.method = HTTPMethod(rawValue: request.method)
         outgoing.headers = HTTPHeaders(sign().map { ($0.name, $0.value) })
@@ -76,19 +76,22 @@ final class TargetTransport: Sendable {
         }
     }
 
-    private func paced(_ body: ObjectBody, _ activity: Activity) async throws
+    private func paced(_ prefix: [UInt8], _ body: ObjectBody, _ activity: Activity) async throws
         -> HTTPClientRequest.Body
     {
         let pieceBytes = bandwidth.withLock { $0.pieceBytes }
-        if let whole = body.whole, body.length <= min(pieceBytes, 64 << 10) {
-            try await pace(body.length)
-            return .bytes(whole)
+        let length = prefix.count + body.length
+        var first = ByteBuffer(bytes: prefix)
+        if let whole = body.whole, length <= min(pieceBytes, 64 << 10) {
+            try await pace(length)
+            first.writeImmutableBuffer(whole)
+            return .bytes(first)
         }
-        let pieces = Pieces(body: body, pieceBytes: pieceBytes) { [self] in
+        let pieces = Pieces(prefix: first, body: body, pieceBytes: pieceBytes) { [self] in
             try await pace($0)
             activity.note()
         }
-        return .stream(pieces, length: .known(Int64(body.length)))
+        return .stream(pieces, length: .known(Int64(length)))
     }
 
     private func pace(_ bytes: Int) async throws {
@@ -106,6 +109,7 @@ private final class Activity: Sendable {
 }
 
 private struct Pieces: AsyncSequence, Sendable {
+    let prefix: ByteBuffer
     let body: ObjectBody
     let pieceBytes: Int
     let willSend: @Sendable (Int) async throws -> Void
@@ -113,7 +117,7 @@ private struct Pieces: AsyncSequence, Sendable {
     struct AsyncIterator: AsyncIteratorProtocol {
         let pieces: Pieces
         var source: ObjectBody.AsyncIterator
-        var rest = ByteBuffer()
+        var rest: ByteBuffer
 
         mutating func next() async throws -> ByteBuffer? {
             if rest.readableBytes == 0 {
@@ -127,6 +131,6 @@ private struct Pieces: AsyncSequence, Sendable {
     }
 
     func makeAsyncIterator() -> AsyncIterator {
-        AsyncIterator(pieces: self, source: body.makeAsyncIterator())
+        AsyncIterator(pieces: self, source: body.makeAsyncIterator(), rest: prefix)
     }
 }

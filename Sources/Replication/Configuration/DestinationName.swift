@@ -1,0 +1,32 @@
+import Messages
+import S3
+
+/// A bucket at a target.
+package struct DestinationName: Hashable, Sendable {
+    package let target: String
+    package let bucket: String
+
+    /// - Parameter role: Names the target of an S3 ARN, because Terraform accepts no other form.
+    init(arn: String, role: String) throws(S3Error) {
+        let fields = arn.split(separator: ":", omittingEmptySubsequences: false)
+        var name: Substring?
+        if fields.count == 6, fields[0] == "arn" {
+            if ["dstorage", "minio"].contains(fields[1]), fields[2] == "replication" {
+                name = fields[4]
+            } else if arn.hasPrefix("arn:aws:s3:::"), let last = role.split(separator: ":").last,
+                last.hasPrefix("role/")
+            {
+                name = last.dropFirst("role/".count)
+            }
+        }
+        guard let name, (1...ChangeLogLimits.targetNameBytesMax).contains(name.utf8.count),
+            BucketName.isValid(String(fields[5]))
+        else {
+            throw .invalidArgument(
+                "Bucket", arn,
+                "A destination is arn:dstorage:replication::TARGET:BUCKET, or arn:aws:s3:::BUCKET "
+                    + "with a Role that ends in role/TARGET.")
+        }
+        (target, bucket) = (String(name), String(fields[5]))
+    }
+}

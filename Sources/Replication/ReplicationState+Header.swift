@@ -1,0 +1,10 @@
+import Messages
+
+extension ProtoReplicationState {
+    /// The value of `x-amz-replication-status`; `nil` for a version that no rule has selected.
+    package var header: String? {
+        if destinations.contains(where: { $0.status == .failed }) { return "FAILED" }
+        if destinations.contains(where: { $0.status != .completed }) { return "PENDING" }
+        return isReplica ? "REPLICA" : destinations.isEmpty ? nil : "COMPLETED"
+    }
+}

@@ -1,0 +1,83 @@
+import Core
+import Delivery
+import Messages
+import ObjectStore
+
+/// Reads the versions of a replicated bucket for one of its consumers.
+struct SourceBucket: Sendable {
+    let consumer: ProtoConsumer
+    let options: DestinationOptions
+    let objects: ObjectService
+    let log: ChangeLog
+    let shares: TransferShares
+
+    /// Reads go by its id, so they never reach a bucket that has taken its name.
+    private var info: BucketInfo {
+        BucketInfo(
+            id: consumer.address.bucketID, name: consumer.spec.bucketName,
+            created: WallTime(milliseconds: 0), owner: consumer.spec.bucketOwner)
+    }
+
+    /// - Returns: `nil` if the version no longer exists.
+    func item(_ id: VersionID, of key: ObjectKey) async throws -> ProtoReplicationItem? {
+        try await log.replicationItem(key: key.data, version: id.data, of: consumer.address)
+    }
+
+    /// - Returns: `nil` if the version no longer exists.
+    func version(_ id: VersionID, of key: ObjectKey, for record: ProtoChangeRecord) async throws
+        -> OutgoingVersion?
+    {
+        guard var item = try await item(id, of: key) else { return nil }
+        let kmsKeyID = try replicaKey(for: ObjectInfo(item.head))
+        var content: VersionContent?
+        if !item.isMarker {
+            let stored = try await StoredVersion(item, key: key, in: info, of: objects)
+            item.head = stored.info.head
+            content = VersionContent(
+                stored: stored, transfer: shares.transfer(ofBytes: stored.info.size))
+        }
+        return OutgoingVersion(
+            key: key, id: id, item: item, record: record, state: state(of: item), content: content,
+            kmsKeyID: kmsKeyID, storageClass: options.storageClass)
+    }
+
+    /// Up to ``ReplicationLimits/history`` versions and delete markers, newest first.
+    func history(of key: ObjectKey, olderThan id: VersionID?) async throws -> [ListedVersion] {
+        var request = ListVersionsRequest(bucket: info)
+        (request.prefix, request.limit) = (key.bytes, ReplicationLimits.history)
+        if let id { (request.keyMarker, request.versionMarker) = (key.bytes, id) }
+        return try await objects.listVersions(request).versions.filter { $0.object.key == key }
+    }
+
+    /// The newest in the key's history that has been replicated.
+    func newestStored(of key: ObjectKey, olderThan id: VersionID?) async throws
+        -> (isMarker: Bool, remoteVersion: String)?
+    {
+        for listed in try await history(of: key, olderThan: id) {
+            if let item = try await item(listed.version, of: key), state(of: item).isStored {
+                return (item.isMarker, state(of: item).remoteVersion)
+            }
+        }
+        return nil
+    }
+
+    private func state(of item: ProtoReplicationItem) -> ProtoDestinationState {
+        item.head.replication.destinations.first { $0.consumer == consumer.spec.id }
+            ?? ProtoDestinationState()
+    }
+
+    private func replicaKey(for version: ObjectInfo) throws(ReplicationError) -> String? {
+        guard !version.hasCustomerKey else {
+            throw .refused(
+                "it is encrypted with a customer's key (SSE-C): copy it with a client that has "
+                    + "the key")
+        }
+        guard version.kms != nil else { return nil }
+        guard let key = options.kmsKeyID else {
+            throw .refused(
+                "it is encrypted with SSE-KMS: enable SseKmsEncryptedObjects in the rule, and name "
+                    + "a ReplicaKmsKeyID")
+        }
+        return key
+    }
+}
