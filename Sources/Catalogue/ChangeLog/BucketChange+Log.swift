@@ -34,9 +34,9 @@ extension BucketChange {
                 let rule = queue.spec.replicationRule(
                     for: kind, key: key, tags: tags.tags, state: head.replication)
             {
-                if !isEdit { try queueHistory(of: key, for: queue) }
+                let isNext = isEdit ? true : try queueHistory(of: key, for: queue)
                 record.rule = rule.id
-                let sequence = try range.queues.append(record, to: queue)
+                let sequence = isNext ? try range.queues.append(record, to: queue) : nil
                 if sequence == nil { range.queues.scanAfterOverflow(queue, at: key) }
                 try markPending(&head, for: queue, sequence: sequence ?? 0)
             }

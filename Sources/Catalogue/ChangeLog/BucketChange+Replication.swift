@@ -53,8 +53,10 @@ extension BucketChange {
     }
 
     /// Keeps a new version from overtaking the older ones that the scan has yet to queue.
-    func queueHistory(of key: Data, for queue: ConsumerQueue) throws(SQLiteError) {
-        guard queue.state.progress.hasScan else { return }
+    ///
+    /// - Returns: `false` if the queue is full.
+    func queueHistory(of key: Data, for queue: ConsumerQueue) throws(SQLiteError) -> Bool {
+        guard queue.state.progress.hasScan else { return true }
         var history: [StoredVersion] = []
         var next = try find(key)
         while let version = next, history.count < Self.historyMax {
@@ -62,8 +64,9 @@ extension BucketChange {
             next = try table.next(bucket, key, after: version.position)
         }
         for version in history.reversed() {
-            guard try queueIfDue(version, for: queue, isResync: false) else { return }
+            guard try queueIfDue(version, for: queue, isResync: false) else { return false }
         }
+        return true
     }
 
     /// - Returns: How many versions it examined.
