@@ -44,7 +44,7 @@ package final class AccessKeys: Sendable {
     }
 
     private let root: (id: String, entry: Entry)?
-    let sealKeys: @Sendable () -> [[UInt8]]
+    package let sealKeys: @Sendable () -> [[UInt8]]
     private let state = Mutex(State())
 
     /// - Parameters:

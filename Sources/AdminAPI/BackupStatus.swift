@@ -1,4 +1,4 @@
-/// Backups of the catalogue, as part of ``ClusterReport``.
+/// Backups, as part of ``ClusterReport``.
 package struct BackupStatus: Codable, Sendable, Equatable {
     /// One line for `dstnode status`.
     package var summary: String
@@ -6,6 +6,10 @@ package struct BackupStatus: Codable, Sendable, Equatable {
     package var lastGood: BackupReport?
     /// Since ``lastGood`` began.
     package var ageSeconds: Int64?
+    /// Since the newest backup began that has all chunks.
+    package var dataAgeSeconds: Int64?
+    /// What a backup in progress has yet to copy.
+    package var remainingBytes: UInt64?
     /// Deleted data that pins keep on the storage nodes, counting one copy.
     package var pinnedBytes: UInt64
     /// Also in the report's own problems.
@@ -39,6 +43,8 @@ package struct BackupReport: Codable, Sendable, Equatable {
     package var pinExpiresMilliseconds: Int64?
     /// Data deleted since the backup that its pin keeps, counting one copy.
     package var pinnedBytes: UInt64 = 0
+    /// `nil` if it holds only the catalogue.
+    package var data: BackupDataReport?
 
     package init(
         id: String, target: String, isScheduled: Bool, state: String, createdMilliseconds: Int64
@@ -49,6 +55,26 @@ package struct BackupReport: Codable, Sendable, Equatable {
         self.state = state
         self.createdMilliseconds = createdMilliseconds
     }
+}
+
+/// The chunks of a backup with data. Sizes count one copy.
+package struct BackupDataReport: Codable, Sendable, Equatable {
+    /// 0 until the catalogue is copied.
+    package var bytes: UInt64 = 0
+    /// Those that the target did not have.
+    package var newBytes: UInt64 = 0
+    package var copiedBytes: UInt64 = 0
+    /// The cluster could not read them.
+    package var omittedChunks: UInt64 = 0
+
+    package init() {}
+}
+
+package struct BackupStart: Codable, Sendable, Equatable {
+    /// `nil`: by the gateway's `BACKUP_WITH_DATA`.
+    package var withData: Bool?
+
+    package init(withData: Bool?) { self.withData = withData }
 }
 
 package struct BackupList: Codable, Sendable, Equatable {
@@ -66,8 +92,10 @@ package struct NewBackup: Codable, Sendable, Equatable {
     /// Where the caller writes the backup. The gateway only records it.
     package var target: String
     package var pinSeconds: Int64
+    package var withData: Bool?
 
-    package init(target: String, pinSeconds: Int64) {
+    package init(target: String, pinSeconds: Int64, withData: Bool? = nil) {
+        self.withData = withData
         self.target = target
         self.pinSeconds = pinSeconds
     }
@@ -88,9 +116,10 @@ package struct BackupOutcome: Codable, Sendable, Equatable {
 /// |---|---|---|
 /// | `GET /-/admin/v1/backups` | – | ``BackupList`` |
 /// | `POST /-/admin/v1/backups` | ``NewBackup`` | ``BackupReport``; 409 while another one runs |
-/// | `POST /-/admin/v1/backups/start` | – | 202, ``BackupReport``: the gateway writes it |
+/// | `POST /-/admin/v1/backups/start` | ``BackupStart``, optional | 202, ``BackupReport`` |
 /// | `POST /-/admin/v1/backups/{id}/stream` | – | the encrypted backup, in frames |
-/// | `POST /-/admin/v1/backups/{id}/renew` | – | 204; the lease lasts 60 s |
+/// | `POST /-/admin/v1/backups/{id}/chunks` | a key ID and list entries | the chunks, in frames |
+/// | `POST /-/admin/v1/backups/{id}/renew` | ``BackupDataReport``, optional | 204; lasts 60 s |
 /// | `POST /-/admin/v1/backups/{id}/finish` | ``BackupOutcome`` | 204 |
 /// | `DELETE /-/admin/v1/backups/{id}` | – | 204: record and pin, not the files |
 /// | `POST /-/admin/v1/backups/authenticate` | a manifest's signature | 204 if it is authentic |

@@ -59,6 +59,11 @@ extension BackupTarget {
         return (s3.bucket, s3.key(of: name))
     }
 
+    /// Whether a backup, finished or not, has files of a complete one.
+    package func hasData(of id: BackupID) async throws -> Bool {
+        try await list("\(id)").files.keys.contains(where: BackupData.isOwn)
+    }
+
     /// Removes the manifest first, so that an interrupted removal leaves no backup that looks
     /// complete. Files that no backup would contain stay, and so do packs: see ``PackPruner``.
     ///

@@ -32,6 +32,9 @@ extension SystemChange {
                 $0.intervalMs = command.record.intervalMs
                 $0.startedMs = command.record.startedMs
                 $0.pinExpiresMs = command.record.pinExpiresMs
+                if command.record.hasData, writer.rules >= FeatureVersion.interoperability {
+                    $0.data = ProtoBackupData()
+                }
             })
         return result(.none)
     }
@@ -43,12 +46,14 @@ extension SystemChange {
         switch (command.change, record.state) {
         case (.renewLease, .running):
             record.renewals += 1
+            if record.hasData, command.hasData { record.data = command.data }
             try write(record)
             return result(.none, backupRenewals: record.renewals)
         case (.completeBytes(let bytes), .running):
             record.state = .complete
             record.finishedMs = time
             record.bytes = bytes
+            if record.hasData, record.pinExpiresMs <= record.startedMs { record.pin = .none }
             try write(record)
         case (.fail(let reason), .running): try fail(record, reason)
         case (.completeBytes, .complete), (.fail, .failed): break

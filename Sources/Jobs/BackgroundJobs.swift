@@ -17,7 +17,7 @@ package struct BackgroundJobs: Sendable {
         _ context: any JobContext, version: String, backupSchedule: BackupSchedule?,
         keyCheck: EncryptionKeyCheck, keys: AccessKeys, kmsRules: KMSKeyRules?
     ) {
-        backups = BackupService(context, version: version, configuredTarget: backupSchedule?.target)
+        backups = BackupService(context, version: version, schedule: backupSchedule, keys: keys)
         backupStarter = BackupStarter(backups: backups)
         salvage = SalvageService(context)
         conversion = ConversionService(context, keyCheck: keyCheck)

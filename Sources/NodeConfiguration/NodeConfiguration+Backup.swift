@@ -9,6 +9,9 @@ extension NodeConfiguration {
         package var target: BackupLocation?
         package var interval: Duration
         package var keep: Int
+        package var withData: Bool
+        /// Bytes per second; `nil`: unlimited.
+        package var rate: Int?
         package var s3: S3TargetSettings
     }
 
@@ -44,7 +47,10 @@ extension NodeConfiguration {
         let settings = BackupSettings(
             target: readBackupTarget(&reader),
             interval: reader.duration(.backupInterval, in: .seconds(1)...month) ?? month,
-            keep: reader.whole(.backupKeep, in: 1...500) ?? 1, s3: readS3Target(&reader, sources))
+            keep: reader.whole(.backupKeep, in: 1...500) ?? 1,
+            withData: reader.flag(.backupWithData) ?? false,
+            rate: reader.size(.backupRate, min: BackupLimits.rateMin),
+            s3: readS3Target(&reader, sources))
         guard role == .gateway else { return settings }
         if case .s3 = settings.target, !settings.s3.usesInstanceRole {
             for setting in [Setting.backupS3Endpoint, .backupS3AccessKey, .backupS3SecretKey] {
@@ -54,7 +60,7 @@ extension NodeConfiguration {
                         + "role, set none of the three, nor AWS_EC2_METADATA_DISABLED")
             }
         }
-        for setting in [Setting.backupInterval, .backupKeep]
+        for setting in [Setting.backupInterval, .backupKeep, .backupWithData]
         where reader.values[.backupTarget] == nil && reader.values[setting]?.origin != .standard {
             reader.warn(
                 setting, "has no effect, so no backups are scheduled", "set BACKUP_TARGET too")

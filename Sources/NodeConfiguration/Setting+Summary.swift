@@ -171,13 +171,19 @@ extension Setting {
                 + "previous release can no longer be put back; off waits for dstnode upgrade "
                 + "finalize. Coordinators."
         case .backupTarget:
-            "Where scheduled backups of the catalogue go: a directory, s3://BUCKET/PREFIX, "
+            "Where scheduled backups go: a directory, s3://BUCKET/PREFIX, "
                 + "gs://BUCKET/PREFIX or https://ACCOUNT.blob.core.windows.net/CONTAINER/PREFIX. "
                 + "Without it, none are scheduled. Gateways."
         case .backupInterval: "Time between scheduled backups."
         case .backupKeep:
             "Number of scheduled backups to keep, 1 to 500. Deleted objects take up space until "
                 + "the backups from before their deletion are pruned."
+        case .backupWithData:
+            "Whether scheduled backups also copy the chunks, so that they survive the loss of "
+                + "every disk. The target then needs space for all objects."
+        case .backupRate:
+            "The most bytes per second that a gateway writes to BACKUP_TARGET, such as 50MiB. "
+                + "Default: no limit."
         case .backupS3Endpoint:
             "URL of the S3 service that holds the backups. Without it and the keys, Amazon S3 is "
                 + "used with the instance's role."

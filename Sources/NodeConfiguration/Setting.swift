@@ -71,6 +71,8 @@ package enum Setting: String, CaseIterable, Sendable {
     case backupTarget = "BACKUP_TARGET"
     case backupInterval = "BACKUP_INTERVAL"
     case backupKeep = "BACKUP_KEEP"
+    case backupWithData = "BACKUP_WITH_DATA"
+    case backupRate = "BACKUP_RATE"
     case backupS3Endpoint = "BACKUP_S3_ENDPOINT"
     case backupS3Region = "BACKUP_S3_REGION"
     case backupS3AccessKey = "BACKUP_S3_ACCESS_KEY"
@@ -192,6 +194,8 @@ package enum Setting: String, CaseIterable, Sendable {
         case .upgradeFinalizeAfter: "24h"
         case .backupInterval: "24h"
         case .backupKeep: "7"
+        case .backupWithData: "false"
+        case .backupRate: nil
         case .tlsRequired: "false"
         case .customerKeysOverHTTP: "false"
         case .console: "true"

@@ -55,6 +55,8 @@ package final class KeyRing: Sendable {
 
     package func key(_ id: UInt64) -> [UInt8]? { entry(id)?.key }
 
+    package var allKeys: [[UInt8]] { state.withLock { $0.entries.values.map(\.key) } }
+
     package var currentKey: [UInt8] {
         guard let key = key(current) else { preconditionFailure("the current key is there") }
         return key

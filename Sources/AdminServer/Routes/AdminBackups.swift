@@ -5,6 +5,7 @@ import Backup
 import Core
 import Foundation
 import Messages
+import NIOCore
 import S3
 
 /// The admin API for backups.
@@ -25,7 +26,9 @@ struct AdminBackups: AdminRoute {
         case ("GET", AdminPaths.backups):
             return try AdminApplication.json(try await backups.list())
         case ("POST", AdminPaths.startBackup):
-            var reply = try AdminApplication.json(try await starter.start())
+            let withData = body.isEmpty ? nil : (try Self.decode(body) as BackupStart).withData
+            if withData == true { try await requireData() }
+            var reply = try AdminApplication.json(try await starter.start(withData: withData))
             reply.status = 202
             return reply
         case ("POST", AdminPaths.backups): return try await begin(try Self.decode(body))
@@ -46,7 +49,10 @@ struct AdminBackups: AdminRoute {
     ) async throws -> Reply? {
         switch (method, action) {
         case ("POST", "stream"): return try await stream(id)
-        case ("POST", "renew"): try await records.change("\(id)", .renewLease(true))
+        case ("POST", "chunks"): return try await chunks(of: id, body)
+        case ("POST", "renew"):
+            let progress = body.isEmpty ? nil : try Self.decode(body) as BackupDataReport
+            try await records.change("\(id)", .renewLease(true), progress: progress)
         case ("POST", "finish"): try await finish(id, try Self.decode(body))
         case ("DELETE", ""):
             try await records.change("\(id)", .delete(true))
@@ -66,16 +72,43 @@ struct AdminBackups: AdminRoute {
                 "The target must be an absolute path or a bucket's URL, and the pin must last "
                     + "at most 366 days.")
         }
+        if request.withData == true { try await requireData() }
         let producer = try await backups.begin(
-            target: request.target, pinMilliseconds: request.pinSeconds * 1000, schedule: nil)
+            target: request.target, pinMilliseconds: request.pinSeconds * 1000,
+            withData: request.withData == true, schedule: nil)
         return try AdminApplication.json(producer.report)
     }
 
-    private func stream(_ id: BackupID) async throws -> Reply {
+    private func requireData() async throws {
+        try await context.require(FeatureVersion.interoperability, for: "A backup with data")
+    }
+
+    private func producer(ofRunning id: BackupID) async throws -> BackupProducer {
         guard let record = try await records.list().first(where: { $0.id == "\(id)" }),
             record.state == .running
         else { throw S3Error(.conditionalRequestConflict, "backup \(id) is not in progress") }
-        let producer = backups.producer(id, record)
+        return backups.producer(id, record)
+    }
+
+    private func chunks(of id: BackupID, _ body: [UInt8]) async throws -> Reply {
+        guard let request = ChunkRequest(body) else {
+            throw S3Error(.invalidRequest, "The body must be a key ID and entries of a chunk list.")
+        }
+        let frames: [ByteBuffer]
+        do {
+            frames = try await producer(ofRunning: id).read(request.entries, keyID: request.keyID)
+                .flatMap(\.frame)
+        } catch let error as BackupError {
+            if case .invalid = error { throw S3Error(.invalidRequest, "\(error)") }
+            throw S3Error(.serviceUnavailable, "\(error)")
+        }
+        return Reply(
+            200, fields: [.contentType: "application/octet-stream"],
+            body: .stream { try await $0(frames) })
+    }
+
+    private func stream(_ id: BackupID) async throws -> Reply {
+        let producer = try await producer(ofRunning: id)
         let body = Reply.Body.stream { [logger = context.logger] write in
             do {
                 try await producer.stream { event in

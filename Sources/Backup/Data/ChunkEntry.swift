@@ -10,7 +10,7 @@ package struct ChunkEntry: Sendable {
 
     package let id: ChunkID
     package let plainBytes: Int
-    package private(set) var encoded: ByteBuffer
+    private(set) var encoded: ByteBuffer
 
     /// Takes the first entry of `buffer`.
     package init?(from buffer: inout ByteBuffer) {
@@ -32,6 +32,31 @@ package struct ChunkEntry: Sendable {
 
     /// Of its ``ChunkRecord``.
     var recordBytes: Int { Limits.sealedBytes(ofPlain: plainBytes) + ChunkRecord.overheadBytes }
+}
+
+/// The body of an admin request for chunks: the manifest's key ID in 16 characters, then entries.
+package struct ChunkRequest {
+    package let keyID: String
+    package private(set) var entries: [ChunkEntry] = []
+
+    package init(keyID: String, entries: [ChunkEntry]) {
+        self.keyID = keyID
+        self.entries = entries
+    }
+
+    package init?(_ body: [UInt8]) {
+        var rest = ByteBuffer(bytes: body)
+        guard let keyID = rest.readString(length: 16) else { return nil }
+        self.keyID = keyID
+        repeat {
+            guard let entry = ChunkEntry(from: &rest) else { return nil }
+            entries.append(entry)
+        } while rest.readableBytes > 0
+    }
+
+    package var body: [UInt8] {
+        entries.reduce(into: Array(keyID.utf8)) { $0 += Array(buffer: $1.encoded) }
+    }
 }
 
 /// Encrypts and decrypts the locators of one backup, so that its writer needs no key.

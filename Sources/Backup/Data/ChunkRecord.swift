@@ -2,7 +2,7 @@ import Core
 import NIOCore
 
 /// A chunk as a pack stores it: a key ID of 8 bytes, a nonce, and the chunk's ciphertext encrypted
-/// once more with AES-256-GCM. That layer authenticates it without the catalogue or a customer's key.
+/// once more with AES-256-GCM. That layer authenticates it without the catalogue or SSE-C keys.
 package enum ChunkRecord: Sendable {
     case stored(ByteBuffer, crc32c: UInt32)
     /// No storage node has an intact copy, or enough fragments.

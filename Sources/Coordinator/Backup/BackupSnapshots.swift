@@ -14,6 +14,8 @@ final class BackupSnapshots: Sendable {
     /// For the replica to apply the backup's pin, and for an abandoned snapshot to end.
     private static let replicaWait = Duration.seconds(10)
     private static let turnWait = Duration.seconds(60)
+    /// Suffix of the file in which a snapshot's chunks are sorted.
+    private static let sorted = "-chunks"
     private static let checkNiceness: Int32 = 10
     private static let pollInterval = Duration.milliseconds(10)
 
@@ -46,7 +48,7 @@ final class BackupSnapshots: Sendable {
         }
         defer { isBusy.store(false, ordering: .releasing) }
         do {
-            try await send(store, by: call)
+            try await send(store, withChunks: request.withChunks && range != .system, by: call)
         } catch let error as CatalogueError {
             context.logger.error(
                 "cannot write a snapshot for a backup",
@@ -56,7 +58,9 @@ final class BackupSnapshots: Sendable {
         call.finish()
     }
 
-    private func send(_ store: any CatalogueStore, by call: ServerCall) async throws {
+    private func send(
+        _ store: any CatalogueStore, withChunks: Bool, by call: ServerCall
+    ) async throws {
         let (directory, name) = (context.directory + "/snapshots", "backup")
         let path = directory + "/" + name
         let sent: Result<Void, any Error>
@@ -67,21 +71,42 @@ final class BackupSnapshots: Sendable {
                 return (snapshot, try SnapshotFile.open(name, in: directory))
             }
             async let check: Void = checker.run { try Self.check(path) }
+            let chunks = withChunks ? try await sortChunks(of: path, in: directory) : nil
             call.startReply(
                 ProtoSnapshotReply.with {
                     $0.appliedIndex = snapshot.appliedIndex
                     $0.bytes = UInt64(file.size)
                     $0.featureVersion = UInt32(store.rules)
+                    if let chunks { $0.chunkCount = UInt64(chunks.count) }
                 })
             while let piece = try await thread.run({ try file.next() }) {
                 try await call.send(piece)
+            }
+            while let chunks, let rows = try await thread.run({ try chunks.next() }) {
+                try await call.send(ByteBuffer(bytes: rows))
             }
             sent = .success(try await check)
         } catch {
             sent = .failure(error)
         }
         try await thread.run { try RangeStore.remove(path: path) }
+        if withChunks { try await thread.run { try RangeStore.remove(path: path + Self.sorted) } }
         try sent.get()
+    }
+
+    private func sortChunks(of path: String, in directory: String) async throws -> SnapshotChunks {
+        let chunks = try await thread.run {
+            try SnapshotChunks(of: path, sortingIn: path + Self.sorted)
+        }
+        var hasMore = true
+        while hasMore {
+            try Task.checkCancellation()
+            hasMore = try await checker.run { [self] in
+                try checkFreeSpace(for: 0, in: directory)
+                return try chunks.collect()
+            }
+        }
+        return chunks
     }
 
     /// The check takes most of a backup's CPU time and holds no lock, so it yields to client

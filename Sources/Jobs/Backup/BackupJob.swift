@@ -6,24 +6,26 @@ package struct BackupJob: Sendable {
     /// Of the range that is being written.
     typealias Progress = (range: RangeID, done: Int, total: Int)
 
-    /// For each step that ends a backup.
-    private static let cleanUpTimeout = Duration.seconds(15)
     /// How often the writer of a backup renews its lease.
     private static let leaseRenewal = Duration.seconds(10)
 
     let control: JobControl<Progress>
     private let source: any BackupSource
-    private let target: any BackupTarget
+    let target: any BackupTarget
+    let clocks: any Clocks
+    private let data: BackupDataPhase?
     private let leftovers: [BackupID]
     private let writer: BackupWriter
-    private let warn: @Sendable (String, any Error) -> Void
+    let warn: @Sendable (String, any Error) -> Void
 
     /// - Parameters:
     ///   - leftovers: Failed backups. Their files are removed first, unless they are complete.
+    ///   - data: For a complete backup.
+    ///   - rate: Bytes per second; `nil`: unlimited.
     ///   - warn: Receives failures that do not decide the outcome.
     package init(
         source: any BackupSource, target: any BackupTarget, leftovers: [BackupID] = [],
-        clocks: any Clocks = SystemClocks(),
+        data: BackupDataPhase? = nil, rate: Int? = nil, clocks: any Clocks = SystemClocks(),
         progress: @escaping BackupWriter.Progress = { _, _, _ in },
         warn: @escaping @Sendable (String, any Error) -> Void
     ) {
@@ -31,9 +33,11 @@ package struct BackupJob: Sendable {
         self.target = target
         self.leftovers = leftovers
         self.warn = warn
+        self.data = data
+        self.clocks = clocks
         let lease = JobLease.catalogue(renewEvery: Self.leaseRenewal) {
             do {
-                try await source.renewLease()
+                if let data { try await data.renewLease() } else { try await source.renewLease() }
             } catch {
                 if case .leaseEnded? = error as? BackupError { throw error }
                 try Task.checkCancellation()
@@ -43,6 +47,7 @@ package struct BackupJob: Sendable {
         control = JobControl(
             (.system, 0, 0), lease: lease, clocks: clocks,
             observer: { progress($0.range, $0.done, $0.total) })
+        control.throttle(to: rate)
         writer = BackupWriter(target: target, id: source.id) { [control] range, done, total in
             control.update { $0 = (range, done, total) }
         }
@@ -57,6 +62,7 @@ package struct BackupJob: Sendable {
             await cleanUp(reason: reason)
             throw error
         }
+        await data?.prune(after: manifest, for: self)
         do {
             try await despiteCancellation { try await source.complete(bytes: manifest.bytes) }
         } catch {
@@ -75,7 +81,11 @@ package struct BackupJob: Sendable {
             try await writer.accept(event)
             if case .data(let bytes) = event { control.charge(bytes: bytes.readableBytes) }
         }
-        return try await writer.finish()
+        let manifest = try await writer.finish { try await data?.copy($0, for: self) }
+        guard (manifest.data == nil) == (data == nil) else {
+            throw BackupError.source("the gateway sent another kind of backup than was requested")
+        }
+        return manifest
     }
 
     /// Writes a small file, so that a bad target fails before any snapshot is taken. If the file
@@ -107,23 +117,6 @@ package struct BackupJob: Sendable {
             }
         } catch {
             warn("cannot remove the files of an earlier failed backup", error)
-        }
-    }
-
-    /// Runs `body` even if this task is cancelled, but not so long that it delays a shutdown.
-    private func despiteCancellation(_ body: @escaping @Sendable () async throws -> Void)
-        async throws
-    {
-        let work = Task { try await body() }
-        let timer = Task {
-            try await Task.sleep(for: Self.cleanUpTimeout)
-            work.cancel()
-        }
-        defer { timer.cancel() }
-        do {
-            try await work.value
-        } catch {
-            throw work.isCancelled ? BackupError.source("the operation timed out") : error
         }
     }
 

@@ -2,12 +2,19 @@ import Backup
 import Core
 import Messages
 
-/// The schedule of a gateway: `BACKUP_TARGET`, `BACKUP_INTERVAL` and `BACKUP_KEEP`.
+/// The schedule of a gateway: its `BACKUP_…` settings.
 package struct BackupSchedule: Sendable {
     let target: any BackupTarget
     let plan: BackupPlan
+    let withData: Bool
+    /// Bytes per second; `nil`: unlimited.
+    let rate: Int?
 
-    package init(target: any BackupTarget, interval: Duration, keep: Int) {
+    package init(
+        target: any BackupTarget, interval: Duration, keep: Int, withData: Bool, rate: Int?
+    ) {
+        self.withData = withData
+        self.rate = rate
         self.target = target
         plan = BackupPlan(intervalMilliseconds: Int64(interval.wholeMilliseconds), keep: keep)
     }
@@ -54,7 +61,8 @@ struct BackupPlan: Sendable {
     {
         records.filter { $0.isScheduled && $0.state == .complete }.suffix(isOnHold ? .max : keep)
             .filter {
-                $0.pin == .held && $0.pinExpiresMs < now.milliseconds + pinMilliseconds / 8 * 7
+                $0.pin == .held && !$0.hasData
+                    && $0.pinExpiresMs < now.milliseconds + pinMilliseconds / 8 * 7
             }.map(\.id)
     }
 
@@ -62,13 +70,16 @@ struct BackupPlan: Sendable {
     ///   - stored: This cluster's scheduled backups in the target. After a restore, the records
     ///     lack some of them.
     ///   - newest: The backup that was just completed. It stays, whatever the clocks said.
-    func pruned(_ records: [ProtoBackupRecord], stored: [BackupID], newest: BackupID) -> [BackupID]
-    {
+    ///   - whole: Those of `stored` that have all chunks. The last one stays.
+    func pruned(
+        _ records: [ProtoBackupRecord], stored: [BackupID], newest: BackupID, whole: [BackupID] = []
+    ) -> [BackupID] {
         let recorded = records.filter { $0.isScheduled && $0.state == .complete }
             .compactMap { BackupID($0.id) }
         // Another gateway may have begun the next backup since.
         let later = records.drop { $0.id != "\(newest)" }.compactMap { BackupID($0.id) }
         let older = Set(recorded + stored).subtracting(later + [newest])
-        return Array(older.sorted().dropLast(keep - 1))
+        let lastWhole = whole.contains(newest) ? newest : whole.max()
+        return older.sorted().dropLast(keep - 1).filter { $0 != lastWhole }
     }
 }

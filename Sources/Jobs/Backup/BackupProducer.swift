@@ -24,14 +24,21 @@ package struct BackupProducer: BackupSource {
     /// An error of the receiver, which another coordinator would not cure.
     private struct EmitFailure: Error { let cause: any Error }
 
+    private struct CopiedRange {
+        let file: BackupManifest.File
+        let list: BackupData.List?
+        let featureVersion: Int
+    }
+
     package let id: BackupID
     let record: ProtoBackupRecord
     let records: BackupRecords
     let key: BackupKey
     /// Of this binary.
     let version: String
+    let sealKeys: [[UInt8]]
 
-    private var context: any JobContext { records.context }
+    var context: any JobContext { records.context }
 
     package var report: BackupReport {
         BackupSummary(records: [record], pinnedBytes: [:]).reports[0]
@@ -54,9 +61,11 @@ package struct BackupProducer: BackupSource {
     }
 
     /// - Returns: `false` if the backup has already ended, as after a cancellation.
-    private func changeRunning(_ change: ProtoChangeBackup.OneOf_Change) async throws -> Bool {
+    func changeRunning(
+        _ change: ProtoChangeBackup.OneOf_Change, progress: BackupDataReport? = nil
+    ) async throws -> Bool {
         do {
-            try await records.change(record.id, change)
+            try await records.change(record.id, change, progress: progress)
             return true
         } catch let error as S3Error {
             if error.code == .conditionalRequestConflict { return false }
@@ -80,18 +89,26 @@ package struct BackupProducer: BackupSource {
             incarnation: context.pool.incarnation.value, timeline: state.timeline, key: key)
         let ranges = records.dataRanges
         for range in ranges { try await plainly { try await records.pin(record.id, in: range) } }
+        var lists: [BackupData.List] = []
         for range in ranges + [.system] {
             var request = ProtoSnapshotRequest()
             request.range = range.rawValue
             request.backup = record.id
+            request.withChunks = record.hasData && range != .system
             if range == .system {
                 request.renewals = try await plainly {
                     try await records.change(record.id, .renewLease(true)).backupRenewals
                 }
             }
-            let (file, featureVersion) = try await copyFromAnyCoordinator(request, emit)
-            manifest.files.append(file)
-            manifest.featureVersion = max(manifest.featureVersion, featureVersion)
+            let copied = try await copyFromAnyCoordinator(request, emit)
+            manifest.files.append(copied.file)
+            if let list = copied.list { lists.append(list) }
+            manifest.featureVersion = max(manifest.featureVersion, copied.featureVersion)
+        }
+        if record.hasData {
+            let secrets = BackupSecrets(sealKeys: sealKeys, ringKeys: context.ring.allKeys)
+            manifest.data = try BackupData(
+                lists: lists, secrets: secrets, key: key, random: .system)
         }
         // The newest ring that has the key, in case a rotation happened meanwhile.
         let ring = [context.follower.state.keyRing, state.keyRing].first { ring in
@@ -104,7 +121,7 @@ package struct BackupProducer: BackupSource {
     /// Asks the range's followers first, then every coordinator.
     private func copyFromAnyCoordinator(
         _ request: ProtoSnapshotRequest, _ emit: @escaping Emit
-    ) async throws -> (BackupManifest.File, featureVersion: Int) {
+    ) async throws -> CopiedRange {
         let state = context.follower.state
         let all = state.nodes(of: .coordinator).filter { $0.membership != .left }
         let current = all.filter {
@@ -137,7 +154,7 @@ package struct BackupProducer: BackupSource {
 
     private func copy(
         _ request: ProtoSnapshotRequest, from node: NodeID, _ emit: @escaping Emit
-    ) async throws -> (BackupManifest.File, featureVersion: Int) {
+    ) async throws -> CopiedRange {
         let range = RangeID(rawValue: request.range)
         let stream = context.pool.read(
             .backup, to: node, request, deadline: context.pool.now + Self.snapshotTimeout)
@@ -145,20 +162,33 @@ package struct BackupProducer: BackupSource {
         let reply = try await keepingAlive(emit) {
             try await stream.reply(as: ProtoSnapshotReply.self)
         }
+        guard reply.hasChunkCount == request.withChunks else {
+            throw BackupError.source("it does not list chunks: finish the upgrade")
+        }
         let bytes = Int(clamping: reply.bytes)
         var encryptor = SnapshotEncryptor(
             key: key, range: range, appliedIndex: reply.appliedIndex, bytes: bytes, random: .system)
         try await emit(.file(range, snapshotBytes: bytes))
-        var received = 0
-        while received < bytes, let piece = try await stream.next() {
-            received += piece.readableBytes
-            for block in try encryptor.add(piece) { try await emit(.data(block)) }
+        var left = bytes
+        var surplus: ByteBuffer?
+        while left > 0, var piece = try await stream.next(),
+            let part = piece.readSlice(length: min(left, piece.readableBytes))
+        {
+            left -= part.readableBytes
+            if piece.readableBytes > 0 { surplus = piece }
+            for block in try encryptor.add(part) { try await emit(.data(block)) }
         }
+        func next() async throws -> ByteBuffer? {
+            if let piece = surplus.take() { piece } else { try await stream.next() }
+        }
+        let count = Int(clamping: reply.chunkCount)
+        let list = count > 0 ? try await copyList(of: range, count: count, emit, next: next) : nil
         // The call ends once the coordinator has checked the snapshot for damage.
-        if let extra = try await keepingAlive(emit, { try await stream.next() }) {
+        if let extra = try await keepingAlive(emit, next) {
             _ = try encryptor.add(extra)
         }
-        return (try encryptor.finish(), Int(reply.featureVersion))
+        return CopiedRange(
+            file: try encryptor.finish(), list: list, featureVersion: Int(reply.featureVersion))
     }
 
     private func keepingAlive<Value: Sendable>(

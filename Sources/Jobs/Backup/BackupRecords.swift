@@ -1,3 +1,4 @@
+import AdminAPI
 import ClusterView
 import Core
 import Messages
@@ -56,13 +57,14 @@ package struct BackupRecords: Sendable {
 
     @discardableResult
     package func change(
-        _ id: String, _ change: ProtoChangeBackup.OneOf_Change
+        _ id: String, _ change: ProtoChangeBackup.OneOf_Change, progress: BackupDataReport? = nil
     ) async throws -> ProtoSystemResult {
         try await propose(
             .changeBackup(
                 .with {
                     $0.id = id
                     $0.change = change
+                    if let progress { $0.data = progress.proto }
                 }))
     }
 

@@ -51,11 +51,14 @@ struct BackupScheduler: Sendable {
         let metadata: Logger.Metadata = [
             "backup": "\(producer.id)", "target": "\(target.location)",
         ]
-        let job = BackupJob(
-            source: producer, target: target,
-            leftovers: known.filter { $0.state == .failed }.compactMap { BackupID($0.id) },
-            clocks: context.clocks,
-            warn: { context.logger.warning("\($0)", metadata: ["error": "\($1)"]) })
+        if schedule.withData, !producer.record.hasData {
+            context.logger.warning(
+                "the scheduled backup holds only the catalogue: finish the upgrade",
+                metadata: metadata)
+        }
+        let job = backups.job(
+            producer, by: schedule,
+            leftovers: known.filter { $0.state == .failed }.compactMap { BackupID($0.id) })
         do {
             let manifest = try await job.run()
             context.logger.notice(
@@ -72,9 +75,11 @@ struct BackupScheduler: Sendable {
 
     /// - Returns: `nil` if another backup has the lease.
     private func begin(after known: [ProtoBackupRecord]) async throws -> BackupProducer? {
+        let withData = schedule.withData && backups.canCopyData
         do {
             return try await backups.begin(
-                target: "\(target.location)", pinMilliseconds: plan.pinMilliseconds,
+                target: "\(target.location)", pinMilliseconds: withData ? 0 : plan.pinMilliseconds,
+                withData: withData,
                 schedule: (plan.intervalMilliseconds, known.last(where: \.isScheduled)?.id ?? ""))
         } catch let error as S3Error {
             if error.code == .conditionalRequestConflict { return nil }
@@ -84,9 +89,13 @@ struct BackupScheduler: Sendable {
 
     private func prune(after newest: BackupManifest) async throws {
         let known = try await records.list()
-        let stored = try await BackupInventory(of: target).entries.compactMap(\.backup?.manifest)
-            .filter { $0.isScheduled && $0.cluster == newest.cluster }.map(\.id)
-        for id in plan.pruned(known, stored: stored, newest: newest.id) {
+        let stored = try await BackupInventory(of: target).entries.compactMap(\.backup)
+            .filter { $0.manifest.isScheduled && $0.manifest.cluster == newest.cluster }
+        let withData = stored.filter { $0.manifest.data != nil }
+        let pruned = plan.pruned(
+            known, stored: stored.map(\.manifest.id), newest: newest.id,
+            whole: withData.filter { $0.omittedCount == 0 }.map(\.manifest.id))
+        for id in pruned {
             guard context.follower.isFresh, !context.follower.state.hold.isSet else { return }
             try await target.removeBackup(id)
             if known.contains(where: { $0.id == "\(id)" }) {
@@ -94,6 +103,9 @@ struct BackupScheduler: Sendable {
             }
             context.logger.info("scheduled backup pruned", metadata: ["backup": "\(id)"])
         }
+        guard withData.contains(where: { pruned.contains($0.manifest.id) }) else { return }
+        let freed = try await PackPruner(target).run(cluster: newest.cluster)
+        context.logger.info("unused backup data pruned", metadata: ["bytes": "\(freed)"])
     }
 
     private func logging(_ message: Logger.Message, _ body: () async throws -> Void) async {

@@ -1,3 +1,4 @@
+import Access
 import AdminAPI
 import Backup
 import Core
@@ -9,20 +10,23 @@ import Synchronization
 package final class BackupService: Sendable {
     /// For each of the two reads behind a status.
     private static let statusTimeout = TimeAmount.seconds(1)
+    /// Fewer than in the CLI: the gateway's memory is for its clients.
+    private static let packsAtOnce = 2
     private static let refreshInterval = Duration.seconds(10)
 
     package let records: BackupRecords
-    /// This gateway's `BACKUP_TARGET`.
-    let configuredTarget: (any BackupTarget)?
+    let schedule: BackupSchedule?
+    private let keys: AccessKeys
     private let version: String
     private let lastRead = Mutex<BackupSummary?>(nil)
 
     private var context: any JobContext { records.context }
 
-    init(_ context: any JobContext, version: String, configuredTarget: (any BackupTarget)?) {
+    init(_ context: any JobContext, version: String, schedule: BackupSchedule?, keys: AccessKeys) {
         records = BackupRecords(context: context)
         self.version = version
-        self.configuredTarget = configuredTarget
+        self.schedule = schedule
+        self.keys = keys
     }
 
     package func list() async throws -> BackupList {
@@ -30,15 +34,21 @@ package final class BackupService: Sendable {
         let summary = BackupSummary(
             records: known, pinnedBytes: try await records.pinnedBytes(of: known))
         var list = BackupList(backups: summary.reports)
-        list.configuredTarget = configuredTarget.map { "\($0.location)" }
+        list.configuredTarget = schedule.map { "\($0.target.location)" }
         return list
+    }
+
+    /// Whether every node supports complete backups.
+    var canCopyData: Bool {
+        context.follower.state.featureVersion >= FeatureVersion.interoperability
     }
 
     /// Takes the lease.
     ///
     /// - Parameter schedule: Its interval, and the newest scheduled record that the caller saw.
     package func begin(
-        target: String, pinMilliseconds: Int64, schedule: (interval: Int64, previous: String)?
+        target: String, pinMilliseconds: Int64, withData: Bool,
+        schedule: (interval: Int64, previous: String)?
     ) async throws -> BackupProducer {
         let now = context.clocks.wall
         let id = BackupID(at: now, random: .system)
@@ -49,6 +59,7 @@ package final class BackupService: Sendable {
             $0.record.intervalMs = schedule?.interval ?? 0
             $0.record.startedMs = now.milliseconds
             $0.record.pinExpiresMs = now.milliseconds + pinMilliseconds
+            if withData { $0.record.data = ProtoBackupData() }
             $0.previous = schedule?.previous ?? ""
         }
         try await records.propose(.beginBackup(command))
@@ -58,7 +69,19 @@ package final class BackupService: Sendable {
     package func producer(_ id: BackupID, _ record: ProtoBackupRecord) -> BackupProducer {
         BackupProducer(
             id: id, record: record, records: records, key: BackupKey(context.ring.currentKey),
-            version: version)
+            version: version, sealKeys: keys.sealKeys())
+    }
+
+    /// The job by which this gateway writes a backup to its own target.
+    func job(
+        _ producer: BackupProducer, by schedule: BackupSchedule, leftovers: [BackupID] = []
+    ) -> BackupJob {
+        BackupJob(
+            source: producer, target: schedule.target, leftovers: leftovers,
+            data: producer.record.hasData
+                ? BackupDataPhase(source: producer, packsAtOnce: Self.packsAtOnce) : nil,
+            rate: schedule.rate, clocks: context.clocks,
+            warn: { [context] in context.logger.warning("\($0)", metadata: ["error": "\($1)"]) })
     }
 
     // MARK: Status and metrics

@@ -20,15 +20,18 @@ package final class BackupStarter: Sendable {
 
     init(backups: BackupService) { self.backups = backups }
 
-    package func start() async throws -> BackupReport {
-        guard let target = backups.configuredTarget else {
+    /// - Parameter withData: `nil`: as the schedule does.
+    package func start(withData: Bool?) async throws -> BackupReport {
+        guard let schedule = backups.schedule else {
             throw S3Error(
                 .invalidRequest,
                 "This gateway has no BACKUP_TARGET. Set it on all gateways, or run "
                     + "`dstnode backup create --to LOCATION`.")
         }
+        let withData = withData ?? (schedule.withData && backups.canCopyData)
         let producer = try await backups.begin(
-            target: "\(target.location)", pinMilliseconds: Self.pinMilliseconds, schedule: nil)
+            target: "\(schedule.target.location)",
+            pinMilliseconds: withData ? 0 : Self.pinMilliseconds, withData: withData, schedule: nil)
         guard case .enqueued = queue.continuation.yield(producer) else {
             let reason = "the gateway is stopping, or busy with an earlier backup"
             try await producer.fail(reason: reason)
@@ -39,17 +42,14 @@ package final class BackupStarter: Sendable {
 
     /// Goes on until cancelled.
     func run() async {
-        guard let target = backups.configuredTarget else { return }
+        guard let schedule = backups.schedule else { return }
         let logger = context.logger
         for await producer in queue.stream {
             var metadata: Logger.Metadata = [
-                "backup": "\(producer.id)", "target": "\(target.location)",
+                "backup": "\(producer.id)", "target": "\(schedule.target.location)",
             ]
-            let job = BackupJob(
-                source: producer, target: target, clocks: context.clocks,
-                warn: { logger.warning("\($0)", metadata: ["error": "\($1)"]) })
             do {
-                let manifest = try await job.run()
+                let manifest = try await backups.job(producer, by: schedule).run()
                 metadata["bytes"] = "\(manifest.bytes)"
                 logger.notice("backup complete", metadata: metadata)
             } catch {

@@ -11,6 +11,7 @@ package struct BackupSummary: Sendable {
     /// By backup.
     let pinnedBytes: [String: UInt64]
 
+    private var running: ProtoBackupRecord? { records.first { $0.state == .running } }
     var reports: [BackupReport] { records.map(report) }
 
     package func status(at now: WallTime) -> BackupStatus {
@@ -21,24 +22,41 @@ package struct BackupSummary: Sendable {
         var parts = ["backup: none"]
         if let last, let age {
             parts = ["backup: last good one \(Self.text(age)) ago, to \(last.target)"]
-            if last.pin == .expired { parts.append("its pin has expired") }
+            if last.pin == .expired, !last.hasData { parts.append("its pin has expired") }
         }
-        if records.contains(where: { $0.state == .running }) { parts.append("one is in progress") }
+        let withData = records.filter { $0.state == .complete && $0.hasData }
+        let whole = withData.last { $0.data.omittedChunks == 0 }
+        let dataAge = whole.map { max(0, now.milliseconds - $0.startedMs) }
+        if let dataAge {
+            parts.append(
+                whole == last
+                    ? "it has all data" : "last one with all data \(Self.text(dataAge)) ago")
+        }
+        let copy = running.flatMap { report($0).data }
+        if running != nil {
+            parts.append("one is in progress" + (copy.map { " (\($0.progressText) copied)" } ?? ""))
+        }
         if pinned > 0 {
             parts.append("pins hold \(ByteSize.format(Int(clamping: pinned))) of deleted data")
         }
         let released = records.count { $0.pin == .lowSpace }
         if released > 0 { parts.append("pins released for space: \(released)") }
         var problems = scheduleProblem(at: now).map { [$0] } ?? []
-        if let last, last.pin == .lowSpace {
+        if let newest = withData.last, let text = report(newest).data?.omission(in: newest.id) {
+            problems.append(text)
+        }
+        if let last, last.pin == .lowSpace, !last.hasData {
             problems.append(
                 "the pin of the last backup, \(last.id), was released because storage nodes were "
                     + "nearly full, so it cannot restore objects that were deleted or overwritten "
                     + "since: add capacity and create a new backup")
         }
-        return BackupStatus(
+        var status = BackupStatus(
             summary: parts.joined(separator: "; "), lastGood: last.map(report),
             ageSeconds: age.map { $0 / 1000 }, pinnedBytes: pinned, problems: problems)
+        status.dataAgeSeconds = dataAge.map { $0 / 1000 }
+        status.remainingBytes = copy.map { $0.newBytes - min($0.newBytes, $0.copiedBytes) }
+        return status
     }
 
     private func scheduleProblem(at now: WallTime) -> String? {
@@ -52,6 +70,10 @@ package struct BackupSummary: Sendable {
         let age = now.milliseconds - (finished ?? newest).startedMs
         let grace = max(newest.intervalMs / 2, Self.graceMillisecondsMin)
         guard age > newest.intervalMs + grace else { return nil }
+        if let running, running.hasData {
+            return "the scheduled backup is overdue: backup \(running.id) is still copying data; "
+                + "if that recurs, raise BACKUP_RATE or BACKUP_INTERVAL"
+        }
         return "the scheduled backup is overdue: none has completed in \(Self.text(age)), with "
             + "BACKUP_INTERVAL=\(DurationText.format(.milliseconds(newest.intervalMs))); check "
             + "that a gateway with BACKUP_TARGET is running" + ending
@@ -69,10 +91,12 @@ package struct BackupSummary: Sendable {
             createdMilliseconds: record.startedMs)
         report.failure = record.state == .failed ? record.failure : nil
         report.bytes = record.bytes
+        report.data = record.hasData ? BackupDataReport(record.data) : nil
         switch record.pin {
         case .held:
             report.pin = "held"
-            report.pinExpiresMilliseconds = record.pinExpiresMs
+            let endsWithRun = record.hasData && record.pinExpiresMs <= record.startedMs
+            report.pinExpiresMilliseconds = endsWithRun ? nil : record.pinExpiresMs
             report.pinnedBytes = pinnedBytes[record.id] ?? 0
         case .expired: report.pin = "expired"
         case .lowSpace: report.pin = "low-space"
@@ -89,5 +113,32 @@ package struct BackupSummary: Sendable {
             return "\(seconds / size)\(unit)"
         }
         return "\(seconds)s"
+    }
+}
+
+extension BackupDataReport {
+    init(_ data: ProtoBackupData) {
+        self.init()
+        (bytes, newBytes) = (data.bytes, data.newBytes)
+        (copiedBytes, omittedChunks) = (data.copiedBytes, data.omittedChunks)
+    }
+
+    var proto: ProtoBackupData {
+        .with {
+            ($0.bytes, $0.newBytes) = (bytes, newBytes)
+            ($0.copiedBytes, $0.omittedChunks) = (copiedBytes, omittedChunks)
+        }
+    }
+
+    package var progressText: String {
+        [copiedBytes, newBytes].map { ByteSize.format(Int(clamping: $0)) }.joined(separator: " of ")
+    }
+
+    /// - Returns: The problem to report, if the backup omits chunks.
+    package func omission(in backup: String) -> String? {
+        guard omittedChunks > 0 else { return nil }
+        return "backup \(backup) omits chunks that the cluster could not read (\(omittedChunks)): "
+            + "find the objects with `dstnode fsck --deep`, replace or delete them, and create a "
+            + "new backup"
     }
 }

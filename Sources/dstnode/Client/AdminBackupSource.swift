@@ -2,12 +2,13 @@ import AdminAPI
 import Backup
 import Core
 import Foundation
+import Jobs
 import NIOCore
 import S3Client
 import Synchronization
 
 /// A backup that a gateway produces for this process, through the admin API.
-struct AdminBackupSource: BackupSource {
+struct AdminBackupSource: BackupSource, BackupChunkSource {
     /// Longer than the lease of a backup whose writer was killed.
     private static let leaseWait = Duration.seconds(90)
     private static let finishAttemptsMax = 3
@@ -61,8 +62,29 @@ struct AdminBackupSource: BackupSource {
         try Self.check(response, of: client)
     }
 
-    func renewLease() async throws {
-        let response = try await client.send("POST", path + "/renew")
+    func read(_ entries: [ChunkEntry], keyID: String) async throws -> [ChunkRecord] {
+        let frames = Mutex(ByteBuffer())
+        let body = ChunkRequest(keyID: keyID, entries: entries).body
+        let response = try await client.send("POST", path + "/chunks", body: body) { piece in
+            try frames.withLock {
+                $0.writeImmutableBuffer(piece)
+                guard $0.readableBytes > 2 * BackupLimits.batchBytes else { return }
+                throw BackupError.source("the gateway sent more chunks than were requested")
+            }
+        }
+        if response.status == 409 { throw BackupError.leaseEnded }
+        try Self.check(response, of: client)
+        return try ChunkRecord.records(inFrames: frames.withLock { $0 })
+    }
+
+    func renewLease() async throws { try await renewLease(body: []) }
+
+    func renewLease(reporting progress: BackupDataReport) async throws {
+        try await renewLease(body: Array(try JSONEncoder().encode(progress)))
+    }
+
+    private func renewLease(body: [UInt8]) async throws {
+        let response = try await client.send("POST", path + "/renew", body: body)
         if response.status == 409 { throw BackupError.leaseEnded }
         try Self.check(response, of: client)
     }

@@ -42,6 +42,9 @@ extension BackupCommand {
             var createdMilliseconds: Int64?
             var isScheduled: Bool?
             var bytes: Int?
+            /// Both are `nil` if it holds only the catalogue.
+            var dataBytes: Int?
+            var omittedChunks: Int?
 
             init(_ entry: BackupInventory.Entry) {
                 id = entry.name
@@ -55,6 +58,9 @@ extension BackupCommand {
                         (cluster, clusterName) = (manifest.cluster, manifest.clusterName)
                         createdMilliseconds = manifest.createdMilliseconds
                         (isScheduled, bytes) = (manifest.isScheduled, manifest.bytes)
+                        if let data = manifest.data {
+                            (dataBytes, omittedChunks) = (data.bytes, backup.omittedCount)
+                        }
                         try backup.checkUsable()
                     }
                 } catch {
@@ -73,12 +79,14 @@ extension BackupCommand {
             let backups = try await BackupInventory(of: target).entries.map(Stored.init)
             if json { return try Terminal.sayJSON(["backups": backups]) }
             guard !backups.isEmpty else { return Terminal.say("no backups at \(location)") }
-            var table = TextTable(["ID", "CREATED", "STATE", "KIND", "SIZE", "CLUSTER"])
+            var table = TextTable(["ID", "CREATED", "STATE", "KIND", "SIZE", "DATA", "CLUSTER"])
             for backup in backups {
                 table.append([
                     backup.id, backup.createdMilliseconds.map(time) ?? "-", backup.state,
                     backup.isScheduled.map { $0 ? "scheduled" : "manual" } ?? "-",
                     backup.bytes.map(ByteSize.format) ?? "-",
+                    backup.dataBytes.map { dataText($0, omitted: backup.omittedChunks ?? 0) }
+                        ?? "-",
                     backup.cluster.map { "\(backup.clusterName ?? "") (\($0))" } ?? "-",
                 ])
             }
@@ -92,7 +100,7 @@ extension BackupCommand {
             if json { return try Terminal.sayJSON(list) }
             guard !list.backups.isEmpty else { return Terminal.say("the cluster has no backups") }
             var table = TextTable([
-                "ID", "CREATED", "STATE", "KIND", "SIZE", "PIN", "PINNED", "TARGET",
+                "ID", "CREATED", "STATE", "KIND", "SIZE", "DATA", "PIN", "PINNED", "TARGET",
             ])
             for backup in list.backups {
                 let pin = backup.pin == "low-space" ? "released for space" : backup.pin
@@ -100,6 +108,7 @@ extension BackupCommand {
                     backup.id, time(backup.createdMilliseconds), backup.state,
                     backup.isScheduled ? "scheduled" : "manual",
                     backup.bytes > 0 ? ByteSize.format(Int(clamping: backup.bytes)) : "-",
+                    dataText(of: backup),
                     backup.pinExpiresMilliseconds.map { "until \(time($0))" } ?? pin,
                     ByteSize.format(Int(clamping: backup.pinnedBytes)), backup.target,
                 ])
@@ -120,6 +129,9 @@ extension BackupCommand {
                 Always compares sizes and checksums. With ENCRYPTION_KEY or the Vault settings, \
                 it also authenticates the manifest and decrypts every block. Without the key, a \
                 gateway authenticates the manifest if one is configured and reachable.
+
+                Of a backup with data it reads every chunk, and marks damaged packs in the \
+                target, so that the next backup copies their chunks again.
                 """)
 
         @OptionGroup var place: LocationOptions
@@ -137,6 +149,7 @@ extension BackupCommand {
             let createdMilliseconds: Int64
             let isAuthenticated: Bool
             let isDecrypted: Bool
+            let dataBytes: Int?
         }
 
         func run() async throws {
@@ -169,11 +182,12 @@ extension BackupCommand {
                     try await backup.verifyChecksum(of: file, progress: show)
                 }
             }
-            Terminal.endProgress()
+            try await verifyData(of: backup, reader: reader)
             let verified = Verified(
                 id: manifest.id, location: backup.location, bytes: manifest.bytes,
                 createdMilliseconds: manifest.createdMilliseconds,
-                isAuthenticated: isAuthenticated, isDecrypted: reader != nil)
+                isAuthenticated: isAuthenticated, isDecrypted: reader != nil,
+                dataBytes: manifest.data?.bytes)
             guard !json else { return try Terminal.sayJSON(verified) }
             let ring = manifest.keyRing.flatMap(KeyRingFile.decode)?.current
             let usesVault =
@@ -195,7 +209,8 @@ extension BackupCommand {
                     "Checked: sizes and checksums only. Not authenticated or decrypted: set "
                         + "\(key) for that."
                 }
-            return "backup \(verified.id) is intact: \(ByteSize.format(verified.bytes)) in "
+            let data = verified.dataBytes.map { " and \(ByteSize.format($0)) of data" } ?? ""
+            return "backup \(verified.id) is intact: \(ByteSize.format(verified.bytes))\(data) in "
                 + "\(verified.location)\n\(checked)"
         }
 

@@ -8,14 +8,14 @@ import NodeConfiguration
 import S3
 import UnixSignals
 
-/// `dstnode backup`: backups of the catalogue.
+/// `dstnode backup`: backups of the catalogue, with or without the data.
 struct BackupCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "backup",
-        abstract: "Create, list, verify and delete backups of the catalogue.",
+        abstract: "Create, list, verify and delete backups.",
         discussion: """
-            A backup holds the catalogue, which includes small objects. It does not hold the \
-            chunks on the storage nodes. It is encrypted under the cluster's key ring.
+            A backup holds the catalogue, which includes small objects. With --with-data it also \
+            holds the chunks on the storage nodes. It is encrypted under the cluster's key ring.
 
             A location is a directory on this machine, or s3://BUCKET/PREFIX with \
             BACKUP_S3_ENDPOINT, BACKUP_S3_ACCESS_KEY, BACKUP_S3_SECRET_KEY (or \
@@ -25,7 +25,7 @@ struct BackupCommand: AsyncParsableCommand {
             """,
         subcommands: [
             Create.self, Start.self, List.self, Verify.self, Cancel.self, Delete.self,
-            EndSchedule.self,
+            Prune.self, EndSchedule.self,
         ])
 
     /// The S3 settings and `ENCRYPTION_KEY`, from the environment or the file in `DST_CONFIG`.
@@ -52,16 +52,25 @@ struct BackupCommand: AsyncParsableCommand {
 
     struct Create: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Back up the catalogue of a running cluster.")
+            abstract: "Back up a running cluster: its catalogue, or everything.")
+        private static let packsAtOnce = 4
 
         @Option(help: "The target: a directory or a bucket's URL. It can hold many backups.")
         var to: String
         @Option(
             help: """
                 How long the chunks of objects that are deleted after the backup stay on the \
-                storage nodes, so that a restore finds them.
+                storage nodes, so that a restore finds them. Default: 7d, and none with --with-data.
                 """)
-        var pin: DurationOption = "7d"
+        var pin: DurationOption?
+        @Flag(
+            help: """
+                Also copy the chunks that the target does not have yet. After an interruption, \
+                run the command again to continue.
+                """)
+        var withData = false
+        @Option(help: "The most bytes to copy per second, such as 50MiB. Default: no limit.")
+        var rate: String?
         @Flag(help: "Print JSON.")
         var json = false
         @OptionGroup var options: ClientOptions
@@ -72,11 +81,22 @@ struct BackupCommand: AsyncParsableCommand {
             let bytes: Int
             let createdMilliseconds: Int64
             let pinExpiresMilliseconds: Int64?
+            let data: BackupDataReport?
+        }
+
+        private func pinSeconds() throws -> Int64 {
+            try pin?.value(of: "--pin").components.seconds ?? (withData ? 0 : 7 * 86_400)
         }
 
         func validate() throws {
-            guard NewBackup.pinSecondsRange.contains(try pin.value(of: "--pin").components.seconds)
-            else { throw ValidationError("--pin must be at most 366d") }
+            guard NewBackup.pinSecondsRange.contains(try pinSeconds()) else {
+                throw ValidationError("--pin must be at most 366d")
+            }
+            if let rate, ByteSize.parse(rate) ?? 0 < BackupLimits.rateMin {
+                throw ValidationError(
+                    "--rate must be a size of at least \(ByteSize.format(BackupLimits.rateMin)), "
+                        + "such as 50MiB")
+            }
         }
 
         func run() async throws { try await reporting { try await create() } }
@@ -87,26 +107,50 @@ struct BackupCommand: AsyncParsableCommand {
             // A limit on file sizes then fails the write, which is cleaned up.
             signal(SIGXFSZ, SIG_IGN)
             let request = NewBackup(
-                target: "\(location)", pinSeconds: try pin.value(of: "--pin").components.seconds)
+                target: "\(location)", pinSeconds: try pinSeconds(), withData: withData)
             let source = try await AdminBackupSource.begin(request, by: try options.client())
+            if withData, source.record.data == nil {
+                try await source.cancel()
+                throw CommandFailure(olderGateway)
+            }
             let progress = BackupProgress("writing")
+            let phase = BackupDataPhase(source: source, packsAtOnce: Self.packsAtOnce) {
+                if $0.newBytes > 0 {
+                    progress.show("data", Int($0.copiedBytes), of: Int($0.newBytes))
+                }
+            }
             let job = BackupJob(
-                source: source, target: target, progress: { progress.show($0, $1, of: $2) },
+                source: source, target: target, data: withData ? phase : nil,
+                rate: rate.flatMap(ByteSize.parse), progress: { progress.show($0, $1, of: $2) },
                 warn: { Terminal.complain("warning: \($0): \($1)") })
             let manifest = try await Self.untilSignal { try await job.run() }
             Terminal.endProgress()
             let created = Created(
                 id: manifest.id, location: location.path(of: "\(manifest.id)"),
                 bytes: manifest.bytes, createdMilliseconds: manifest.createdMilliseconds,
-                pinExpiresMilliseconds: source.record.pinExpiresMilliseconds)
-            if json { return try Terminal.sayJSON(created) }
-            Terminal.say(
-                """
-                backup \(created.id) is complete: \(ByteSize.format(created.bytes)) in \
+                pinExpiresMilliseconds: source.record.pinExpiresMilliseconds,
+                data: withData ? phase.progress : nil)
+            if json { try Terminal.sayJSON(created) } else { Terminal.say(Self.text(created)) }
+            if let problem = created.data?.omission(in: "\(created.id)") {
+                throw CommandFailure(problem)
+            }
+        }
+
+        private static func text(_ created: Created) -> String {
+            let size = ByteSize.format(created.bytes)
+            guard let data = created.data else {
+                return """
+                    backup \(created.id) is complete: \(size) in \(created.location)
+                    It holds the catalogue and small objects, not the chunks. Its chunks are \
+                    pinned until \(time(created.pinExpiresMilliseconds ?? 0)).
+                    """
+            }
+            return """
+                backup \(created.id) is \(data.omittedChunks == 0 ? "complete" : "written"): \
                 \(created.location)
-                It holds the catalogue and small objects, not the chunks. Its chunks are pinned \
-                until \(time(created.pinExpiresMilliseconds ?? 0)).
-                """)
+                It holds the catalogue (\(size)) and \(ByteSize.format(Int(data.bytes))) of data, \
+                of which \(ByteSize.format(Int(data.copiedBytes))) had to be copied.
+                """
         }
 
         /// Cancels `body` on SIGINT or SIGTERM, and lets it clean up.
@@ -130,13 +174,21 @@ struct BackupCommand: AsyncParsableCommand {
             abstract: "Have the gateway write a backup to its BACKUP_TARGET now.",
             discussion: "Unlike `create`, it needs no administrator, and does not wait.")
 
+        @Flag(
+            inversion: .prefixedNo,
+            help: "Whether to copy the chunks too. Default: the gateway's BACKUP_WITH_DATA.")
+        var withData: Bool?
         @Flag(help: "Print JSON.")
         var json = false
         @OptionGroup var options: ClientOptions
 
         func run() async throws {
             let record = try await options.client().jsonOfNewRoute(
-                "POST", AdminPaths.startBackup, as: BackupReport.self)
+                "POST", AdminPaths.startBackup, body: BackupStart(withData: withData),
+                as: BackupReport.self)
+            if withData == true, record.data == nil {
+                throw CommandFailure("backup \(record.id) started without data; \(olderGateway)")
+            }
             if json { return try Terminal.sayJSON(record) }
             Terminal.say("backup \(record.id) started; `dstnode backup list` shows its state")
         }
@@ -176,7 +228,8 @@ struct BackupCommand: AsyncParsableCommand {
 
     struct Delete: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Delete a backup's files and its record, and release its pin.")
+            abstract: "Delete a backup's files and its record, and release its pin.",
+            discussion: "Also deletes the chunks in the target that no other backup needs.")
 
         @Argument(help: "The backup's ID, from `dstnode backup list`.") var id: String
         @Option(help: "The target that holds it. Default: the one in the cluster's record.")
@@ -191,6 +244,7 @@ struct BackupCommand: AsyncParsableCommand {
             let id: BackupID
             let filesDeleted: Bool
             let recordDeleted: Bool
+            let freedBytes: Int?
         }
 
         func validate() throws {
@@ -226,9 +280,11 @@ struct BackupCommand: AsyncParsableCommand {
                 throw CommandFailure(
                     "the cluster has no record of backup \(id); to delete its files, add --from")
             }
-            if !keepFiles {
+            let target = keepFiles ? nil : try BackupLocation(place).target(s3: try access().s3)
+            var hadData = record?.data != nil
+            if let target {
                 try await requireRight(client)
-                let target = try BackupLocation(place).target(s3: try access().s3)
+                if try await target.hasData(of: id) { hadData = true }
                 guard try await target.removeBackup(id) || record?.state == "failed" else {
                     throw CommandFailure(
                         "no files of backup \(id) found at \(place); nothing was deleted. Name "
@@ -240,10 +296,25 @@ struct BackupCommand: AsyncParsableCommand {
                 let response = try await client.send("DELETE", "\(AdminPaths.backups)/\(id)")
                 try AdminBackupSource.check(response, of: client)
             }
-            let deleted = Deleted(id: id, filesDeleted: !keepFiles, recordDeleted: record != nil)
+            var freed: Int?
+            if let target, hadData { freed = await prune(target) }
+            let deleted = Deleted(
+                id: id, filesDeleted: !keepFiles, recordDeleted: record != nil, freedBytes: freed)
             if json { return try Terminal.sayJSON(deleted) }
             let parts = (keepFiles ? [] : ["files"]) + (record == nil ? [] : ["record", "pin"])
             Terminal.say("backup \(id) deleted: \(parts.joined(separator: ", "))")
+            if let freed { Terminal.say("freed \(ByteSize.format(freed)) of data") }
+        }
+
+        private func prune(_ target: any BackupTarget) async -> Int? {
+            do {
+                return try await PackPruner(target).run()
+            } catch {
+                Terminal.complain(
+                    "warning: unused data stays until the next complete backup or "
+                        + "`dstnode backup prune`: \(error)")
+                return nil
+            }
         }
     }
 

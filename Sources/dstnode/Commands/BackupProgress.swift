@@ -10,7 +10,7 @@ final class BackupProgress: Sendable {
 
     init(_ verb: String) { self.verb = verb }
 
-    func show(_ range: RangeID, _ done: Int, of total: Int) {
+    func show(_ subject: some CustomStringConvertible, _ done: Int, of total: Int) {
         let pause: Duration = isTerminal ? .milliseconds(100) : .seconds(10)
         let isDue = lastShown.withLock { last in
             guard done == total || last.duration(to: .now) >= pause else { return false }
@@ -19,8 +19,8 @@ final class BackupProgress: Sendable {
         }
         guard isDue else { return }
         let text =
-            "\(verb) \(range): \(ByteSize.format(done)) of \(ByteSize.format(total)) "
-            + "(\(done * 100 / max(1, total))%)"
+            "\(verb) \(subject): \(ByteSize.format(done)) of \(ByteSize.format(total)) "
+            + "(\(Int(Double(done) * 100 / Double(max(1, total))))%)"
         if isTerminal { Terminal.progress(text) } else { Terminal.complain(text) }
     }
 }

@@ -161,6 +161,10 @@ struct SettingFlags: ParsableArguments {
     var backupInterval: String?
     @Option(help: "\(Setting.backupKeep.summary)")
     var backupKeep: String?
+    @Option(help: "\(Setting.backupWithData.summary)")
+    var backupWithData: String?
+    @Option(help: "\(Setting.backupRate.summary)")
+    var backupRate: String?
     @Option(name: .customLong("backup-s3-endpoint"), help: "\(Setting.backupS3Endpoint.summary)")
     var backupS3Endpoint: String?
     @Option(name: .customLong("backup-s3-region"), help: "\(Setting.backupS3Region.summary)")
@@ -249,6 +253,7 @@ struct SettingFlags: ParsableArguments {
             (.repairRate, repairRate), (.scrubInterval, scrubInterval), (.scrubRate, scrubRate),
             (.fsckInterval, fsckInterval), (.inlineLimit, inlineLimit),
             (.backupTarget, backupTarget), (.backupInterval, backupInterval),
+            (.backupWithData, backupWithData), (.backupRate, backupRate),
             (.backupKeep, backupKeep), (.backupS3Endpoint, backupS3Endpoint),
             (.backupS3Region, backupS3Region), (.backupS3AccessKey, backupS3AccessKey),
             (.backupS3SecretKey, backupS3SecretKeyFile),

@@ -166,13 +166,19 @@ extension MetricDescriptions {
                 "dst_backup_age_seconds",
                 help: "Time since the last good backup began. Absent while there is none."),
             .gauge(
+                "dst_backup_data_age_seconds",
+                help: "Time since the last backup with all data began. Absent without one."),
+            .gauge(
+                "dst_backup_remaining_bytes",
+                help: "Data that the backup in progress has yet to copy."),
+            .gauge(
                 "dst_backup_pinned_bytes",
                 help: "Deleted data that backups keep, counted for one copy."),
             .gauge(
                 "dst_backup_problems",
                 help: """
-                    Backup problems: a failed or overdue schedule, or the last backup's pin \
-                    released for space.
+                    Backup problems: a failed or overdue schedule, omitted chunks, or the last \
+                    backup's pin released for space.
                     """),
             .gauge(
                 "dst_conversion_remaining_bytes",

@@ -31,7 +31,8 @@ enum GatewayAssembly {
         let backup = configuration.backup
         settings.backupSchedule = try backup.target.map {
             BackupSchedule(
-                target: try $0.target(s3: backup.s3), interval: backup.interval, keep: backup.keep)
+                target: try $0.target(s3: backup.s3), interval: backup.interval, keep: backup.keep,
+                withData: backup.withData, rate: backup.rate)
         }
         let audit = try AuditAssembly.log(base)
         settings.audit = audit

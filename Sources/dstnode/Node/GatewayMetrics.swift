@@ -78,6 +78,8 @@ enum GatewayMetrics {
     private static func samples(of backups: BackupStatus) -> [Sample] {
         [
             backups.ageSeconds.map { Sample("backup.age.seconds", [], $0) },
+            backups.dataAgeSeconds.map { Sample("backup.data.age.seconds", [], $0) },
+            Sample("backup.remaining.bytes", [], backups.remainingBytes ?? 0),
             Sample("backup.pinned.bytes", [], backups.pinnedBytes),
             Sample("backup.problems", [], backups.problems.count),
         ].compactMap { $0 }

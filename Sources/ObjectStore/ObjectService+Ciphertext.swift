@@ -1,0 +1,23 @@
+import Core
+import Messages
+import NIOCore
+
+extension ObjectService {
+    /// Reads a whole chunk as a copy holds it, from copies or fragments, for a backup.
+    ///
+    /// - Throws: ``ObjectStoreError/damaged(_:)`` if trying again will not help.
+    package func ciphertext(of chunk: ListedChunk) async throws(ObjectStoreError) -> [ByteBuffer] {
+        let size = Limits.sealedBytes(ofPlain: chunk.plainBytes)
+        let reservation = try await budget.reserve(min(memoryForCopy, 3 * size))
+        defer { withExtendedLifetime(reservation) {} }
+        let reader = try ciphertextReader(
+            of: .with { ($0.id, $0.bytes) = (chunk.id.data, UInt32(chunk.plainBytes)) },
+            at: chunk.position, key: chunk.key)
+        var pieces: [ByteBuffer] = []
+        while let piece = try await reader.next() { pieces.append(piece) }
+        guard pieces.reduce(0, { $0 + $1.readableBytes }) == size else {
+            throw .damaged("chunk \(chunk.id) does not have its recorded length")
+        }
+        return pieces
+    }
+}

@@ -1,0 +1,72 @@
+import AdminAPI
+import ArgumentParser
+import Backup
+import Core
+import Jobs
+
+/// What the subcommands do for complete backups.
+extension BackupCommand {
+    static let olderGateway =
+        "the gateway runs an older release, which has no complete backups: finish the upgrade"
+
+    struct Prune: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Delete the data in a target that none of its backups needs.",
+            discussion: """
+                `delete` and each complete backup do this themselves. Run it to discard what an \
+                interrupted backup has copied. It needs no cluster and no key, and deletes no \
+                backup.
+                """)
+
+        @Argument(help: "The target: a directory or a bucket's URL.") var location: String
+        @Flag(help: "Print JSON.")
+        var json = false
+
+        func run() async throws {
+            try await reporting {
+                let target = try BackupLocation(location).target(s3: try access().s3)
+                let freed = try await PackPruner(target).run()
+                if json { return try Terminal.sayJSON(["freedBytes": freed]) }
+                Terminal.say("freed \(ByteSize.format(freed)) in \(target.location)")
+            }
+        }
+    }
+
+    /// For the column DATA.
+    static func dataText(of backup: BackupReport) -> String {
+        guard let data = backup.data else { return "-" }
+        guard backup.state == "complete" else { return "\(data.progressText) copied" }
+        return dataText(Int(clamping: data.bytes), omitted: Int(clamping: data.omittedChunks))
+    }
+
+    static func dataText(_ bytes: Int, omitted: Int) -> String {
+        ByteSize.format(bytes) + (omitted > 0 ? " (chunks omitted: \(omitted))" : "")
+    }
+
+    /// Reads every chunk, and throws unless all are intact.
+    static func verifyData(of backup: StoredBackup, reader: BackupReader?) async throws {
+        let progress = BackupProgress("verifying")
+        let findings = try await DataCheck(backup, reader: reader).run {
+            progress.show("data", $0, of: $1)
+        }
+        Terminal.endProgress()
+        guard findings.lostCount > 0 || findings.damagedPackCount > 0 else { return }
+        for damage in findings.damage { Terminal.complain("\(damage)".printable) }
+        var text =
+            "backup \(backup.manifest.id) lacks \(findings.lostCount) of its "
+            + "\(backup.manifest.data?.chunkCount ?? 0) chunks."
+        if backup.omittedCount > 0 {
+            text += " The cluster could not read \(backup.omittedCount): run `dstnode fsck`."
+        }
+        if let failure = findings.retireFailure {
+            text +=
+                " Damaged packs could not be marked (\(failure)), so new backups would reuse "
+                + "them: run this command with write access, then create a backup."
+        } else if findings.damagedPackCount > 0 {
+            text +=
+                " Damaged packs: \(findings.damagedPackCount). Create a new backup, which copies "
+                + "their chunks again."
+        }
+        throw CommandFailure(text)
+    }
+}
