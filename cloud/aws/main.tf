@@ -79,11 +79,12 @@ module "user_data" {
   deb_url    = var.deb_url
   deb_sha256 = var.deb_sha256
 
-  token_targets   = { for role, arn in local.token_secrets : role => "aws:${arn}" }
-  backup_target   = local.backup_target
-  backup_interval = var.backup_interval
-  backup_keep     = var.backup_keep
-  log_url         = var.log_url
+  token_targets    = { for role, arn in local.token_secrets : role => "aws:${arn}" }
+  backup_target    = local.backup_target
+  backup_interval  = var.backup_interval
+  backup_keep      = var.backup_keep
+  backup_with_data = var.backup_with_data
+  log_url          = var.log_url
   settings = {
     LAUNCH_HOOK              = local.launch_hook.name
     TERMINATION_HOOK_TIMEOUT = "${var.drain_timeout_s}s"

@@ -262,6 +262,12 @@ variable "backup_interval" {
   default     = "24h"
 }
 
+variable "backup_with_data" {
+  description = "Whether scheduled backups also copy all objects. The backup bucket then grows with the cluster."
+  type        = bool
+  default     = false
+}
+
 variable "backup_keep" {
   description = "Number of catalogue backups to keep."
   type        = number

@@ -98,13 +98,14 @@ module "user_data" {
   data_disk = (local.data_disk_gb[each.key] > 0
     ? ["/dev/disk/azure/scsi1/lun0", "/dev/disk/azure/data/by-lun/0"]
   : [])
-  deb_url         = var.deb_url
-  deb_sha256      = var.deb_sha256
-  token_targets   = { for role, secret in local.token_secrets : role => "azure:${local.vault_url}/secrets/${secret}" }
-  backup_target   = local.backup_target
-  backup_interval = var.backup_interval
-  backup_keep     = var.backup_keep
-  log_url         = var.log_url
+  deb_url          = var.deb_url
+  deb_sha256       = var.deb_sha256
+  token_targets    = { for role, secret in local.token_secrets : role => "azure:${local.vault_url}/secrets/${secret}" }
+  backup_target    = local.backup_target
+  backup_interval  = var.backup_interval
+  backup_keep      = var.backup_keep
+  backup_with_data = var.backup_with_data
+  log_url          = var.log_url
   # A policy or an agent may give the machine a second identity.
   settings = { DISCOVERY_AZURE_CLIENT_ID = azurerm_user_assigned_identity.node[each.key].client_id }
 }

@@ -18,9 +18,10 @@ locals {
     { for name, reference in var.secrets : "JOIN_TOKEN_SOURCE" => reference if name == "join-token" },
     { for role, reference in var.token_targets : "${upper(role)}_TOKEN_TARGET" => reference if var.role == "coordinator" },
     var.role == "gateway" ? {
-      BACKUP_TARGET   = var.backup_interval == "" ? "" : var.backup_target
-      BACKUP_INTERVAL = var.backup_interval
-      BACKUP_KEEP     = tostring(var.backup_keep)
+      BACKUP_TARGET    = var.backup_interval == "" ? "" : var.backup_target
+      BACKUP_INTERVAL  = var.backup_interval
+      BACKUP_KEEP      = tostring(var.backup_keep)
+      BACKUP_WITH_DATA = tostring(var.backup_with_data)
     } : {},
     var.settings,
   )

@@ -65,6 +65,7 @@ module "user_data" {
   backup_target      = local.backup_target
   backup_interval    = var.backup_interval
   backup_keep        = var.backup_keep
+  backup_with_data   = var.backup_with_data
   log_url            = var.log_url
 }
 

@@ -267,6 +267,12 @@ variable "backup_interval" {
   default     = "24h"
 }
 
+variable "backup_with_data" {
+  description = "Whether scheduled backups also copy all objects. The backup bucket then grows with the cluster."
+  type        = bool
+  default     = false
+}
+
 variable "backup_keep" {
   description = "Number of scheduled backups to keep."
   type        = number

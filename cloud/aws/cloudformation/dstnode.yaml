@@ -158,6 +158,11 @@ Parameters:
     Description: Number of catalogue backups to keep.
     MinValue: 1
     Default: 7
+  BackupWithData:
+    Type: String
+    Description: Whether backups also copy all objects. The backup bucket then grows with the cluster.
+    AllowedValues: ["false", "true"]
+    Default: "false"
   ScraperCidr:
     Type: String
     Description: Network that may reach port 9000 of every node to scrape /metrics; nobody where it is empty.
@@ -985,6 +990,7 @@ Resources:
                       BACKUP_INTERVAL=${BackupInterval}
                       BACKUP_KEEP=${BackupKeep}
                       BACKUP_TARGET=${BackupTarget}
+                      BACKUP_WITH_DATA=${BackupWithData}
                       JOIN_TOKEN_SOURCE=aws:${GatewayJoinTokenSecret}
                       LAUNCH_HOOK=dst-launching
                       TERMINATION_HOOK_TIMEOUT=${DrainTimeoutS}s
