@@ -3,6 +3,7 @@
 interface Backup {
 	target: string
 	isScheduled: boolean
+	data?: {bytes: number; omittedChunks: number}
 	state: 'running' | 'complete' | 'failed'
 	failure?: string
 	createdMilliseconds: number

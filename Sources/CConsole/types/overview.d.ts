@@ -50,7 +50,7 @@ interface Status {
 		convertedBytes: number
 		skippedObjects: number
 	}
-	backup?: {ageSeconds?: number; lastGood?: {bytes: number}; problems: string[]}
+	backup?: {ageSeconds?: number; lastGood?: {bytes: number; data?: object}; problems: string[]}
 	migration?: Migration
 	targets?: DeliveryTarget[]
 	isStale?: boolean

@@ -1,4 +1,4 @@
-// Backups of the catalogue.
+// Backups.
 
 import {
 	admin,
@@ -34,7 +34,7 @@ export function backupsCard(signal) {
 		start.disabled = list.configuredTarget === undefined
 		return view(list)
 	})
-	const subtitle = 'The catalogue and small objects, not the chunks on the storage nodes.'
+	const subtitle = 'A backup without data holds only the catalogue and small objects.'
 	return card({title: 'Backups', subtitle, actions: can('admin:StartBackup') && start}, element)
 }
 
@@ -61,7 +61,8 @@ function view({backups, configuredTarget}) {
 				['State', state],
 				['Kind', backup => (backup.isScheduled ? 'scheduled' : 'manual'), 'secondary'],
 				['Target', backup => userText(backup.target), 'secondary'],
-				['Size', backup => (backup.bytes > 0 ? bytes(backup.bytes) : '—'), 'numeric']
+				['Size', backup => (backup.bytes > 0 ? bytes(backup.bytes) : '—'), 'numeric'],
+				['Data', ({data}) => (data ? bytes(data.bytes) : 'none'), 'numeric']
 			]
 		}),
 		backups.length > ROWS_MAX &&
@@ -70,6 +71,7 @@ function view({backups, configuredTarget}) {
 }
 
 /** @type {(backup: Backup) => Child} */
-function state({state, failure}) {
+function state({state, failure, data}) {
+	if (data?.omittedChunks) failure ??= 'Omits unreadable chunks'
 	return [badge(state, TONES[state]), failure && div('muted', userText(failure))]
 }

@@ -73,6 +73,7 @@ function lastBackup(backup) {
 	// Whole minutes, so that the figure does not change with every poll.
 	const minutes = Math.floor(backup.ageSeconds / 60)
 	const value = minutes === 0 ? 'Just now' : `${duration(minutes * 60)} ago`
+	if (backup.lastGood?.data) return stat(label, value, 'With data', tone)
 	const size = backup.lastGood?.bytes
 	return stat(label, value, size ? `${bytes(size)} of metadata` : 'Metadata only', tone)
 }
