@@ -363,7 +363,7 @@ let package = Package(
                 "Migration", "AdminAPI", "Cloud", "Core", "Messages", "ObjectStore", "Placement",
                 "S3", "S3Client", "S3Lifecycle",
             ]),
-        tests("Backup", ["Backup", "Jobs", "S3Client", "Cloud", "Core", nioCore]),
+        tests("Backup", ["Backup", "AdminAPI", "Jobs", "S3Client", "Cloud", "Core", nioCore]),
         tests("Delivery", ["Delivery", "Core", "Messages"]),
         tests("ClusterView", ["ClusterView"]),
         // What two test targets need: the catalogue as a dictionary.

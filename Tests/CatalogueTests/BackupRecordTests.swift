@@ -58,6 +58,21 @@ struct BackupRecordTests {
         }
     }
 
+    @Test mutating func `a backup with data needs version 4, and no pin afterwards`() throws {
+        for id in ["before", "after"] {
+            try apply { ($0.beginBackup.record.id, $0.beginBackup.record.data) = (id, .init()) }
+            try apply {
+                ($0.changeBackup.id, $0.changeBackup.renewLease) = (id, true)
+                $0.changeBackup.data.bytes = 5
+            }
+            #expect(try records.last?.pin == .held)
+            try change(id, .completeBytes(1))
+            try apply { $0.raiseRules.version = UInt32(FeatureVersion.interoperability) }
+        }
+        #expect(try records.map(\.data.bytes) == [0, 5])
+        #expect(try records.map(\.pin) == [.held, .none])
+    }
+
     @Test mutating func `one backup holds the lease at a time`() throws {
         #expect(try begin("a") == .none)
         #expect(try begin("b") == .preconditionFailed)

@@ -46,6 +46,30 @@ struct GarbagePinTests {
         #expect(try pin("a") == .none)
     }
 
+    @Test mutating func `a snapshot's chunks are listed by age, without garbage`() throws {
+        try finalize()
+        try discard(bytes: 100_000)
+        var expected: [[UInt8]] = []
+        for key in ["c", "a", "b"] {
+            var command = make.put(key, size: 400 * Limits.chunkBytesMax)
+            var body = command.putObject.body.chunked
+            (body.key.nonce, body.key.sealed) = (Data(count: 12), Data(count: 48))
+            command.putObject.body.chunked = body
+            #expect(try store.apply(command).failure == .none)
+            expected += zip(0..., body.chunks).compactMap {
+                ListedChunk($1, at: $0, key: body.key)?.row
+            }
+        }
+        expected.sort { NamedChunks.key($0).lexicographicallyPrecedes(NamedChunks.key($1)) }
+        _ = try store.writeUncheckedSnapshot(to: scratch.file("copy"))
+        let chunks = try SnapshotChunks(
+            of: scratch.file("copy"), sortingIn: scratch.file("runs"), rowsPerRun: 300)
+        while try chunks.collect() {}
+        #expect(chunks.count == 1_200)
+        #expect(try chunks.next() == Array(expected.joined()))
+        #expect(try chunks.next() == nil)
+    }
+
     @Test mutating func `the oldest pin decides which rows are collected`() throws {
         try finalize()
         try discard(bytes: 100_000)

@@ -89,6 +89,19 @@ class BackupTargets(ClusterCase):
         audiences = {one["query"].get("resource") for one in self.fakes["azure"].requests()}
         self.assertEqual(audiences, {None, "https://storage.azure.com/"})
 
+    def test_a_complete_backup(self):
+        """on each cloud packs are written, reused, verified and pruned"""
+        s3, size = self.cluster.s3(), 9 << 20
+        s3.put_object(Bucket="inline", Key="large", Body=content("large", size))
+        for cloud, root in LOCATIONS.items():
+            with self.subTest(cloud):
+                create = ("backup", "create", "--to", root + "-data", "--with-data", "--json")
+                backups = [json.loads(self.dstnode(*create)) for _ in range(2)]
+                self.assertEqual([backup["data"]["copiedBytes"] for backup in backups], [size, 0])
+                self.assertIn("freed 0 B", self.dstnode("backup", "delete", backups[0]["id"]))
+                self.assertIn("9 MiB of data", self.dstnode("backup", "verify", backups[1]["location"]))
+                self.assertIn("freed 9", self.dstnode("backup", "delete", backups[1]["id"]))
+
     def test_a_scheduled_backup(self):
         """a gateway writes scheduled backups with no setting but the target"""
         location = "gs://my_vault/scheduled"

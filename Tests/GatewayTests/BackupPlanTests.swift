@@ -62,6 +62,8 @@ struct BackupPlanTests {
             ])
         let wrongClock = [record(8), record(9), record(1)]
         #expect(plan.pruned(wrongClock, stored: [], newest: id(1)) == [id(8)])
+        let stored = [id(0), id(1), id(2), id(3)]
+        #expect(plan.pruned([], stored: stored, newest: id(3), whole: [id(0), id(1)]) == [id(0)])
     }
 
     @Test func `the pins of kept backups are extended, and on hold all are kept`() {

@@ -75,6 +75,10 @@ def provision_user(cluster):
     return cluster.dstnode("apply", str(file), gateway=-1)
 
 
+def back_up_data(cluster):
+    return cluster.dstnode("backup", "create", "--with-data", "--to", str(cluster.directory / "version-4"), gateway=-1)
+
+
 def import_iam(cluster):
     return cluster.dstnode("migrate", "import-iam", __file__, gateway=-1)
 
@@ -82,6 +86,7 @@ def import_iam(cluster):
 def assert_refused(case, cluster):
     case.assertRaisesRegex(ClientError, "feature version 4", exchange_token, cluster)
     case.assertIn("feature version 4", import_iam(cluster).stderr)
+    case.assertIn("feature version 4", back_up_data(cluster).stderr)
     case.assertIn("feature version 4", provision_user(cluster).stderr)
     for call, arguments in requests(cluster):
         with case.assertRaisesRegex(ClientError, "feature version 4", msg=call.__name__):
@@ -105,6 +110,7 @@ def assert_accepted(case, cluster):
     case.assertIn("1 TiB", cluster.dstnode(*LIMIT, gateway=-1).stdout)
     case.assertIn("arn:dstorage:sqs::gate:webhook", cluster.dstnode(*TARGET, gateway=-1).stdout)
     case.assertIn("not a zip file", import_iam(cluster).stderr)
+    case.assertIn("had to be copied", back_up_data(cluster).stdout)
     case.assertEqual(provision_user(cluster).returncode, 0)
     for command in ERASURE:
         case.assertIn("conversion: complete", cluster.dstnode(*command, gateway=-1).stdout)

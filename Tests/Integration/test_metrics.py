@@ -81,7 +81,7 @@ class Metrics(ClusterCase):
 
     def run_jobs(self):
         """Some metrics exist only after these have run."""
-        self.succeed("backup", "create", "--to", str(self.cluster.directory / "backups"))
+        self.succeed("backup", "create", "--with-data", "--to", str(self.cluster.directory / "backups"))
         self.succeed("fsck")
         self.succeed("scrub", "start")
 

@@ -36,6 +36,7 @@ struct BackupSettingTests {
         ("BACKUP_TARGET", "relative/path", "is not a backup location"),
         ("BACKUP_TARGET", "https://example.com/vault", "is not a backup location"),
         ("BACKUP_KEEP", "0", "from 1 to 500"),
+        ("BACKUP_RATE", "1KiB", "too small"),
         ("BACKUP_S3_ENDPOINT", "127.0.0.1:9000", "is not the URL"),
     ])
     func `bad settings are refused`(name: String, value: String, expected: String) {
