@@ -244,6 +244,9 @@ let package = Package(
                 "HTTPServer", asyncHTTPClient, nioCore, nioHTTP1, nioSSL, protobuf,
             ]),
 
+        module(
+            "Notifications", ["Core", "Messages", "S3", "ObjectStore", "Delivery", "EventSinks"]),
+
         // 4: the parts of a gateway. Each may use those before it.
         module(
             "ClusterClient",
@@ -285,7 +288,7 @@ let package = Package(
         module(
             "Gateway",
             [
-                "IAMAPI", "Migration",
+                "IAMAPI", "Migration", "Notifications",
                 "CConsole", "Core", "Messages", "AdminAPI", "Placement", "S3", "S3Lifecycle",
                 "Provisioning", "Wire", "ClusterView", "ObjectStore", "ClusterClient", "Access",
                 "HTTPServer", "Audit", "Jobs", "AdminServer", httpTypes, nioCore, nioHTTP1, logging,
@@ -448,8 +451,8 @@ if isTested {
     let unoptimized: Set<String> = [
         "Access", "AdminServer", "Audit", "ClusterClient", "HTTPServer", "Jobs", "AdminAPI",
         "Backup", "Cloud", "Discovery", "Gateway", "NodeConfiguration", "ObjectStoreModel",
-        "Delivery",
-        "Provisioning", "S3", "S3Base", "S3Client", "S3Lifecycle", "Vault", "dstnode",
+        "Notifications", "Provisioning", "S3", "S3Base", "S3Client", "S3Lifecycle", "Vault",
+        "dstnode", "Delivery",
         "IAM", "IAMAPI", "OIDC", "MinIO", "Migration", "Replication",
     ]
     for target in package.targets where unoptimized.contains(target.name) {

@@ -198,7 +198,7 @@ package final class RequestAudit {
         if let text = reply.fields[.versionID] { record.request.version = VersionID(anyText: text) }
         record.isDeleteMarker = reply.fields[.deleteMarker] != nil
         record.result = result(status: reply.status, code: revocation?.code.rawValue ?? reply.code)
-        if failure != nil, !isWrite, record.result.outcome == .success {
+        if failure != nil, !isWrite, !reply.isEndless, record.result.outcome == .success {
             record.result.outcome = .failed
         }
         record.isConnectionBroken = failure != nil || isCancelled

@@ -11,6 +11,7 @@ import Logging
 import Messages
 import Metrics
 import NIOCore
+import Notifications
 import OIDC
 import ObjectStore
 import Placement
@@ -127,15 +128,14 @@ package final class Gateway: Service {
     private let limiter: AccountLimiter
     private let provisioner: Provisioner
     private let kms: KMSService?
+    private let listeners: Listeners
 
     package init(_ configuration: Configuration, on base: Foundation) {
         GatewayLimits.check()
         self.configuration = configuration
         self.base = base
         base.pool.roundTrips.enable()
-        let follower = ClusterFollower(
-            pool: base.pool, addresses: base.addresses, clocks: base.clocks, logger: base.logger,
-            seeds: base.seeds, mark: HighWaterMark(directory: base.directory, logger: base.logger))
+        let follower = Self.follower(on: base)
         self.follower = follower
         let catalogue = CatalogueOverWire(follower: follower, clocks: base.clocks)
         keyRing = KeyRingController(
@@ -183,9 +183,11 @@ package final class Gateway: Service {
         let admin = AdminApplication(
             context, keys: keys, jobs: jobs, traffic: traffic,
             keyRing: keyRing, provisioner: provisioner)
+        listeners = Self.listeners(configuration, context, jobs)
+        var settings = Self.settings(configuration, traffic, refusals, kms, limiter, follower)
+        (settings.delivery, settings.listeners) = (jobs.delivery, listeners)
         let application = S3Application(
-            configuration: Self.settings(configuration, traffic, refusals, kms, limiter, follower),
-            objects: objects,
+            configuration: settings, objects: objects,
             authenticator: Authenticator(
                 keys: keys, region: configuration.region, clocks: base.clocks),
             access: access, identityProviders: providers, admin: admin,
@@ -195,6 +197,21 @@ package final class Gateway: Service {
         service = HTTPService(
             endpoints: Self.endpoints(status, base), application: application,
             options: configuration.http, logger: base.logger, clocks: base.clocks)
+    }
+
+    private static func follower(on base: Foundation) -> ClusterFollower {
+        ClusterFollower(
+            pool: base.pool, addresses: base.addresses, clocks: base.clocks, logger: base.logger,
+            seeds: base.seeds, mark: HighWaterMark(directory: base.directory, logger: base.logger))
+    }
+
+    private static func listeners(
+        _ configuration: Configuration, _ context: some JobContext, _ jobs: BackgroundJobs
+    ) -> Listeners {
+        Listeners(
+            log: jobs.delivery.log, clocks: context.clocks, region: context.region,
+            requestsInFlightMax: configuration.requestsInFlightMax,
+            timeline: { context.follower.state.timeline })
     }
 
     private static func endpoints(_ status: GatewayStatus, _ base: Foundation) -> NodeEndpoints {
@@ -292,6 +309,7 @@ package final class Gateway: Service {
                 async let released: Void = self.jobs.delivery.stop()
                 await self.heartbeats.leave()
                 await self.service.waitForNotice()
+                self.listeners.stop()
                 await self.finishRequests()
                 await self.keyUses.flush()
                 await released

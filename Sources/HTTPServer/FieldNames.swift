@@ -9,6 +9,7 @@ extension HTTPField.Name {
         return name
     }
 
+    package static let accelBuffering = named("x-accel-buffering")
     static let requestID = named("x-amz-request-id")
     package static let bucketRegion = named("x-amz-bucket-region")
     package static let serverSideEncryption = named("x-amz-server-side-encryption")

@@ -22,6 +22,8 @@ package struct Reply {
     package var body: Body
     /// S3's code, for logs and metrics; empty where all went well.
     package var code = ""
+    /// The body goes on until the connection ends, so its duration is no latency.
+    package var isEndless = false
 
     package init(_ status: Int, fields: HTTPFields = HTTPFields(), body: Body = .none) {
         self.status = status

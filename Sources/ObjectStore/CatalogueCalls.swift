@@ -29,6 +29,7 @@ extension ObjectService {
             (command.id, command.timeMs) = (Data(count: 16), command.timeMs / 1_000 * 1_000)
         }
         command.kind = kind
+        if let requester = ChangeOrigin.requester { command.requester = requester }
         let result: ProtoRangeResult
         do {
             result = try await catalogue.propose(command, bucket: bucket, deadline: deadline)

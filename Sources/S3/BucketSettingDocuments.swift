@@ -7,7 +7,6 @@ extension BucketSetting {
         switch self {
         case .location: "LocationConstraint"
         case .logging: "BucketLoggingStatus"
-        case .notification: "NotificationConfiguration"
         case .replication: "ReplicationConfiguration"
         case .requestPayment: "RequestPaymentConfiguration"
         case .accelerate: "AccelerateConfiguration"
@@ -21,7 +20,7 @@ extension BucketSetting {
         case .requestPayment: ("Payer", "BucketOwner", "Requester")
         case .accelerate: ("Status", "Suspended", "Enabled")
         case .abac: ("Status", "Disabled", "Enabled")
-        case .location, .logging, .notification, .replication: nil
+        case .location, .logging, .replication: nil
         }
     }
 

@@ -56,7 +56,8 @@ extension S3Operation {
             "acl", "analytics", "annotation", "append", "attributes", "cors", "delete",
             "encryption", "intelligent-tiering", "inventory", "legal-hold", "lifecycle",
             "metadataAnnotationTable", "metadataConfiguration", "metadataInventoryTable",
-            "metadataJournalTable", "metadataTable", "metrics", "object-lock", "ownershipControls",
+            "metadataJournalTable", "metadataTable", "metrics", "notification", "object-lock",
+            "ownershipControls",
             "policy", "policyStatus", "publicAccessBlock", "renameObject", "restore", "retention",
             "select", "session", "tagging", "torrent", "uploadId", "uploads", "versioning",
             "versions", "website",
@@ -67,7 +68,9 @@ extension S3Operation {
     ) -> S3Operation {
         switch (method, subresource) {
         case ("GET", nil):
-            guard let type = query["list-type"] else { return .listObjects }
+            guard let type = query["list-type"] else {
+                return query.has("events") ? .listenBucketNotification : .listObjects
+            }
             return type == "2" ? .listObjectsV2 : .notImplemented("list-type=\(type)")
         case ("HEAD", nil): return .headBucket
         case ("PUT", nil): return .createBucket
@@ -94,6 +97,8 @@ extension S3Operation {
         case ("GET", "website"): return .getBucketWebsite
         case ("PUT", "website"): return .putBucketWebsite
         case ("DELETE", "website"): return .deleteBucketWebsite
+        case ("GET", "notification"): return .getBucketNotification
+        case ("PUT", "notification"): return .putBucketNotification
         case ("GET", "versioning"): return .getBucketVersioning
         case ("PUT", "versioning"): return .putBucketVersioning
         case ("GET", "object-lock"): return .getObjectLockConfiguration

@@ -17,6 +17,9 @@ package enum S3Operation: Equatable, Sendable {
     case getPublicAccessBlock, putPublicAccessBlock, deletePublicAccessBlock
     case getBucketCORS, putBucketCORS, deleteBucketCORS
     case getBucketWebsite, putBucketWebsite, deleteBucketWebsite
+    case getBucketNotification, putBucketNotification
+    /// MinIO's stream of a bucket's events.
+    case listenBucketNotification
     case getBucketVersioning, putBucketVersioning
     case getObjectLockConfiguration, putObjectLockConfiguration
     case getBucketLifecycle, putBucketLifecycle, deleteBucketLifecycle
@@ -70,6 +73,9 @@ package enum S3Operation: Equatable, Sendable {
         case .getBucketWebsite: "GetBucketWebsite"
         case .putBucketWebsite: "PutBucketWebsite"
         case .deleteBucketWebsite: "DeleteBucketWebsite"
+        case .getBucketNotification: "GetBucketNotificationConfiguration"
+        case .putBucketNotification: "PutBucketNotificationConfiguration"
+        case .listenBucketNotification: "ListenBucketNotification"
         case .getBucketVersioning: "GetBucketVersioning"
         case .putBucketVersioning: "PutBucketVersioning"
         case .getObjectLockConfiguration: "GetObjectLockConfiguration"
@@ -127,7 +133,7 @@ package enum S3Operation: Equatable, Sendable {
 
 /// Settings of a bucket that S3 has and this server reads out as they are by default.
 package enum BucketSetting: String, Sendable, CaseIterable {
-    case location, logging, notification, replication, requestPayment, accelerate, abac
+    case location, logging, replication, requestPayment, accelerate, abac
 
     var getOperationName: String { self == .location ? "GetBucketLocation" : "GetBucketSetting" }
 }

@@ -85,6 +85,8 @@ BUCKET_OPERATIONS = {
     "GetBucketRequestPayment": Entry("GET /{b}?requestPayment", "GetBucketRequestPayment"),
     "GetBucketAccelerateConfiguration": Entry("GET /{b}?accelerate", "GetAccelerateConfiguration"),
     "GetBucketNotificationConfiguration": Entry("GET /{b}?notification", "GetBucketNotification"),
+    # The unknown event is refused after authorization, and keeps the response from streaming.
+    "ListenBucketNotification": Entry("GET /{b}?events=unknown", "ListenBucketNotification", 400),
     "GetBucketAbac": Entry("GET /{b}?abac", "GetBucketAbac"),
     "PutBucketAbac": Entry("PUT /{b}?abac", "PutBucketAbac", 200, "<AbacStatus/>"),
     "PutBucketLogging": Entry("PUT /{b}?logging", "PutBucketLogging", 200, "<BucketLoggingStatus/>"),

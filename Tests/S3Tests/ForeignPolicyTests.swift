@@ -75,7 +75,7 @@ struct ForeignPolicyTests {
     @Test func `the canned policies of MinIO`() throws {
         let admin = statement("admin:* kms:*", on: "")
         #expect(try allowed(admin, statement("s3:*", on: "arn:aws:s3:::*")) == Self.all)
-        #expect(try allowed(admin, statement("s3:ListenBucketNotification")).isEmpty)
+        #expect(try allowed(admin, statement("s3:ListenNotification")).isEmpty)
         let readOnly = try allowed(
             statement("s3:GetObject"), statement("admin:CreateUser", effect: "Deny"))
         #expect(readOnly == [.getObject])

@@ -86,7 +86,12 @@ extension S3Application {
         if request.user == nil { try admitAnonymous(&request, isTransfer: operation.isTransfer) }
         try await call.audit?.admit()
         let value: Value
-        if let ticket = call.exchange.ticket {
+        if let requester = request.requester(of: operation), hasChangeLog {
+            value = try await ChangeOrigin.$requester.withValue(requester) { [request] in
+                guard let ticket = call.exchange.ticket else { return try await body(request) }
+                return try await throttled(request, ticket, body)
+            }
+        } else if let ticket = call.exchange.ticket {
             value = try await throttled(request, ticket, body)
         } else {
             value = try await body(request)
@@ -202,6 +207,8 @@ extension S3Application {
         let actions = [action] + operation.additionalActions(request.headers, owner: bucket.owner)
         grant.changeContext { $0.readSettings(of: operation) }
         switch requirement.subject {
+        case .bucket where operation == .listenBucketNotification:
+            try authorizeListening(request, to: bucket)
         case .account, .bucket, .listing:
             try authorizeBucket(operation, Question(action, on: bucket), grant)
         case .key:

@@ -5,9 +5,11 @@ import HTTPServer
 import AdminAPI
 import Core
 import HTTPTypes
+import Jobs
 import Logging
 import Migration
 import NIOCore
+import Notifications
 import OIDC
 import ObjectStore
 import S3
@@ -40,6 +42,8 @@ final class S3Application: HTTPApplication {
         var refusals: RefusalReporter?
         var limiter: AccountLimiter?
         var cluster: @Sendable () -> ClusterID? = { nil }
+        var delivery: DeliveryService?
+        var listeners: Listeners?
     }
 
     private static let statusRequestsReserved = 4
@@ -105,6 +109,7 @@ final class S3Application: HTTPApplication {
             await audit?.willSend(reply)
         }
         if isOwnHost, configuration.servesConsole { ContentSandbox.apply(to: &reply.fields) }
+        let end = reply.isEndless ? ContinuousClock.now : nil
         var failure: (any Error)?
         do {
             try await offEventLoop(if: reply.isStreamed) { try await exchange.send(reply) }
@@ -113,9 +118,9 @@ final class S3Application: HTTPApplication {
         }
         exchange.returnTicket()
         let isOverLimit = exchange.exceededLimit != nil
-        let elapsed = (ContinuousClock.now - start).components
+        let elapsed = ((end ?? .now) - start).components
         let nanoseconds = elapsed.seconds * 1_000_000_000 + elapsed.attoseconds / 1_000_000_000
-        let isBroken = failure != nil && !(failure is AnswerBegunInVain)
+        let isBroken = failure != nil && !(failure is AnswerBegunInVain) && !reply.isEndless
         let code = isBroken ? "ConnectionBroken" : reply.code
         metrics.record(
             operation: operation, status: reply.status, code: code, nanoseconds: nanoseconds,

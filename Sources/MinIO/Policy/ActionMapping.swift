@@ -22,6 +22,7 @@ extension PolicyAction {
         case .getObjectVersionTagging: .all(["s3:GetObjectTagging"])
         case .putObjectVersionTagging: .all(["s3:PutObjectTagging"])
         case .deleteObjectVersionTagging: .all(["s3:DeleteObjectTagging"])
+        case .listenBucketNotification: .all([name])
         case .tagResource: .all(["s3:PutBucketTagging"])
         case .getBucketCORS: .all(["s3:GetBucketCors"])
         case .putBucketCORS: .all(["s3:PutBucketCors", "s3:DeleteBucketCors"])

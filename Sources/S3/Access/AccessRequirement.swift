@@ -56,6 +56,9 @@ extension S3Operation {
         case .getBucketWebsite: .init(.getBucketWebsite, on: .bucket)
         case .putBucketWebsite: .init(.putBucketWebsite, on: .bucket)
         case .deleteBucketWebsite: .init(.deleteBucketWebsite, on: .bucket)
+        case .getBucketNotification: .init(.getBucketNotification, on: .bucket)
+        case .putBucketNotification: .init(.putBucketNotification, on: .bucket)
+        case .listenBucketNotification: .init(.listenBucketNotification, on: .bucket)
         case .getBucketVersioning: .init(.getBucketVersioning, on: .bucket)
         case .putBucketVersioning: .init(.putBucketVersioning, on: .bucket)
         case .getObjectLockConfiguration: .init(.getBucketObjectLockConfiguration, on: .bucket)
@@ -189,7 +192,6 @@ extension BucketSetting {
         switch self {
         case .location: .getBucketLocation
         case .logging: .getBucketLogging
-        case .notification: .getBucketNotification
         case .replication: .getReplicationConfiguration
         case .requestPayment: .getBucketRequestPayment
         case .accelerate: .getAccelerateConfiguration
@@ -202,7 +204,6 @@ extension BucketSetting {
         switch self {
         case .location, .replication: nil
         case .logging: .putBucketLogging
-        case .notification: .putBucketNotification
         case .requestPayment: .putBucketRequestPayment
         case .accelerate: .putAccelerateConfiguration
         case .abac: .putBucketAbac

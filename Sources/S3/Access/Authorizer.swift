@@ -212,7 +212,9 @@ package struct Authorizer: Sendable {
     }
 
     /// The version `null` of an unversioned object is the object, so naming it evades no `Deny`.
+    /// Neither does listening for events, which reveals keys and which `s3:List*` allows.
     private func plainAction(of action: PolicyAction) -> PolicyAction? {
+        if action == .listenBucketNotification { return .listBucket }
         guard let plain = action.withoutVersion else { return nil }
         return context.value(of: .versionID, for: action) ?? "null" == "null" ? plain : nil
     }

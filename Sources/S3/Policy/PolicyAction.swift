@@ -20,6 +20,8 @@ package enum PolicyAction: UInt8, CaseIterable, Sendable {
     case getReplicationConfiguration, putReplicationConfiguration
     case getEncryptionConfiguration, putEncryptionConfiguration
     case getBucketLogging, putBucketLogging, getBucketNotification, putBucketNotification
+    /// MinIO's.
+    case listenBucketNotification
     case getBucketRequestPayment, putBucketRequestPayment
     case getAccelerateConfiguration, putAccelerateConfiguration
     case getBucketAbac, putBucketAbac, tagResource

@@ -189,7 +189,9 @@ package struct PolicyContext: Sendable {
 
     private func listParameter(_ name: String, for action: PolicyAction?) -> String? {
         switch action {
-        case .listBucket, .listBucketVersions, .listBucketMultipartUploads: query?[name]
+        case .listBucket, .listBucketVersions, .listBucketMultipartUploads,
+            .listenBucketNotification:
+            query?[name]
         default: nil
         }
     }
