@@ -351,6 +351,7 @@ let package = Package(
             ["Wire", "Core", "Messages", nioEmbedded, nioCore, nioPosix, nioSSL, nioTLS, logging]),
         tests("Cloud", ["Cloud", "Core", nioCore, nioPosix, nioHTTP1]),
         tests("S3Client", ["S3Client", "S3Base", "Cloud", nioCore, nioPosix, nioHTTP1]),
+        tests("Notifications", ["Notifications", "EventSinks", "Messages", "S3"]),
         tests("OIDC", ["OIDC", "Cloud", "Core", crypto, logging]),
         tests("Vault", ["Vault", "Cloud", "Core", "S3Client"]),
         tests("Discovery", ["Discovery", "Cloud", "Core", nioCore, nioPosix, logging]),

@@ -73,7 +73,7 @@ enum MinIOVariables {
 
     /// What to do about a variable that is ignored.
     static func advice(for name: String) -> String {
-        if name.hasPrefix("MINIO_NOTIFY_") { return "no bucket notifications are sent" }
+        if name.hasPrefix("MINIO_NOTIFY_") { return "add the target with `dstnode target add`" }
         if name == "MINIO_API_CORS_ALLOW_ORIGIN" {
             return "no origin is allowed until a bucket has CORS rules, as from PROVISION_FILE"
         }
