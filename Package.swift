@@ -272,6 +272,7 @@ let package = Package(
         module(
             "Jobs",
             [
+                "EventSinks", "Notifications",
                 "Core", "Messages", "AdminAPI", "Placement", "S3", "Wire", "Backup", "ClusterView",
                 "ObjectStore", "ClusterClient", "Access", "Migration", "Delivery", nioCore, logging,
             ]),

@@ -1,5 +1,7 @@
 import Delivery
+import EventSinks
 import Messages
+import Notifications
 
 /// Creates the handler for each type of target.
 struct ChangeHandlers: Sendable {
@@ -9,7 +11,8 @@ struct ChangeHandlers: Sendable {
     func make(for target: TargetDefinition) throws(InvalidTarget) -> any ChangeHandler {
         switch target.record.type {
         case .webhook, .nats, .redis, .kafka:
-            throw Self.unknownType
+            return NotificationHandler(
+                sink: try EventSinkFactory.make(target), region: context.region)
         case .unknown, .UNRECOGNIZED:
             throw Self.unknownType
         case .s3:
