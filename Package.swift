@@ -329,6 +329,7 @@ let package = Package(
         .executableTarget(
             name: "dstnode",
             dependencies: [
+                "Access", "ObjectStore",
                 "CAllocator", "CBuild", "CSQLite", "CTasks", "Core", "Messages", "Raft",
                 "Catalogue", "ChunkStore", "Wire", "ClusterView", "Cloud", "Discovery", "Gateway",
                 "Coordinator", "StorageNode", "Simulation", "S3", "S3Base", "S3Client", "IAM",

@@ -195,7 +195,7 @@ package final class AccessStore: Sendable {
 
     /// - Parameter isCurrent: Ask the catalogue even if the watch knows the name.
     /// - Returns: `nil` if there is no such bucket.
-    /// - Throws: 503 if its documents cannot be loaded.
+    /// - Throws: 503 if its documents cannot be loaded, or while it is being restored.
     package func bucket(
         named name: String, isCurrent: Bool = false
     ) async throws(S3Error) -> BucketAccess? {
@@ -220,6 +220,10 @@ package final class AccessStore: Sendable {
     private func access(
         to bucket: ProtoBucket, on timeline: UInt64
     ) async throws(S3Error) -> BucketAccess? {
+        if bucket.hasRestore {
+            throw S3Error(
+                .serviceUnavailable, "The bucket is being restored from a backup. Retry later.")
+        }
         guard bucket.isConfigured else { return BucketAccess(bucket) }
         let version = DocumentVersion(timeline: timeline, revision: bucket.documentsRevision)
         return try await buckets.value(of: bucket.id, atLeast: version)

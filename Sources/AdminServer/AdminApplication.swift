@@ -79,6 +79,7 @@ package final class AdminApplication: Sendable {
         let bytesMax =
             switch exchange.head.path {
             case AdminPaths.provision, AdminPaths.provisionPlan: ProvisionSpec.jsonBytesMax
+            case let path where AdminPaths.restore.contains(path): RestoreLimits.requestBytesMax
             case AdminPaths.iamImport: MinIOLimits.requestBytesMax
             default: AdminLimits.adminBodyBytesMax
             }

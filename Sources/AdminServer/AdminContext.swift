@@ -78,6 +78,7 @@ extension AdminApplication {
             barrier: { try await follower.waitForGateways(toApply: $0) },
             report: {
                 var report = await StatusReport.ask(context.pool, follower)
+                report.problems += AdminRestore.problems(in: follower.state)
                 await jobs.backups.describe(in: &report)
                 await jobs.conversion.describe(in: &report)
                 await monitor.describe(in: &report)
@@ -92,6 +93,7 @@ extension AdminApplication {
             access: context.access, migration: jobs.migration, targets: targets,
             routes: [
                 AdminHold(context), AdminUpgrade(context),
+                AdminRestore(context: context, keys: keys),
                 AdminSalvage(context: context, salvage: jobs.salvage),
                 AdminBackups(context: context, backups: jobs.backups, starter: jobs.backupStarter),
                 AdminBuckets(context), AdminPolicy(context: context, keys: keys),

@@ -113,17 +113,25 @@ struct BucketChange {
     mutating func insertHead(
         _ head: ProtoObjectHead, stored: [UInt8], key: Data, body: ProtoBody
     ) throws(SQLiteError) {
-        let bytes = encode(body)
-        let kind = RangeChange.kind(of: body)
-        let isShort = kind != .inline && bytes.count <= CatalogueLimits.bodyInHeadBytesMax
-        let checksum =
-            Int64(head.checksum.algorithm.rawValue) << 1 | (head.checksum.isComposite ? 1 : 0)
         let insert = try statement(
             """
             INSERT OR REPLACE INTO heads (
                 bucket, key, version, size, modified, etag, checksum, kind, body_row, head, body
             ) VALUES (?1, ?2, 0, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10)
             """, key)
+        try insertObject(by: insert, head, stored: stored, body: body)
+        count(.current(key, size: Int64(head.size), count: 1))
+    }
+
+    /// Binds the parameters 3 to 10, which `heads` and `versions` share, and runs the statement.
+    func insertObject(
+        by insert: SQLiteStatement, _ head: ProtoObjectHead, stored: [UInt8], body: ProtoBody
+    ) throws(SQLiteError) {
+        let bytes = encode(body)
+        let kind = RangeChange.kind(of: body)
+        let isShort = kind != .inline && bytes.count <= CatalogueLimits.bodyInHeadBytesMax
+        let checksum =
+            Int64(head.checksum.algorithm.rawValue) << 1 | (head.checksum.isComposite ? 1 : 0)
         insert.bind(3, Int64(head.size)).bind(4, head.modifiedMs).bind(5, head.etag)
             .bind(6, checksum).bind(7, kind.rawValue).bind(9, stored)
         if isShort {
@@ -139,7 +147,6 @@ struct BucketChange {
         }
         writer.registers[.objectCount] += 1
         writer.registers[.objectBytes] += Int64(head.size)
-        count(.current(key, size: Int64(head.size), count: 1))
     }
 
     /// - Returns: The id of the new delete marker.
@@ -161,16 +168,16 @@ struct BucketChange {
     }
 
     mutating func insertMarkerRow(
-        _ head: ProtoObjectHead, key: Data, position: Int64
+        _ head: ProtoObjectHead, key: Data, position: Int64, noncurrent: Int64 = 0
     ) throws(SQLiteError) {
         try statement(
             """
             INSERT OR REPLACE INTO versions (
                 bucket, key, position, id, noncurrent, size, modified, etag, checksum, kind, head
-            ) VALUES (?1, ?2, ?3, ?4, 0, 0, ?5, '', 0, ?6, ?7)
+            ) VALUES (?1, ?2, ?3, ?4, ?8, 0, ?5, '', 0, ?6, ?7)
             """, key
         ).bind(3, position).bind(4, head.version).bind(5, head.modifiedMs)
-            .bind(6, RangeBodyKind.marker.rawValue).bind(7, encode(head)).run()
+            .bind(6, RangeBodyKind.marker.rawValue).bind(7, encode(head)).bind(8, noncurrent).run()
         count(.markers(1))
     }
 

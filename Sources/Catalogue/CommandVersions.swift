@@ -15,6 +15,7 @@ enum CommandVersions {
         case .controlConversion, .changeIam, .setAccountLimits: FeatureVersion.interoperability
         case .putTarget, .deleteTarget, .acquireTarget, .renewTarget:
             FeatureVersion.interoperability
+        case .changeRestore: FeatureVersion.interoperability
         case .setHold, .releaseHold, .beginTimeline, .beginBackup, .changeBackup,
             .endBackupSchedule, .requestCensus, .setRepairDelay, .putKeyRing,
             .raiseDiskMarks, .digestSpan, .setAccessKeyExpiry, .recordAccessKeyUses, .createUser,
@@ -33,6 +34,7 @@ enum CommandVersions {
             .fenceBucket, .confirmFence, .garbageDone, .garbagePartsDone, .repairDone,
             .raiseSweepFence, .replaceHead, .raiseRules:
             1
+        case .restoreBucket: FeatureVersion.interoperability
         case .pinGarbage, .unpinGarbage, .digestSpan, .recordFindings, .finishCensus,
             .setObjectAccess, .setQuota, .countUsage, .setVersioning, .setObjectLock,
             .deleteVersions, .updateVersion, .expireVersions:

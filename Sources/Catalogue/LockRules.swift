@@ -39,6 +39,9 @@ enum LockRules {
         binds(version.state.retention, at: clocks, bypassing: true) ? nil : Removable(version)
     }
 
+    /// For a version of a cancelled restore. No client has seen it, and the backup still has it.
+    static func removable(unpublished version: StoredVersion) -> Removable { Removable(version) }
+
     /// A retention that still binds can only be extended, in the same mode.
     static func allows(
         _ new: ProtoRetention, after old: ProtoRetention, at clocks: CommandClocks, bypassing: Bool

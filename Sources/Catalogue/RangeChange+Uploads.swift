@@ -196,11 +196,15 @@ extension RangeChange {
         while try rows.step() {
             if !used.contains(rows.integer(0)) { unused.append(rows.integer(0)) }
         }
+        try dropParts(unused, of: command.upload)
+    }
+
+    func dropParts(_ numbers: [Int64], of upload: Data) throws(SQLiteError) {
         var garbage: [UInt8] = []
-        for number in unused {
-            try collectChunks(of: command.upload, number: number, into: &garbage)
+        for number in numbers {
+            try collectChunks(of: upload, number: number, into: &garbage)
             try connection.statement("DELETE FROM parts WHERE upload = ?1 AND number = ?2")
-                .bind(1, command.upload).bind(2, number).run()
+                .bind(1, upload).bind(2, number).run()
         }
         try queueGarbage(chunks: garbage)
     }

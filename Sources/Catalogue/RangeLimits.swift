@@ -57,6 +57,7 @@ enum RangeLimits {
         case .raiseSweepFence, .raiseRules, .controlConsumer: return nil
         case .setVersioning, .setObjectLock, .deleteVersions, .updateVersion, .expireVersions:
             return nil
+        case .restoreBucket(let command): return RestoreLimits.broken(by: command)
         case .pinGarbage(let command): return backup(command.backup)
         case .unpinGarbage(let command): return backup(command.backup)
         case .digestSpan(let command): return SpanDigest.broken(by: command)

@@ -88,6 +88,7 @@ struct RangeMachine: StoreMachine {
         case .raiseSweepFence(let command):
             try change.removeExpiredWatches()
             return change.raiseSweepFence(command)
+        case .restoreBucket(let command): return try change.restore(command)
         case .pinGarbage(let command): return try change.pin(command)
         case .unpinGarbage(let command): return try change.unpin(command)
         case .recordFindings(let command): return try change.record(command)
@@ -163,6 +164,8 @@ struct RangeResult {
     }
 
     static var done: RangeResult { RangeResult(.none) }
+
+    var isDone: Bool { message.failure == .none }
 
     var bytes: [UInt8] {
         guard let head else { return remembered }

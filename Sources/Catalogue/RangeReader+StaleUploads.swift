@@ -28,7 +28,9 @@ extension RangeReader {
             }
             uploadCount += 1
             let upload = try decode(ProtoUpload.self, rows.bytes(3))
-            guard upload.initiatedMs < query.idleSinceMs else { continue }
+            guard upload.initiatedMs < query.idleSinceMs,
+                try !RestoreTable(connection: connection).isUnfinished(list.last.bucket)
+            else { continue }
             if try !hasPart(list.last.upload, since: query.idleSinceMs, &partCount) {
                 list.uploads.append(list.last)
             }

@@ -118,7 +118,7 @@ extension SystemChange {
         return try row.step() ? try decode(ProtoUser.self, row.bytes(0)) : nil
     }
 
-    private func write(_ user: ProtoUser) throws(SQLiteError) {
+    func write(_ user: ProtoUser) throws(SQLiteError) {
         // Encoding fails only for text that is not UTF-8, which decoding has refused.
         try connection.statement(
             """

@@ -29,6 +29,7 @@ struct SystemChange {
         case .putJoinToken(let command): return try putJoinToken(command.token)
         case .revokeJoinToken(let command): return try revokeJoinToken(command.id)
         case .raiseRules(let command): return try raiseRules(to: command.version)
+        case .changeRestore(let command): return try changeRestore(command)
         case .setHold(let command): return try setHold(command)
         case .releaseHold(let command): return try releaseHold(command)
         case .beginTimeline(let command): return try beginTimeline(command)

@@ -109,6 +109,7 @@ enum SystemLimits {
         case .renewTarget(let command): return target(command)
         case .beginBackup(let command): return backup(command.record)
         case .changeBackup(let command): return backup(command)
+        case .changeRestore(let command): return RestoreLimits.broken(by: command)
         case .setHold(let command): return text(command.reason)
         case .beginTimeline(let command): return timeline(command)
         }

@@ -108,6 +108,8 @@ package struct ClusterState: PartitionMap, Sendable {
     package private(set) var blocksPublicAccess = false
     /// DEFAULT_OBJECT_OWNERSHIP; empty for none.
     package private(set) var defaultObjectOwnership = ""
+    /// The last restore of a whole backup into this cluster.
+    package private(set) var restore: ProtoClusterRestore?
     /// By start.
     package private(set) var ranges: [RangeBounds] = []
     private var bucketNames: [BucketID: String] = [:]
@@ -206,6 +208,7 @@ package struct ClusterState: PartitionMap, Sendable {
             wasRepairDelayChanged = changes.settings.configuredRepairDelayMs != 0
             blocksPublicAccess = changes.settings.blocksPublicAccess
             defaultObjectOwnership = changes.settings.defaultObjectOwnership
+            restore = changes.settings.hasRestore ? changes.settings.restore : nil
         }
         if !changes.cluster.isEmpty { cluster = ClusterID(bytes: changes.cluster) }
         if !changes.clusterName.isEmpty { clusterName = changes.clusterName }

@@ -70,11 +70,15 @@ package final class KeyRing: Sendable {
     }
 
     package func wrap(_ dataKey: [UInt8], random: Randomness) -> ProtoWrappedKey {
+        wrap(dataKey, nonce: random.bytes(BlockCipher.nonceBytes))
+    }
+
+    /// - Parameter nonce: Never used with another data key.
+    func wrap(_ dataKey: [UInt8], nonce: [UInt8]) -> ProtoWrappedKey {
         precondition(dataKey.count == BlockCipher.keyBytes)
         let current = current
         guard let entry = entry(current) else { preconditionFailure("the current key is there") }
         var cipher = BlockCipher(key: entry.key)
-        let nonce = random.bytes(BlockCipher.nonceBytes)
         var wrapped = ProtoWrappedKey()
         wrapped.kek = current
         wrapped.nonce = Data(nonce)

@@ -64,6 +64,16 @@ package struct OwnerRecord: Hashable, Sendable {
     package var bucketName = ""
     package var contentType = ""
 
+    /// Whether a record can hold a key that this gateway did not create.
+    static func fits(_ key: ProtoWrappedKey) -> Bool {
+        let check = key.customerKey
+        guard key.hasCustomerKey else { return true }
+        return check.salt.count == BodyEncryption.saltBytes
+            && check.digest.count == BodyEncryption.digestBytes
+            && check.kms.name.utf8.count <= KMSKeyID.nameBytesMax
+            && check.kms.ciphertext.utf8.count <= KMSDataKey.ciphertextBytesMax
+    }
+
     package func sealed(by ring: KeyRing, random: Randomness) -> [UInt8] {
         guard let ownerKey = ring.ownerKey(wrappedKey.kek) else {
             preconditionFailure("the data key was wrapped by this ring")

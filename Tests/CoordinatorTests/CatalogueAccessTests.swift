@@ -43,7 +43,7 @@ import Wire
             .controlConversion(.init()), .changeIam(.init()), .createUser(.init()),
             .setUserEnabled(.init()),
             .deleteUser(.init()),
-            .createAccessKey(.init()), .changeBucketDocuments(.init()),
+            .createAccessKey(.init()), .changeBucketDocuments(.init()), .changeRestore(.init()),
             .setPublicAccessBlocked(.init()), .setDefaultOwnership(.init()),
             .raiseReplication(.init()), .setAccountLimits(.init()), .putMigration(.init()),
             .acquireMigration(.init()), .recordMigration(.init()), .markMigrationBucket(.init()),

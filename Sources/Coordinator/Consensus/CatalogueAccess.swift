@@ -44,6 +44,7 @@ enum CatalogueAccess {
             .setUserEnabled, .deleteUser, .createAccessKey, .changeBucketDocuments,
             .setPublicAccessBlocked, .setDefaultOwnership, .raiseReplication:
             [.gateway]
+        case .changeRestore: [.gateway]
         // Only the leader applies ERASURE_CODING.
         case .setErasureCoding(let command): command.isInitial ? [] : [.gateway]
         // Only the leader releases a pin, because of its expiry or for space.
@@ -74,6 +75,7 @@ enum CatalogueAccess {
         case .setConsumers, .putWatch, .setQueueLimit, .ackChanges, .controlConsumer: [.gateway]
         // The system leader raises the data ranges before its own.
         case .raiseRules: [.coordinator]
+        case .restoreBucket: [.gateway]
         case .garbageDone, .garbagePartsDone, .repairDone, .raiseSweepFence, .unpinGarbage,
             .digestSpan, .finishCensus, .countUsage, .expireVersions, nil:
             []

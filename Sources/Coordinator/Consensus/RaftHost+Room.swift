@@ -58,6 +58,7 @@ extension RaftHost {
         case .importVersion(let command)?: return [.put, .marker].contains(command.action)
         case .setConsumers(let command)?: return !command.document.isEmpty
         case .updateVersion(let update)?: return !update.tags.tags.isEmpty
+        case .restoreBucket(let command)?: return !command.append.rows.isEmpty
         default: return false
         }
     }

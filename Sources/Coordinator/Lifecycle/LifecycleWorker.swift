@@ -43,7 +43,9 @@ struct LifecycleWorker {
         let state = context.mirror.state
         if state.revision != configured.revision {
             let buckets = state.bucketsByName.values
-                .filter { $0.hasLifecycle_p && $0.migration != .active }.sorted { $0.id < $1.id }
+                .filter { $0.hasLifecycle_p && $0.migration != .active && !$0.hasRestore }.sorted {
+                    $0.id < $1.id
+                }
             let targets = buckets.compactMap { [context] bucket in
                 state.range(of: BucketID(rawValue: bucket.id)).map {
                     LifecycleCatalogue(context: context, bucket: bucket, range: $0)

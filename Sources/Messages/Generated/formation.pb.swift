@@ -99,65 +99,44 @@ package nonisolated struct ProtoFormationMember: Sendable {
 }
 
 /// Everything the members must agree on for ever.
-package nonisolated struct ProtoFormationProposal: @unchecked Sendable {
+package nonisolated struct ProtoFormationProposal: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   /// 16 random bytes
-  package var id: Data {
-    get {_storage._id}
-    set {_uniqueStorage()._id = newValue}
-  }
+  package var id: Data = Data()
 
   /// ClusterID
-  package var cluster: Data {
-    get {_storage._cluster}
-    set {_uniqueStorage()._cluster = newValue}
-  }
+  package var cluster: Data = Data()
 
-  package var clusterName: String {
-    get {_storage._clusterName}
-    set {_uniqueStorage()._clusterName = newValue}
-  }
+  package var clusterName: String = String()
 
-  package var members: [ProtoFormationMember] {
-    get {_storage._members}
-    set {_uniqueStorage()._members = newValue}
-  }
+  package var members: [ProtoFormationMember] = []
 
   package var settings: ProtoSettings {
-    get {_storage._settings ?? ProtoSettings()}
-    set {_uniqueStorage()._settings = newValue}
+    get {_settings ?? ProtoSettings()}
+    set {_settings = newValue}
   }
   /// Returns true if `settings` has been explicitly set.
-  package var hasSettings: Bool {_storage._settings != nil}
+  package var hasSettings: Bool {self._settings != nil}
   /// Clears the value of `settings`. Subsequent reads from it will return its default value.
-  package mutating func clearSettings() {_uniqueStorage()._settings = nil}
+  package mutating func clearSettings() {self._settings = nil}
 
   /// data ranges
-  package var rangeCount: UInt32 {
-    get {_storage._rangeCount}
-    set {_uniqueStorage()._rangeCount = newValue}
-  }
+  package var rangeCount: UInt32 = 0
 
   /// NodeID
-  package var proposer: Data {
-    get {_storage._proposer}
-    set {_uniqueStorage()._proposer = newValue}
-  }
+  package var proposer: Data = Data()
 
   /// 0 unless the cluster was restored or recovered
-  package var incarnation: UInt64 {
-    get {_storage._incarnation}
-    set {_uniqueStorage()._incarnation = newValue}
-  }
+  package var incarnation: UInt64 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _storage = _StorageClass.defaultInstance
+  fileprivate var _settings: ProtoSettings? = nil
 }
 
 /// formation.probe
@@ -184,52 +163,69 @@ package nonisolated struct ProtoProbeRequest: Sendable {
   fileprivate var _from: ProtoFormationMember? = nil
 }
 
-package nonisolated struct ProtoProbeReply: Sendable {
+package nonisolated struct ProtoProbeReply: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var phase: ProtoFormationPhase = .unknown
+  package var phase: ProtoFormationPhase {
+    get {_storage._phase}
+    set {_uniqueStorage()._phase = newValue}
+  }
 
   package var self_p: ProtoFormationMember {
-    get {_self_p ?? ProtoFormationMember()}
-    set {_self_p = newValue}
+    get {_storage._self_p ?? ProtoFormationMember()}
+    set {_uniqueStorage()._self_p = newValue}
   }
   /// Returns true if `self_p` has been explicitly set.
-  package var hasSelf_p: Bool {self._self_p != nil}
+  package var hasSelf_p: Bool {_storage._self_p != nil}
   /// Clears the value of `self_p`. Subsequent reads from it will return its default value.
-  package mutating func clearSelf_p() {self._self_p = nil}
+  package mutating func clearSelf_p() {_uniqueStorage()._self_p = nil}
 
   /// blank or undecided coordinators that this one reaches
-  package var sees: [Data] = []
+  package var sees: [Data] {
+    get {_storage._sees}
+    set {_uniqueStorage()._sees = newValue}
+  }
 
   /// proposing, accepted, formed
   package var proposal: ProtoFormationProposal {
-    get {_proposal ?? ProtoFormationProposal()}
-    set {_proposal = newValue}
+    get {_storage._proposal ?? ProtoFormationProposal()}
+    set {_uniqueStorage()._proposal = newValue}
   }
   /// Returns true if `proposal` has been explicitly set.
-  package var hasProposal: Bool {self._proposal != nil}
+  package var hasProposal: Bool {_storage._proposal != nil}
   /// Clears the value of `proposal`. Subsequent reads from it will return its default value.
-  package mutating func clearProposal() {self._proposal = nil}
+  package mutating func clearProposal() {_uniqueStorage()._proposal = nil}
 
   /// proposals of this node that it has taken back (the last few)
-  package var withdrawn: [Data] = []
+  package var withdrawn: [Data] {
+    get {_storage._withdrawn}
+    set {_uniqueStorage()._withdrawn = newValue}
+  }
 
-  package var clusterName: String = String()
+  package var clusterName: String {
+    get {_storage._clusterName}
+    set {_uniqueStorage()._clusterName = newValue}
+  }
 
   /// it founds no cluster (FORM_CLUSTER), and waits for one
-  package var joinsOnly: Bool = false
+  package var joinsOnly: Bool {
+    get {_storage._joinsOnly}
+    set {_uniqueStorage()._joinsOnly = newValue}
+  }
 
   /// storage nodes report to this coordinator's incarnation
-  package var isInService: Bool = false
+  package var isInService: Bool {
+    get {_storage._isInService}
+    set {_uniqueStorage()._isInService = newValue}
+  }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _self_p: ProtoFormationMember? = nil
-  fileprivate var _proposal: ProtoFormationProposal? = nil
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 /// formation.propose: answered when the acceptance is on stable storage.
@@ -398,116 +394,66 @@ nonisolated extension ProtoFormationProposal: SwiftProtobuf.Message, SwiftProtob
   package static let protoMessageName: String = _protobuf_package + ".FormationProposal"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}cluster\0\u{3}cluster_name\0\u{1}members\0\u{1}settings\0\u{3}range_count\0\u{1}proposer\0\u{1}incarnation\0")
 
-  fileprivate class _StorageClass {
-    var _id: Data = Data()
-    var _cluster: Data = Data()
-    var _clusterName: String = String()
-    var _members: [ProtoFormationMember] = []
-    var _settings: ProtoSettings? = nil
-    var _rangeCount: UInt32 = 0
-    var _proposer: Data = Data()
-    var _incarnation: UInt64 = 0
-
-      // This property is used as the initial default value for new instances of the type.
-      // The type itself is protecting the reference to its storage via CoW semantics.
-      // This will force a copy to be made of this reference when the first mutation occurs;
-      // hence, it is safe to mark this as `nonisolated(unsafe)`.
-      static nonisolated(unsafe) let defaultInstance = _StorageClass()
-
-    private init() {}
-
-    init(copying source: _StorageClass) {
-      _id = source._id
-      _cluster = source._cluster
-      _clusterName = source._clusterName
-      _members = source._members
-      _settings = source._settings
-      _rangeCount = source._rangeCount
-      _proposer = source._proposer
-      _incarnation = source._incarnation
-    }
-  }
-
-  fileprivate mutating func _uniqueStorage() -> _StorageClass {
-    if !isKnownUniquelyReferenced(&_storage) {
-      _storage = _StorageClass(copying: _storage)
-    }
-    return _storage
-  }
-
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    _ = _uniqueStorage()
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      while let fieldNumber = try decoder.nextFieldNumber() {
-        // The use of inline closures is to circumvent an issue where the compiler
-        // allocates stack space for every case branch when no optimizations are
-        // enabled. https://github.com/apple/swift-protobuf/issues/1034
-        switch fieldNumber {
-        case 1: try { try decoder.decodeSingularBytesField(value: &_storage._id) }()
-        case 2: try { try decoder.decodeSingularBytesField(value: &_storage._cluster) }()
-        case 3: try { try decoder.decodeSingularStringField(value: &_storage._clusterName) }()
-        case 4: try { try decoder.decodeRepeatedMessageField(value: &_storage._members) }()
-        case 5: try { try decoder.decodeSingularMessageField(value: &_storage._settings) }()
-        case 6: try { try decoder.decodeSingularUInt32Field(value: &_storage._rangeCount) }()
-        case 7: try { try decoder.decodeSingularBytesField(value: &_storage._proposer) }()
-        case 8: try { try decoder.decodeSingularUInt64Field(value: &_storage._incarnation) }()
-        default: break
-        }
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularBytesField(value: &self.id) }()
+      case 2: try { try decoder.decodeSingularBytesField(value: &self.cluster) }()
+      case 3: try { try decoder.decodeSingularStringField(value: &self.clusterName) }()
+      case 4: try { try decoder.decodeRepeatedMessageField(value: &self.members) }()
+      case 5: try { try decoder.decodeSingularMessageField(value: &self._settings) }()
+      case 6: try { try decoder.decodeSingularUInt32Field(value: &self.rangeCount) }()
+      case 7: try { try decoder.decodeSingularBytesField(value: &self.proposer) }()
+      case 8: try { try decoder.decodeSingularUInt64Field(value: &self.incarnation) }()
+      default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every if/case branch local when no optimizations
-      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-      // https://github.com/apple/swift-protobuf/issues/1182
-      if !_storage._id.isEmpty {
-        try visitor.visitSingularBytesField(value: _storage._id, fieldNumber: 1)
-      }
-      if !_storage._cluster.isEmpty {
-        try visitor.visitSingularBytesField(value: _storage._cluster, fieldNumber: 2)
-      }
-      if !_storage._clusterName.isEmpty {
-        try visitor.visitSingularStringField(value: _storage._clusterName, fieldNumber: 3)
-      }
-      if !_storage._members.isEmpty {
-        try visitor.visitRepeatedMessageField(value: _storage._members, fieldNumber: 4)
-      }
-      try { if let v = _storage._settings {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
-      } }()
-      if _storage._rangeCount != 0 {
-        try visitor.visitSingularUInt32Field(value: _storage._rangeCount, fieldNumber: 6)
-      }
-      if !_storage._proposer.isEmpty {
-        try visitor.visitSingularBytesField(value: _storage._proposer, fieldNumber: 7)
-      }
-      if _storage._incarnation != 0 {
-        try visitor.visitSingularUInt64Field(value: _storage._incarnation, fieldNumber: 8)
-      }
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if !self.id.isEmpty {
+      try visitor.visitSingularBytesField(value: self.id, fieldNumber: 1)
+    }
+    if !self.cluster.isEmpty {
+      try visitor.visitSingularBytesField(value: self.cluster, fieldNumber: 2)
+    }
+    if !self.clusterName.isEmpty {
+      try visitor.visitSingularStringField(value: self.clusterName, fieldNumber: 3)
+    }
+    if !self.members.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.members, fieldNumber: 4)
+    }
+    try { if let v = self._settings {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
+    } }()
+    if self.rangeCount != 0 {
+      try visitor.visitSingularUInt32Field(value: self.rangeCount, fieldNumber: 6)
+    }
+    if !self.proposer.isEmpty {
+      try visitor.visitSingularBytesField(value: self.proposer, fieldNumber: 7)
+    }
+    if self.incarnation != 0 {
+      try visitor.visitSingularUInt64Field(value: self.incarnation, fieldNumber: 8)
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoFormationProposal, rhs: ProtoFormationProposal) -> Bool {
-    if lhs._storage !== rhs._storage {
-      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
-        let _storage = _args.0
-        let rhs_storage = _args.1
-        if _storage._id != rhs_storage._id {return false}
-        if _storage._cluster != rhs_storage._cluster {return false}
-        if _storage._clusterName != rhs_storage._clusterName {return false}
-        if _storage._members != rhs_storage._members {return false}
-        if _storage._settings != rhs_storage._settings {return false}
-        if _storage._rangeCount != rhs_storage._rangeCount {return false}
-        if _storage._proposer != rhs_storage._proposer {return false}
-        if _storage._incarnation != rhs_storage._incarnation {return false}
-        return true
-      }
-      if !storagesAreEqual {return false}
-    }
+    if lhs.id != rhs.id {return false}
+    if lhs.cluster != rhs.cluster {return false}
+    if lhs.clusterName != rhs.clusterName {return false}
+    if lhs.members != rhs.members {return false}
+    if lhs._settings != rhs._settings {return false}
+    if lhs.rangeCount != rhs.rangeCount {return false}
+    if lhs.proposer != rhs.proposer {return false}
+    if lhs.incarnation != rhs.incarnation {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -556,66 +502,116 @@ nonisolated extension ProtoProbeReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
   package static let protoMessageName: String = _protobuf_package + ".ProbeReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}phase\0\u{1}self\0\u{1}sees\0\u{1}proposal\0\u{1}withdrawn\0\u{3}cluster_name\0\u{3}joins_only\0\u{3}is_in_service\0")
 
+  fileprivate class _StorageClass {
+    var _phase: ProtoFormationPhase = .unknown
+    var _self_p: ProtoFormationMember? = nil
+    var _sees: [Data] = []
+    var _proposal: ProtoFormationProposal? = nil
+    var _withdrawn: [Data] = []
+    var _clusterName: String = String()
+    var _joinsOnly: Bool = false
+    var _isInService: Bool = false
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _phase = source._phase
+      _self_p = source._self_p
+      _sees = source._sees
+      _proposal = source._proposal
+      _withdrawn = source._withdrawn
+      _clusterName = source._clusterName
+      _joinsOnly = source._joinsOnly
+      _isInService = source._isInService
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
+
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularEnumField(value: &self.phase) }()
-      case 2: try { try decoder.decodeSingularMessageField(value: &self._self_p) }()
-      case 3: try { try decoder.decodeRepeatedBytesField(value: &self.sees) }()
-      case 4: try { try decoder.decodeSingularMessageField(value: &self._proposal) }()
-      case 5: try { try decoder.decodeRepeatedBytesField(value: &self.withdrawn) }()
-      case 6: try { try decoder.decodeSingularStringField(value: &self.clusterName) }()
-      case 7: try { try decoder.decodeSingularBoolField(value: &self.joinsOnly) }()
-      case 8: try { try decoder.decodeSingularBoolField(value: &self.isInService) }()
-      default: break
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularEnumField(value: &_storage._phase) }()
+        case 2: try { try decoder.decodeSingularMessageField(value: &_storage._self_p) }()
+        case 3: try { try decoder.decodeRepeatedBytesField(value: &_storage._sees) }()
+        case 4: try { try decoder.decodeSingularMessageField(value: &_storage._proposal) }()
+        case 5: try { try decoder.decodeRepeatedBytesField(value: &_storage._withdrawn) }()
+        case 6: try { try decoder.decodeSingularStringField(value: &_storage._clusterName) }()
+        case 7: try { try decoder.decodeSingularBoolField(value: &_storage._joinsOnly) }()
+        case 8: try { try decoder.decodeSingularBoolField(value: &_storage._isInService) }()
+        default: break
+        }
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if self.phase != .unknown {
-      try visitor.visitSingularEnumField(value: self.phase, fieldNumber: 1)
-    }
-    try { if let v = self._self_p {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
-    } }()
-    if !self.sees.isEmpty {
-      try visitor.visitRepeatedBytesField(value: self.sees, fieldNumber: 3)
-    }
-    try { if let v = self._proposal {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
-    } }()
-    if !self.withdrawn.isEmpty {
-      try visitor.visitRepeatedBytesField(value: self.withdrawn, fieldNumber: 5)
-    }
-    if !self.clusterName.isEmpty {
-      try visitor.visitSingularStringField(value: self.clusterName, fieldNumber: 6)
-    }
-    if self.joinsOnly != false {
-      try visitor.visitSingularBoolField(value: self.joinsOnly, fieldNumber: 7)
-    }
-    if self.isInService != false {
-      try visitor.visitSingularBoolField(value: self.isInService, fieldNumber: 8)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      if _storage._phase != .unknown {
+        try visitor.visitSingularEnumField(value: _storage._phase, fieldNumber: 1)
+      }
+      try { if let v = _storage._self_p {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
+      } }()
+      if !_storage._sees.isEmpty {
+        try visitor.visitRepeatedBytesField(value: _storage._sees, fieldNumber: 3)
+      }
+      try { if let v = _storage._proposal {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
+      } }()
+      if !_storage._withdrawn.isEmpty {
+        try visitor.visitRepeatedBytesField(value: _storage._withdrawn, fieldNumber: 5)
+      }
+      if !_storage._clusterName.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._clusterName, fieldNumber: 6)
+      }
+      if _storage._joinsOnly != false {
+        try visitor.visitSingularBoolField(value: _storage._joinsOnly, fieldNumber: 7)
+      }
+      if _storage._isInService != false {
+        try visitor.visitSingularBoolField(value: _storage._isInService, fieldNumber: 8)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoProbeReply, rhs: ProtoProbeReply) -> Bool {
-    if lhs.phase != rhs.phase {return false}
-    if lhs._self_p != rhs._self_p {return false}
-    if lhs.sees != rhs.sees {return false}
-    if lhs._proposal != rhs._proposal {return false}
-    if lhs.withdrawn != rhs.withdrawn {return false}
-    if lhs.clusterName != rhs.clusterName {return false}
-    if lhs.joinsOnly != rhs.joinsOnly {return false}
-    if lhs.isInService != rhs.isInService {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._phase != rhs_storage._phase {return false}
+        if _storage._self_p != rhs_storage._self_p {return false}
+        if _storage._sees != rhs_storage._sees {return false}
+        if _storage._proposal != rhs_storage._proposal {return false}
+        if _storage._withdrawn != rhs_storage._withdrawn {return false}
+        if _storage._clusterName != rhs_storage._clusterName {return false}
+        if _storage._joinsOnly != rhs_storage._joinsOnly {return false}
+        if _storage._isInService != rhs_storage._isInService {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -1280,6 +1280,14 @@ package nonisolated struct ProtoRangeCommand: @unchecked Sendable {
     set {_uniqueStorage()._kind = .importVersion(newValue)}
   }
 
+  package var restoreBucket: ProtoRestoreBucket {
+    get {
+      if case .restoreBucket(let v)? = _storage._kind {return v}
+      return ProtoRestoreBucket()
+    }
+    set {_uniqueStorage()._kind = .restoreBucket(newValue)}
+  }
+
   package var setConsumers: ProtoSetConsumers {
     get {
       if case .setConsumers(let v)? = _storage._kind {return v}
@@ -1356,6 +1364,7 @@ package nonisolated struct ProtoRangeCommand: @unchecked Sendable {
     case beginImport(ProtoBeginImport)
     case endImport(ProtoEndImport)
     case importVersion(ProtoImportVersion)
+    case restoreBucket(ProtoRestoreBucket)
     case setConsumers(ProtoSetConsumers)
     case putWatch(ProtoPutWatch)
     case setQueueLimit(ProtoSetQueueLimit)
@@ -1488,6 +1497,16 @@ package nonisolated struct ProtoRangeResult: @unchecked Sendable {
     get {_storage._isLockEnabled}
     set {_uniqueStorage()._isLockEnabled = newValue}
   }
+
+  /// since feature version 4
+  package var restore: ProtoRestoreState {
+    get {_storage._restore ?? ProtoRestoreState()}
+    set {_uniqueStorage()._restore = newValue}
+  }
+  /// Returns true if `restore` has been explicitly set.
+  package var hasRestore: Bool {_storage._restore != nil}
+  /// Clears the value of `restore`. Subsequent reads from it will return its default value.
+  package mutating func clearRestore() {_uniqueStorage()._restore = nil}
 
   /// Since feature version 4, with CHUNK_TOO_OLD: the sweep fence, if it is ahead of the leader's clock.
   package var futureFenceS: UInt32 {
@@ -4093,7 +4112,7 @@ nonisolated extension ProtoCountUsage: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeCommand"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{3}put_object\0\u{3}delete_objects\0\u{3}create_upload\0\u{3}put_part\0\u{3}complete_upload\0\u{3}abort_upload\0\u{3}fence_bucket\0\u{3}confirm_fence\0\u{3}garbage_done\0\u{3}garbage_parts_done\0\u{3}repair_done\0\u{3}raise_sweep_fence\0\u{3}replace_head\0\u{3}raise_rules\0\u{3}pin_garbage\0\u{3}unpin_garbage\0\u{3}digest_span\0\u{3}record_findings\0\u{3}finish_census\0\u{3}set_object_access\0\u{3}set_quota\0\u{3}count_usage\0\u{3}set_versioning\0\u{3}set_object_lock\0\u{3}delete_versions\0\u{3}update_version\0\u{3}expire_versions\0\u{3}leader_time_ms\0\u{3}postdated_ms\0\u{1}requester\0\u{4}\u{12}set_conversion_policy\0\u{3}swap_chunk\0\u{3}advance_conversion\0\u{3}begin_import\0\u{3}end_import\0\u{3}import_version\0\u{3}set_consumers\0\u{3}put_watch\0\u{3}set_queue_limit\0\u{3}ack_changes\0\u{3}control_consumer\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{3}put_object\0\u{3}delete_objects\0\u{3}create_upload\0\u{3}put_part\0\u{3}complete_upload\0\u{3}abort_upload\0\u{3}fence_bucket\0\u{3}confirm_fence\0\u{3}garbage_done\0\u{3}garbage_parts_done\0\u{3}repair_done\0\u{3}raise_sweep_fence\0\u{3}replace_head\0\u{3}raise_rules\0\u{3}pin_garbage\0\u{3}unpin_garbage\0\u{3}digest_span\0\u{3}record_findings\0\u{3}finish_census\0\u{3}set_object_access\0\u{3}set_quota\0\u{3}count_usage\0\u{3}set_versioning\0\u{3}set_object_lock\0\u{3}delete_versions\0\u{3}update_version\0\u{3}expire_versions\0\u{3}leader_time_ms\0\u{3}postdated_ms\0\u{1}requester\0\u{4}\u{12}set_conversion_policy\0\u{3}swap_chunk\0\u{3}advance_conversion\0\u{3}begin_import\0\u{3}end_import\0\u{3}import_version\0\u{3}set_consumers\0\u{3}put_watch\0\u{3}set_queue_limit\0\u{3}ack_changes\0\u{3}control_consumer\0\u{4}\u{4}restore_bucket\0")
 
   fileprivate class _StorageClass {
     var _id: Data = Data()
@@ -4635,6 +4654,19 @@ nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._M
             _storage._kind = .controlConsumer(v)
           }
         }()
+        case 64: try {
+          var v: ProtoRestoreBucket?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .restoreBucket(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .restoreBucket(v)
+          }
+        }()
         default: break
         }
       }
@@ -4818,6 +4850,10 @@ nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._M
         guard case .controlConsumer(let v)? = _storage._kind else { preconditionFailure() }
         try visitor.visitSingularMessageField(value: v, fieldNumber: 60)
       }()
+      case .restoreBucket?: try {
+        guard case .restoreBucket(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 64)
+      }()
       default: break
       }
     }
@@ -4896,7 +4932,7 @@ nonisolated extension ProtoDeleteOutcome: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension ProtoRangeResult: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeResult"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}head\0\u{3}deleted_count\0\u{3}forgotten_before_ms\0\u{1}findings\0\u{1}versioning\0\u{1}version\0\u{3}default_retention\0\u{1}outcomes\0\u{1}marker\0\u{3}null_sequence\0\u{3}is_lock_enabled\0\u{3}future_fence_s\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}head\0\u{3}deleted_count\0\u{3}forgotten_before_ms\0\u{1}findings\0\u{1}versioning\0\u{1}version\0\u{3}default_retention\0\u{1}outcomes\0\u{1}marker\0\u{3}null_sequence\0\u{3}is_lock_enabled\0\u{3}future_fence_s\0\u{2}\u{1a}restore\0")
 
   fileprivate class _StorageClass {
     var _failure: ProtoCatalogueFailure = .none
@@ -4912,6 +4948,7 @@ nonisolated extension ProtoRangeResult: SwiftProtobuf.Message, SwiftProtobuf._Me
     var _marker: ProtoDeleteMarker? = nil
     var _nullSequence: UInt64 = 0
     var _isLockEnabled: Bool = false
+    var _restore: ProtoRestoreState? = nil
     var _futureFenceS: UInt32 = 0
 
       // This property is used as the initial default value for new instances of the type.
@@ -4936,6 +4973,7 @@ nonisolated extension ProtoRangeResult: SwiftProtobuf.Message, SwiftProtobuf._Me
       _marker = source._marker
       _nullSequence = source._nullSequence
       _isLockEnabled = source._isLockEnabled
+      _restore = source._restore
       _futureFenceS = source._futureFenceS
     }
   }
@@ -4969,6 +5007,7 @@ nonisolated extension ProtoRangeResult: SwiftProtobuf.Message, SwiftProtobuf._Me
         case 12: try { try decoder.decodeSingularUInt64Field(value: &_storage._nullSequence) }()
         case 13: try { try decoder.decodeSingularBoolField(value: &_storage._isLockEnabled) }()
         case 14: try { try decoder.decodeSingularUInt32Field(value: &_storage._futureFenceS) }()
+        case 40: try { try decoder.decodeSingularMessageField(value: &_storage._restore) }()
         default: break
         }
       }
@@ -5023,6 +5062,9 @@ nonisolated extension ProtoRangeResult: SwiftProtobuf.Message, SwiftProtobuf._Me
       if _storage._futureFenceS != 0 {
         try visitor.visitSingularUInt32Field(value: _storage._futureFenceS, fieldNumber: 14)
       }
+      try { if let v = _storage._restore {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 40)
+      } }()
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -5045,6 +5087,7 @@ nonisolated extension ProtoRangeResult: SwiftProtobuf.Message, SwiftProtobuf._Me
         if _storage._marker != rhs_storage._marker {return false}
         if _storage._nullSequence != rhs_storage._nullSequence {return false}
         if _storage._isLockEnabled != rhs_storage._isLockEnabled {return false}
+        if _storage._restore != rhs_storage._restore {return false}
         if _storage._futureFenceS != rhs_storage._futureFenceS {return false}
         return true
       }

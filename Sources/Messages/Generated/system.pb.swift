@@ -457,6 +457,45 @@ package nonisolated struct ProtoPartitionNodes: Sendable {
   package init() {}
 }
 
+/// Marks a bucket that is being filled from a backup. Gateways serve no request for it.
+package nonisolated struct ProtoBucketRestore: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var backup: String = String()
+
+  /// its name in the backup
+  package var source: String = String()
+
+  /// part of a ClusterRestore
+  package var isWhole: Bool = false
+
+  /// it has a new owner, and gets no ACLs and no policy
+  package var dropsAccess: Bool = false
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+/// The restore of a whole backup into this cluster.
+package nonisolated struct ProtoClusterRestore: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var backup: String = String()
+
+  package var records: UInt64 = 0
+
+  package var isFinished: Bool = false
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
 package nonisolated struct ProtoBucket: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -499,11 +538,22 @@ package nonisolated struct ProtoBucket: Sendable {
   /// since feature version 4
   package var migration: ProtoBucketMigration = .none
 
+  /// since feature version 4
+  package var restore: ProtoBucketRestore {
+    get {_restore ?? ProtoBucketRestore()}
+    set {_restore = newValue}
+  }
+  /// Returns true if `restore` has been explicitly set.
+  package var hasRestore: Bool {self._restore != nil}
+  /// Clears the value of `restore`. Subsequent reads from it will return its default value.
+  package mutating func clearRestore() {self._restore = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
   fileprivate var _erasureProfile: UInt32? = nil
+  fileprivate var _restore: ProtoBucketRestore? = nil
 }
 
 /// Owns buckets and access keys. Since feature version 3, like documents and the commands of both.
@@ -643,98 +693,129 @@ package nonisolated struct ProtoRangeBounds: Sendable {
   package init() {}
 }
 
-package nonisolated struct ProtoSettings: Sendable {
+package nonisolated struct ProtoSettings: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var replicationFactor: UInt32 = 0
+  package var replicationFactor: UInt32 {
+    get {_storage._replicationFactor}
+    set {_uniqueStorage()._replicationFactor = newValue}
+  }
 
   /// 4096
-  package var partitionCount: UInt32 = 0
+  package var partitionCount: UInt32 {
+    get {_storage._partitionCount}
+    set {_uniqueStorage()._partitionCount = newValue}
+  }
 
-  package var repairDelayMs: Int64 = 0
+  package var repairDelayMs: Int64 {
+    get {_storage._repairDelayMs}
+    set {_uniqueStorage()._repairDelayMs = newValue}
+  }
 
   /// The coordinators' REPAIR_DELAY setting when the delay was last changed; 0: it never was.
-  package var configuredRepairDelayMs: Int64 = 0
+  package var configuredRepairDelayMs: Int64 {
+    get {_storage._configuredRepairDelayMs}
+    set {_uniqueStorage()._configuredRepairDelayMs = newValue}
+  }
 
-  package var blocksPublicAccess: Bool = false
+  package var blocksPublicAccess: Bool {
+    get {_storage._blocksPublicAccess}
+    set {_uniqueStorage()._blocksPublicAccess = newValue}
+  }
 
   /// of new buckets, as S3 names it; empty: none
-  package var defaultObjectOwnership: String = String()
+  package var defaultObjectOwnership: String {
+    get {_storage._defaultObjectOwnership}
+    set {_uniqueStorage()._defaultObjectOwnership = newValue}
+  }
 
   /// Both since feature version 4.
-  package var targetReplicationFactor: UInt32 = 0
+  package var targetReplicationFactor: UInt32 {
+    get {_storage._targetReplicationFactor}
+    set {_uniqueStorage()._targetReplicationFactor = newValue}
+  }
 
   /// of the map when the last raise finished
-  package var replicationEpoch: UInt64 = 0
+  package var replicationEpoch: UInt64 {
+    get {_storage._replicationEpoch}
+    set {_uniqueStorage()._replicationEpoch = newValue}
+  }
 
   /// The code of the profile for large chunks; 0: copies. Since feature version 4.
-  package var erasureProfile: UInt32 = 0
+  package var erasureProfile: UInt32 {
+    get {_storage._erasureProfile}
+    set {_uniqueStorage()._erasureProfile = newValue}
+  }
 
   /// ERASURE_CODING at formation; empty: off. The leader applies it until `is_erasure_fixed`.
-  package var initialErasureCoding: String = String()
+  package var initialErasureCoding: String {
+    get {_storage._initialErasureCoding}
+    set {_uniqueStorage()._initialErasureCoding = newValue}
+  }
 
-  package var isErasureFixed: Bool = false
+  package var isErasureFixed: Bool {
+    get {_storage._isErasureFixed}
+    set {_uniqueStorage()._isErasureFixed = newValue}
+  }
 
   /// Of the built-in account, which has no User. Since feature version 4.
   package var builtInLimits: ProtoAccountLimits {
-    get {_builtInLimits ?? ProtoAccountLimits()}
-    set {_builtInLimits = newValue}
+    get {_storage._builtInLimits ?? ProtoAccountLimits()}
+    set {_uniqueStorage()._builtInLimits = newValue}
   }
   /// Returns true if `builtInLimits` has been explicitly set.
-  package var hasBuiltInLimits: Bool {self._builtInLimits != nil}
+  package var hasBuiltInLimits: Bool {_storage._builtInLimits != nil}
   /// Clears the value of `builtInLimits`. Subsequent reads from it will return its default value.
-  package mutating func clearBuiltInLimits() {self._builtInLimits = nil}
+  package mutating func clearBuiltInLimits() {_uniqueStorage()._builtInLimits = nil}
 
-  package var unknownFields = SwiftProtobuf.UnknownStorage()
-
-  package init() {}
-
-  fileprivate var _builtInLimits: ProtoAccountLimits? = nil
-}
-
-/// First command of a cluster: written once, at formation.
-package nonisolated struct ProtoInitializeCluster: @unchecked Sendable {
-  // SwiftProtobuf.Message conformance is added in an extension below. See the
-  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-  // methods supported on all messages.
-
-  /// ClusterID
-  package var cluster: Data {
-    get {_storage._cluster}
-    set {_uniqueStorage()._cluster = newValue}
+  /// since feature version 4
+  package var restore: ProtoClusterRestore {
+    get {_storage._restore ?? ProtoClusterRestore()}
+    set {_uniqueStorage()._restore = newValue}
   }
-
-  package var name: String {
-    get {_storage._name}
-    set {_uniqueStorage()._name = newValue}
-  }
-
-  package var settings: ProtoSettings {
-    get {_storage._settings ?? ProtoSettings()}
-    set {_uniqueStorage()._settings = newValue}
-  }
-  /// Returns true if `settings` has been explicitly set.
-  package var hasSettings: Bool {_storage._settings != nil}
-  /// Clears the value of `settings`. Subsequent reads from it will return its default value.
-  package mutating func clearSettings() {_uniqueStorage()._settings = nil}
-
-  package var ranges: [ProtoRangeBounds] {
-    get {_storage._ranges}
-    set {_uniqueStorage()._ranges = newValue}
-  }
-
-  package var coordinators: [ProtoNode] {
-    get {_storage._coordinators}
-    set {_uniqueStorage()._coordinators = newValue}
-  }
+  /// Returns true if `restore` has been explicitly set.
+  package var hasRestore: Bool {_storage._restore != nil}
+  /// Clears the value of `restore`. Subsequent reads from it will return its default value.
+  package mutating func clearRestore() {_uniqueStorage()._restore = nil}
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
   fileprivate var _storage = _StorageClass.defaultInstance
+}
+
+/// First command of a cluster: written once, at formation.
+package nonisolated struct ProtoInitializeCluster: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// ClusterID
+  package var cluster: Data = Data()
+
+  package var name: String = String()
+
+  package var settings: ProtoSettings {
+    get {_settings ?? ProtoSettings()}
+    set {_settings = newValue}
+  }
+  /// Returns true if `settings` has been explicitly set.
+  package var hasSettings: Bool {self._settings != nil}
+  /// Clears the value of `settings`. Subsequent reads from it will return its default value.
+  package mutating func clearSettings() {self._settings = nil}
+
+  package var ranges: [ProtoRangeBounds] = []
+
+  package var coordinators: [ProtoNode] = []
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+
+  fileprivate var _settings: ProtoSettings? = nil
 }
 
 package nonisolated struct ProtoPutNode: Sendable {
@@ -1604,394 +1685,578 @@ package nonisolated struct ProtoMarkMigrationBucket: Sendable {
   fileprivate var _bucket: ProtoCreateBucket? = nil
 }
 
-package nonisolated struct ProtoSystemCommand: Sendable {
+package nonisolated struct ProtoRestoredRecord: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var kind: ProtoRestoredRecord.OneOf_Kind? = nil
+
+  package var user: ProtoUser {
+    get {
+      if case .user(let v)? = kind {return v}
+      return ProtoUser()
+    }
+    set {kind = .user(newValue)}
+  }
+
+  package var deletedUser: String {
+    get {
+      if case .deletedUser(let v)? = kind {return v}
+      return String()
+    }
+    set {kind = .deletedUser(newValue)}
+  }
+
+  package var bucket: ProtoBucket {
+    get {
+      if case .bucket(let v)? = kind {return v}
+      return ProtoBucket()
+    }
+    set {kind = .bucket(newValue)}
+  }
+
+  package var entity: ProtoIAMEntity {
+    get {
+      if case .entity(let v)? = kind {return v}
+      return ProtoIAMEntity()
+    }
+    set {kind = .entity(newValue)}
+  }
+
+  /// stored as paused
+  package var target: ProtoTarget {
+    get {
+      if case .target(let v)? = kind {return v}
+      return ProtoTarget()
+    }
+    set {kind = .target(newValue)}
+  }
+
+  package var accessKey: ProtoCreateAccessKey {
+    get {
+      if case .accessKey(let v)? = kind {return v}
+      return ProtoCreateAccessKey()
+    }
+    set {kind = .accessKey(newValue)}
+  }
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package nonisolated enum OneOf_Kind: Equatable, Sendable {
+    case user(ProtoUser)
+    case deletedUser(String)
+    case bucket(ProtoBucket)
+    case entity(ProtoIAMEntity)
+    /// stored as paused
+    case target(ProtoTarget)
+    case accessKey(ProtoCreateAccessKey)
+
+  }
+
+  package init() {}
+}
+
+package nonisolated struct ProtoRestoredRecords: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// as in RestoredRows
+  package var first: UInt64 = 0
+
+  package var records: [ProtoRestoredRecord] = []
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+/// Each step can be repeated. PRECONDITION_FAILED names what is in the way.
+package nonisolated struct ProtoChangeRestore: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var backup: String = String()
+
+  package var step: ProtoChangeRestore.OneOf_Step? = nil
+
+  /// A whole backup, into a cluster without buckets, users and IAM entities.
+  package var begin: ProtoSettings {
+    get {
+      if case .begin(let v)? = step {return v}
+      return ProtoSettings()
+    }
+    set {step = .begin(newValue)}
+  }
+
+  package var append: ProtoRestoredRecords {
+    get {
+      if case .append(let v)? = step {return v}
+      return ProtoRestoredRecords()
+    }
+    set {step = .append(newValue)}
+  }
+
+  package var finish: Bool {
+    get {
+      if case .finish(let v)? = step {return v}
+      return false
+    }
+    set {step = .finish(newValue)}
+  }
+
+  package var cancel: Bool {
+    get {
+      if case .cancel(let v)? = step {return v}
+      return false
+    }
+    set {step = .cancel(newValue)}
+  }
+
+  /// One bucket.
+  package var reserve: ProtoBucket {
+    get {
+      if case .reserve(let v)? = step {return v}
+      return ProtoBucket()
+    }
+    set {step = .reserve(newValue)}
+  }
+
+  /// removes its mark, after its range has finished
+  package var publish: UInt64 {
+    get {
+      if case .publish(let v)? = step {return v}
+      return 0
+    }
+    set {step = .publish(newValue)}
+  }
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package nonisolated enum OneOf_Step: Equatable, Sendable {
+    /// A whole backup, into a cluster without buckets, users and IAM entities.
+    case begin(ProtoSettings)
+    case append(ProtoRestoredRecords)
+    case finish(Bool)
+    case cancel(Bool)
+    /// One bucket.
+    case reserve(ProtoBucket)
+    /// removes its mark, after its range has finished
+    case publish(UInt64)
+
+  }
+
+  package init() {}
+}
+
+package nonisolated struct ProtoSystemCommand: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   /// CommandID
-  package var id: Data = Data()
+  package var id: Data {
+    get {_storage._id}
+    set {_uniqueStorage()._id = newValue}
+  }
 
-  package var timeMs: Int64 = 0
+  package var timeMs: Int64 {
+    get {_storage._timeMs}
+    set {_uniqueStorage()._timeMs = newValue}
+  }
 
-  package var kind: ProtoSystemCommand.OneOf_Kind? = nil
+  package var kind: OneOf_Kind? {
+    get {return _storage._kind}
+    set {_uniqueStorage()._kind = newValue}
+  }
 
   package var initialize: ProtoInitializeCluster {
     get {
-      if case .initialize(let v)? = kind {return v}
+      if case .initialize(let v)? = _storage._kind {return v}
       return ProtoInitializeCluster()
     }
-    set {kind = .initialize(newValue)}
+    set {_uniqueStorage()._kind = .initialize(newValue)}
   }
 
   package var putNode: ProtoPutNode {
     get {
-      if case .putNode(let v)? = kind {return v}
+      if case .putNode(let v)? = _storage._kind {return v}
       return ProtoPutNode()
     }
-    set {kind = .putNode(newValue)}
+    set {_uniqueStorage()._kind = .putNode(newValue)}
   }
 
   package var setMembership: ProtoSetMembership {
     get {
-      if case .setMembership(let v)? = kind {return v}
+      if case .setMembership(let v)? = _storage._kind {return v}
       return ProtoSetMembership()
     }
-    set {kind = .setMembership(newValue)}
+    set {_uniqueStorage()._kind = .setMembership(newValue)}
   }
 
   package var createBucket: ProtoCreateBucket {
     get {
-      if case .createBucket(let v)? = kind {return v}
+      if case .createBucket(let v)? = _storage._kind {return v}
       return ProtoCreateBucket()
     }
-    set {kind = .createBucket(newValue)}
+    set {_uniqueStorage()._kind = .createBucket(newValue)}
   }
 
   package var deleteBucket: ProtoDeleteBucket {
     get {
-      if case .deleteBucket(let v)? = kind {return v}
+      if case .deleteBucket(let v)? = _storage._kind {return v}
       return ProtoDeleteBucket()
     }
-    set {kind = .deleteBucket(newValue)}
+    set {_uniqueStorage()._kind = .deleteBucket(newValue)}
   }
 
   package var putAccessKey: ProtoPutAccessKey {
     get {
-      if case .putAccessKey(let v)? = kind {return v}
+      if case .putAccessKey(let v)? = _storage._kind {return v}
       return ProtoPutAccessKey()
     }
-    set {kind = .putAccessKey(newValue)}
+    set {_uniqueStorage()._kind = .putAccessKey(newValue)}
   }
 
   package var setAccessKeyEnabled: ProtoSetAccessKeyEnabled {
     get {
-      if case .setAccessKeyEnabled(let v)? = kind {return v}
+      if case .setAccessKeyEnabled(let v)? = _storage._kind {return v}
       return ProtoSetAccessKeyEnabled()
     }
-    set {kind = .setAccessKeyEnabled(newValue)}
+    set {_uniqueStorage()._kind = .setAccessKeyEnabled(newValue)}
   }
 
   package var deleteAccessKey: ProtoDeleteAccessKey {
     get {
-      if case .deleteAccessKey(let v)? = kind {return v}
+      if case .deleteAccessKey(let v)? = _storage._kind {return v}
       return ProtoDeleteAccessKey()
     }
-    set {kind = .deleteAccessKey(newValue)}
+    set {_uniqueStorage()._kind = .deleteAccessKey(newValue)}
   }
 
   package var changePartitions: ProtoChangePartitions {
     get {
-      if case .changePartitions(let v)? = kind {return v}
+      if case .changePartitions(let v)? = _storage._kind {return v}
       return ProtoChangePartitions()
     }
-    set {kind = .changePartitions(newValue)}
+    set {_uniqueStorage()._kind = .changePartitions(newValue)}
   }
 
   package var putJoinToken: ProtoPutJoinToken {
     get {
-      if case .putJoinToken(let v)? = kind {return v}
+      if case .putJoinToken(let v)? = _storage._kind {return v}
       return ProtoPutJoinToken()
     }
-    set {kind = .putJoinToken(newValue)}
+    set {_uniqueStorage()._kind = .putJoinToken(newValue)}
   }
 
   package var revokeJoinToken: ProtoRevokeJoinToken {
     get {
-      if case .revokeJoinToken(let v)? = kind {return v}
+      if case .revokeJoinToken(let v)? = _storage._kind {return v}
       return ProtoRevokeJoinToken()
     }
-    set {kind = .revokeJoinToken(newValue)}
+    set {_uniqueStorage()._kind = .revokeJoinToken(newValue)}
   }
 
   package var raiseRules: ProtoRaiseRules {
     get {
-      if case .raiseRules(let v)? = kind {return v}
+      if case .raiseRules(let v)? = _storage._kind {return v}
       return ProtoRaiseRules()
     }
-    set {kind = .raiseRules(newValue)}
+    set {_uniqueStorage()._kind = .raiseRules(newValue)}
   }
 
   package var setHold: ProtoSetHold {
     get {
-      if case .setHold(let v)? = kind {return v}
+      if case .setHold(let v)? = _storage._kind {return v}
       return ProtoSetHold()
     }
-    set {kind = .setHold(newValue)}
+    set {_uniqueStorage()._kind = .setHold(newValue)}
   }
 
   package var releaseHold: ProtoReleaseHold {
     get {
-      if case .releaseHold(let v)? = kind {return v}
+      if case .releaseHold(let v)? = _storage._kind {return v}
       return ProtoReleaseHold()
     }
-    set {kind = .releaseHold(newValue)}
+    set {_uniqueStorage()._kind = .releaseHold(newValue)}
   }
 
   package var beginTimeline: ProtoBeginTimeline {
     get {
-      if case .beginTimeline(let v)? = kind {return v}
+      if case .beginTimeline(let v)? = _storage._kind {return v}
       return ProtoBeginTimeline()
     }
-    set {kind = .beginTimeline(newValue)}
+    set {_uniqueStorage()._kind = .beginTimeline(newValue)}
   }
 
   package var beginBackup: ProtoBeginBackup {
     get {
-      if case .beginBackup(let v)? = kind {return v}
+      if case .beginBackup(let v)? = _storage._kind {return v}
       return ProtoBeginBackup()
     }
-    set {kind = .beginBackup(newValue)}
+    set {_uniqueStorage()._kind = .beginBackup(newValue)}
   }
 
   package var changeBackup: ProtoChangeBackup {
     get {
-      if case .changeBackup(let v)? = kind {return v}
+      if case .changeBackup(let v)? = _storage._kind {return v}
       return ProtoChangeBackup()
     }
-    set {kind = .changeBackup(newValue)}
+    set {_uniqueStorage()._kind = .changeBackup(newValue)}
   }
 
   package var endBackupSchedule: ProtoEndBackupSchedule {
     get {
-      if case .endBackupSchedule(let v)? = kind {return v}
+      if case .endBackupSchedule(let v)? = _storage._kind {return v}
       return ProtoEndBackupSchedule()
     }
-    set {kind = .endBackupSchedule(newValue)}
+    set {_uniqueStorage()._kind = .endBackupSchedule(newValue)}
   }
 
   package var requestCensus: ProtoRequestCensus {
     get {
-      if case .requestCensus(let v)? = kind {return v}
+      if case .requestCensus(let v)? = _storage._kind {return v}
       return ProtoRequestCensus()
     }
-    set {kind = .requestCensus(newValue)}
+    set {_uniqueStorage()._kind = .requestCensus(newValue)}
   }
 
   package var setRepairDelay: ProtoSetRepairDelay {
     get {
-      if case .setRepairDelay(let v)? = kind {return v}
+      if case .setRepairDelay(let v)? = _storage._kind {return v}
       return ProtoSetRepairDelay()
     }
-    set {kind = .setRepairDelay(newValue)}
+    set {_uniqueStorage()._kind = .setRepairDelay(newValue)}
   }
 
   package var raiseDiskMarks: ProtoRaiseDiskMarks {
     get {
-      if case .raiseDiskMarks(let v)? = kind {return v}
+      if case .raiseDiskMarks(let v)? = _storage._kind {return v}
       return ProtoRaiseDiskMarks()
     }
-    set {kind = .raiseDiskMarks(newValue)}
+    set {_uniqueStorage()._kind = .raiseDiskMarks(newValue)}
   }
 
   package var digestSpan: ProtoDigestSpan {
     get {
-      if case .digestSpan(let v)? = kind {return v}
+      if case .digestSpan(let v)? = _storage._kind {return v}
       return ProtoDigestSpan()
     }
-    set {kind = .digestSpan(newValue)}
+    set {_uniqueStorage()._kind = .digestSpan(newValue)}
   }
 
   /// PRECONDITION_FAILED unless its generation is the next one
   package var putKeyRing: ProtoKeyRing {
     get {
-      if case .putKeyRing(let v)? = kind {return v}
+      if case .putKeyRing(let v)? = _storage._kind {return v}
       return ProtoKeyRing()
     }
-    set {kind = .putKeyRing(newValue)}
+    set {_uniqueStorage()._kind = .putKeyRing(newValue)}
   }
 
   package var setAccessKeyExpiry: ProtoSetAccessKeyExpiry {
     get {
-      if case .setAccessKeyExpiry(let v)? = kind {return v}
+      if case .setAccessKeyExpiry(let v)? = _storage._kind {return v}
       return ProtoSetAccessKeyExpiry()
     }
-    set {kind = .setAccessKeyExpiry(newValue)}
+    set {_uniqueStorage()._kind = .setAccessKeyExpiry(newValue)}
   }
 
   package var recordAccessKeyUses: ProtoAccessKeyUses {
     get {
-      if case .recordAccessKeyUses(let v)? = kind {return v}
+      if case .recordAccessKeyUses(let v)? = _storage._kind {return v}
       return ProtoAccessKeyUses()
     }
-    set {kind = .recordAccessKeyUses(newValue)}
+    set {_uniqueStorage()._kind = .recordAccessKeyUses(newValue)}
   }
 
   package var createUser: ProtoCreateUser {
     get {
-      if case .createUser(let v)? = kind {return v}
+      if case .createUser(let v)? = _storage._kind {return v}
       return ProtoCreateUser()
     }
-    set {kind = .createUser(newValue)}
+    set {_uniqueStorage()._kind = .createUser(newValue)}
   }
 
   package var setUserEnabled: ProtoSetUserEnabled {
     get {
-      if case .setUserEnabled(let v)? = kind {return v}
+      if case .setUserEnabled(let v)? = _storage._kind {return v}
       return ProtoSetUserEnabled()
     }
-    set {kind = .setUserEnabled(newValue)}
+    set {_uniqueStorage()._kind = .setUserEnabled(newValue)}
   }
 
   package var deleteUser: ProtoDeleteUser {
     get {
-      if case .deleteUser(let v)? = kind {return v}
+      if case .deleteUser(let v)? = _storage._kind {return v}
       return ProtoDeleteUser()
     }
-    set {kind = .deleteUser(newValue)}
+    set {_uniqueStorage()._kind = .deleteUser(newValue)}
   }
 
   package var createAccessKey: ProtoCreateAccessKey {
     get {
-      if case .createAccessKey(let v)? = kind {return v}
+      if case .createAccessKey(let v)? = _storage._kind {return v}
       return ProtoCreateAccessKey()
     }
-    set {kind = .createAccessKey(newValue)}
+    set {_uniqueStorage()._kind = .createAccessKey(newValue)}
   }
 
   package var changeBucketDocuments: ProtoChangeBucketDocuments {
     get {
-      if case .changeBucketDocuments(let v)? = kind {return v}
+      if case .changeBucketDocuments(let v)? = _storage._kind {return v}
       return ProtoChangeBucketDocuments()
     }
-    set {kind = .changeBucketDocuments(newValue)}
+    set {_uniqueStorage()._kind = .changeBucketDocuments(newValue)}
   }
 
   package var setPublicAccessBlocked: ProtoSetPublicAccessBlocked {
     get {
-      if case .setPublicAccessBlocked(let v)? = kind {return v}
+      if case .setPublicAccessBlocked(let v)? = _storage._kind {return v}
       return ProtoSetPublicAccessBlocked()
     }
-    set {kind = .setPublicAccessBlocked(newValue)}
+    set {_uniqueStorage()._kind = .setPublicAccessBlocked(newValue)}
   }
 
   /// feature version 4
   package var setDefaultOwnership: ProtoSetDefaultOwnership {
     get {
-      if case .setDefaultOwnership(let v)? = kind {return v}
+      if case .setDefaultOwnership(let v)? = _storage._kind {return v}
       return ProtoSetDefaultOwnership()
     }
-    set {kind = .setDefaultOwnership(newValue)}
+    set {_uniqueStorage()._kind = .setDefaultOwnership(newValue)}
   }
 
   /// feature version 4
   package var raiseReplication: ProtoRaiseReplication {
     get {
-      if case .raiseReplication(let v)? = kind {return v}
+      if case .raiseReplication(let v)? = _storage._kind {return v}
       return ProtoRaiseReplication()
     }
-    set {kind = .raiseReplication(newValue)}
+    set {_uniqueStorage()._kind = .raiseReplication(newValue)}
   }
 
   /// feature version 4
   package var finishReplication: ProtoFinishReplication {
     get {
-      if case .finishReplication(let v)? = kind {return v}
+      if case .finishReplication(let v)? = _storage._kind {return v}
       return ProtoFinishReplication()
     }
-    set {kind = .finishReplication(newValue)}
+    set {_uniqueStorage()._kind = .finishReplication(newValue)}
   }
 
   /// feature version 4
   package var setErasureCoding: ProtoSetErasureCoding {
     get {
-      if case .setErasureCoding(let v)? = kind {return v}
+      if case .setErasureCoding(let v)? = _storage._kind {return v}
       return ProtoSetErasureCoding()
     }
-    set {kind = .setErasureCoding(newValue)}
+    set {_uniqueStorage()._kind = .setErasureCoding(newValue)}
   }
 
   /// feature version 4
   package var changeIam: ProtoChangeIAM {
     get {
-      if case .changeIam(let v)? = kind {return v}
+      if case .changeIam(let v)? = _storage._kind {return v}
       return ProtoChangeIAM()
     }
-    set {kind = .changeIam(newValue)}
+    set {_uniqueStorage()._kind = .changeIam(newValue)}
   }
 
   /// feature version 4
   package var setAccountLimits: ProtoSetAccountLimits {
     get {
-      if case .setAccountLimits(let v)? = kind {return v}
+      if case .setAccountLimits(let v)? = _storage._kind {return v}
       return ProtoSetAccountLimits()
     }
-    set {kind = .setAccountLimits(newValue)}
+    set {_uniqueStorage()._kind = .setAccountLimits(newValue)}
   }
 
   /// feature version 4
   package var controlConversion: ProtoControlConversion {
     get {
-      if case .controlConversion(let v)? = kind {return v}
+      if case .controlConversion(let v)? = _storage._kind {return v}
       return ProtoControlConversion()
     }
-    set {kind = .controlConversion(newValue)}
+    set {_uniqueStorage()._kind = .controlConversion(newValue)}
   }
 
   /// feature version 4, like the next three
   package var putMigration: ProtoPutMigration {
     get {
-      if case .putMigration(let v)? = kind {return v}
+      if case .putMigration(let v)? = _storage._kind {return v}
       return ProtoPutMigration()
     }
-    set {kind = .putMigration(newValue)}
+    set {_uniqueStorage()._kind = .putMigration(newValue)}
   }
 
   package var acquireMigration: ProtoAcquireMigration {
     get {
-      if case .acquireMigration(let v)? = kind {return v}
+      if case .acquireMigration(let v)? = _storage._kind {return v}
       return ProtoAcquireMigration()
     }
-    set {kind = .acquireMigration(newValue)}
+    set {_uniqueStorage()._kind = .acquireMigration(newValue)}
   }
 
   package var recordMigration: ProtoRecordMigration {
     get {
-      if case .recordMigration(let v)? = kind {return v}
+      if case .recordMigration(let v)? = _storage._kind {return v}
       return ProtoRecordMigration()
     }
-    set {kind = .recordMigration(newValue)}
+    set {_uniqueStorage()._kind = .recordMigration(newValue)}
   }
 
   package var markMigrationBucket: ProtoMarkMigrationBucket {
     get {
-      if case .markMigrationBucket(let v)? = kind {return v}
+      if case .markMigrationBucket(let v)? = _storage._kind {return v}
       return ProtoMarkMigrationBucket()
     }
-    set {kind = .markMigrationBucket(newValue)}
+    set {_uniqueStorage()._kind = .markMigrationBucket(newValue)}
+  }
+
+  /// feature version 4
+  package var changeRestore: ProtoChangeRestore {
+    get {
+      if case .changeRestore(let v)? = _storage._kind {return v}
+      return ProtoChangeRestore()
+    }
+    set {_uniqueStorage()._kind = .changeRestore(newValue)}
   }
 
   /// feature version 4, like the next three
   package var putTarget: ProtoPutTarget {
     get {
-      if case .putTarget(let v)? = kind {return v}
+      if case .putTarget(let v)? = _storage._kind {return v}
       return ProtoPutTarget()
     }
-    set {kind = .putTarget(newValue)}
+    set {_uniqueStorage()._kind = .putTarget(newValue)}
   }
 
   package var deleteTarget: ProtoDeleteTargetByName {
     get {
-      if case .deleteTarget(let v)? = kind {return v}
+      if case .deleteTarget(let v)? = _storage._kind {return v}
       return ProtoDeleteTargetByName()
     }
-    set {kind = .deleteTarget(newValue)}
+    set {_uniqueStorage()._kind = .deleteTarget(newValue)}
   }
 
   package var acquireTarget: ProtoAcquireTarget {
     get {
-      if case .acquireTarget(let v)? = kind {return v}
+      if case .acquireTarget(let v)? = _storage._kind {return v}
       return ProtoAcquireTarget()
     }
-    set {kind = .acquireTarget(newValue)}
+    set {_uniqueStorage()._kind = .acquireTarget(newValue)}
   }
 
   package var renewTarget: ProtoRenewTarget {
     get {
-      if case .renewTarget(let v)? = kind {return v}
+      if case .renewTarget(let v)? = _storage._kind {return v}
       return ProtoRenewTarget()
     }
-    set {kind = .renewTarget(newValue)}
+    set {_uniqueStorage()._kind = .renewTarget(newValue)}
   }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -2048,6 +2313,8 @@ package nonisolated struct ProtoSystemCommand: Sendable {
     case acquireMigration(ProtoAcquireMigration)
     case recordMigration(ProtoRecordMigration)
     case markMigrationBucket(ProtoMarkMigrationBucket)
+    /// feature version 4
+    case changeRestore(ProtoChangeRestore)
     /// feature version 4, like the next three
     case putTarget(ProtoPutTarget)
     case deleteTarget(ProtoDeleteTargetByName)
@@ -2057,6 +2324,8 @@ package nonisolated struct ProtoSystemCommand: Sendable {
   }
 
   package init() {}
+
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 package nonisolated struct ProtoSystemResult: @unchecked Sendable {
@@ -2440,33 +2709,42 @@ package nonisolated struct ProtoGetDocuments: Sendable {
   package init() {}
 }
 
-package nonisolated struct ProtoDocumentList: Sendable {
+package nonisolated struct ProtoDocumentList: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var documents: [ProtoDocument] = []
+  package var documents: [ProtoDocument] {
+    get {_storage._documents}
+    set {_uniqueStorage()._documents = newValue}
+  }
 
-  package var timeline: UInt64 = 0
+  package var timeline: UInt64 {
+    get {_storage._timeline}
+    set {_uniqueStorage()._timeline = newValue}
+  }
 
   /// the subject's documents_revision or policy_revision
-  package var revision: UInt64 = 0
+  package var revision: UInt64 {
+    get {_storage._revision}
+    set {_uniqueStorage()._revision = newValue}
+  }
 
   /// if that is the subject
   package var bucket: ProtoBucket {
-    get {_bucket ?? ProtoBucket()}
-    set {_bucket = newValue}
+    get {_storage._bucket ?? ProtoBucket()}
+    set {_uniqueStorage()._bucket = newValue}
   }
   /// Returns true if `bucket` has been explicitly set.
-  package var hasBucket: Bool {self._bucket != nil}
+  package var hasBucket: Bool {_storage._bucket != nil}
   /// Clears the value of `bucket`. Subsequent reads from it will return its default value.
-  package mutating func clearBucket() {self._bucket = nil}
+  package mutating func clearBucket() {_uniqueStorage()._bucket = nil}
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _bucket: ProtoBucket? = nil
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 /// Which of these users and access keys were deleted. From feature version 4.
@@ -2670,151 +2948,160 @@ package nonisolated struct ProtoSystemQuery: Sendable {
   package init() {}
 }
 
-package nonisolated struct ProtoSystemAnswer: Sendable {
+package nonisolated struct ProtoSystemAnswer: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var failure: ProtoCatalogueFailure = .none
+  package var failure: ProtoCatalogueFailure {
+    get {_storage._failure}
+    set {_uniqueStorage()._failure = newValue}
+  }
 
-  package var detail: String = String()
+  package var detail: String {
+    get {_storage._detail}
+    set {_uniqueStorage()._detail = newValue}
+  }
 
-  package var kind: ProtoSystemAnswer.OneOf_Kind? = nil
+  package var kind: OneOf_Kind? {
+    get {return _storage._kind}
+    set {_uniqueStorage()._kind = newValue}
+  }
 
   package var bucket: ProtoBucket {
     get {
-      if case .bucket(let v)? = kind {return v}
+      if case .bucket(let v)? = _storage._kind {return v}
       return ProtoBucket()
     }
-    set {kind = .bucket(newValue)}
+    set {_uniqueStorage()._kind = .bucket(newValue)}
   }
 
   package var buckets: ProtoBucketList {
     get {
-      if case .buckets(let v)? = kind {return v}
+      if case .buckets(let v)? = _storage._kind {return v}
       return ProtoBucketList()
     }
-    set {kind = .buckets(newValue)}
+    set {_uniqueStorage()._kind = .buckets(newValue)}
   }
 
   package var changes: ProtoChanges {
     get {
-      if case .changes(let v)? = kind {return v}
+      if case .changes(let v)? = _storage._kind {return v}
       return ProtoChanges()
     }
-    set {kind = .changes(newValue)}
+    set {_uniqueStorage()._kind = .changes(newValue)}
   }
 
   package var joinToken: ProtoJoinToken {
     get {
-      if case .joinToken(let v)? = kind {return v}
+      if case .joinToken(let v)? = _storage._kind {return v}
       return ProtoJoinToken()
     }
-    set {kind = .joinToken(newValue)}
+    set {_uniqueStorage()._kind = .joinToken(newValue)}
   }
 
   package var joinTokens: ProtoJoinTokenList {
     get {
-      if case .joinTokens(let v)? = kind {return v}
+      if case .joinTokens(let v)? = _storage._kind {return v}
       return ProtoJoinTokenList()
     }
-    set {kind = .joinTokens(newValue)}
+    set {_uniqueStorage()._kind = .joinTokens(newValue)}
   }
 
   package var backups: ProtoBackupList {
     get {
-      if case .backups(let v)? = kind {return v}
+      if case .backups(let v)? = _storage._kind {return v}
       return ProtoBackupList()
     }
-    set {kind = .backups(newValue)}
+    set {_uniqueStorage()._kind = .backups(newValue)}
   }
 
   package var diskMark: UInt64 {
     get {
-      if case .diskMark(let v)? = kind {return v}
+      if case .diskMark(let v)? = _storage._kind {return v}
       return 0
     }
-    set {kind = .diskMark(newValue)}
+    set {_uniqueStorage()._kind = .diskMark(newValue)}
   }
 
   package var accessKeyUses: ProtoAccessKeyUses {
     get {
-      if case .accessKeyUses(let v)? = kind {return v}
+      if case .accessKeyUses(let v)? = _storage._kind {return v}
       return ProtoAccessKeyUses()
     }
-    set {kind = .accessKeyUses(newValue)}
+    set {_uniqueStorage()._kind = .accessKeyUses(newValue)}
   }
 
   package var documents: ProtoDocumentList {
     get {
-      if case .documents(let v)? = kind {return v}
+      if case .documents(let v)? = _storage._kind {return v}
       return ProtoDocumentList()
     }
-    set {kind = .documents(newValue)}
+    set {_uniqueStorage()._kind = .documents(newValue)}
   }
 
   package var deleted: ProtoDeletedNames {
     get {
-      if case .deleted(let v)? = kind {return v}
+      if case .deleted(let v)? = _storage._kind {return v}
       return ProtoDeletedNames()
     }
-    set {kind = .deleted(newValue)}
+    set {_uniqueStorage()._kind = .deleted(newValue)}
   }
 
   package var iamChanges: ProtoIAMChanges {
     get {
-      if case .iamChanges(let v)? = kind {return v}
+      if case .iamChanges(let v)? = _storage._kind {return v}
       return ProtoIAMChanges()
     }
-    set {kind = .iamChanges(newValue)}
+    set {_uniqueStorage()._kind = .iamChanges(newValue)}
   }
 
   package var conversionControl: ProtoConversionControl {
     get {
-      if case .conversionControl(let v)? = kind {return v}
+      if case .conversionControl(let v)? = _storage._kind {return v}
       return ProtoConversionControl()
     }
-    set {kind = .conversionControl(newValue)}
+    set {_uniqueStorage()._kind = .conversionControl(newValue)}
   }
 
   package var migration: ProtoMigrationState {
     get {
-      if case .migration(let v)? = kind {return v}
+      if case .migration(let v)? = _storage._kind {return v}
       return ProtoMigrationState()
     }
-    set {kind = .migration(newValue)}
+    set {_uniqueStorage()._kind = .migration(newValue)}
   }
 
   package var migrationBuckets: ProtoMigrationBucketList {
     get {
-      if case .migrationBuckets(let v)? = kind {return v}
+      if case .migrationBuckets(let v)? = _storage._kind {return v}
       return ProtoMigrationBucketList()
     }
-    set {kind = .migrationBuckets(newValue)}
+    set {_uniqueStorage()._kind = .migrationBuckets(newValue)}
   }
 
   package var migrationSettings: ProtoMigrationSettings {
     get {
-      if case .migrationSettings(let v)? = kind {return v}
+      if case .migrationSettings(let v)? = _storage._kind {return v}
       return ProtoMigrationSettings()
     }
-    set {kind = .migrationSettings(newValue)}
+    set {_uniqueStorage()._kind = .migrationSettings(newValue)}
   }
 
   package var migrationFailures: ProtoMigrationFailureList {
     get {
-      if case .migrationFailures(let v)? = kind {return v}
+      if case .migrationFailures(let v)? = _storage._kind {return v}
       return ProtoMigrationFailureList()
     }
-    set {kind = .migrationFailures(newValue)}
+    set {_uniqueStorage()._kind = .migrationFailures(newValue)}
   }
 
   package var targets: ProtoTargetList {
     get {
-      if case .targets(let v)? = kind {return v}
+      if case .targets(let v)? = _storage._kind {return v}
       return ProtoTargetList()
     }
-    set {kind = .targets(newValue)}
+    set {_uniqueStorage()._kind = .targets(newValue)}
   }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -2841,6 +3128,8 @@ package nonisolated struct ProtoSystemAnswer: Sendable {
   }
 
   package init() {}
+
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 // MARK: - Code below here is support for the SwiftProtobuf runtime.
@@ -3010,9 +3299,94 @@ nonisolated extension ProtoPartitionNodes: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
+nonisolated extension ProtoBucketRestore: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".BucketRestore"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}backup\0\u{1}source\0\u{3}is_whole\0\u{3}drops_access\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.backup) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.source) }()
+      case 3: try { try decoder.decodeSingularBoolField(value: &self.isWhole) }()
+      case 4: try { try decoder.decodeSingularBoolField(value: &self.dropsAccess) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.backup.isEmpty {
+      try visitor.visitSingularStringField(value: self.backup, fieldNumber: 1)
+    }
+    if !self.source.isEmpty {
+      try visitor.visitSingularStringField(value: self.source, fieldNumber: 2)
+    }
+    if self.isWhole != false {
+      try visitor.visitSingularBoolField(value: self.isWhole, fieldNumber: 3)
+    }
+    if self.dropsAccess != false {
+      try visitor.visitSingularBoolField(value: self.dropsAccess, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoBucketRestore, rhs: ProtoBucketRestore) -> Bool {
+    if lhs.backup != rhs.backup {return false}
+    if lhs.source != rhs.source {return false}
+    if lhs.isWhole != rhs.isWhole {return false}
+    if lhs.dropsAccess != rhs.dropsAccess {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoClusterRestore: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".ClusterRestore"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}backup\0\u{1}records\0\u{3}is_finished\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.backup) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.records) }()
+      case 3: try { try decoder.decodeSingularBoolField(value: &self.isFinished) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.backup.isEmpty {
+      try visitor.visitSingularStringField(value: self.backup, fieldNumber: 1)
+    }
+    if self.records != 0 {
+      try visitor.visitSingularUInt64Field(value: self.records, fieldNumber: 2)
+    }
+    if self.isFinished != false {
+      try visitor.visitSingularBoolField(value: self.isFinished, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoClusterRestore, rhs: ProtoClusterRestore) -> Bool {
+    if lhs.backup != rhs.backup {return false}
+    if lhs.records != rhs.records {return false}
+    if lhs.isFinished != rhs.isFinished {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
 nonisolated extension ProtoBucket: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Bucket"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}name\0\u{3}created_ms\0\u{1}owner\0\u{3}documents_revision\0\u{3}is_configured\0\u{3}omits_default_ownership\0\u{3}omits_default_block\0\u{3}has_lifecycle\0\u{3}erasure_profile\0\u{1}migration\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}name\0\u{3}created_ms\0\u{1}owner\0\u{3}documents_revision\0\u{3}is_configured\0\u{3}omits_default_ownership\0\u{3}omits_default_block\0\u{3}has_lifecycle\0\u{3}erasure_profile\0\u{1}migration\0\u{2}\u{2}restore\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -3031,6 +3405,7 @@ nonisolated extension ProtoBucket: SwiftProtobuf.Message, SwiftProtobuf._Message
       case 9: try { try decoder.decodeSingularBoolField(value: &self.hasLifecycle_p) }()
       case 10: try { try decoder.decodeSingularUInt32Field(value: &self._erasureProfile) }()
       case 11: try { try decoder.decodeSingularEnumField(value: &self.migration) }()
+      case 13: try { try decoder.decodeSingularMessageField(value: &self._restore) }()
       default: break
       }
     }
@@ -3074,6 +3449,9 @@ nonisolated extension ProtoBucket: SwiftProtobuf.Message, SwiftProtobuf._Message
     if self.migration != .none {
       try visitor.visitSingularEnumField(value: self.migration, fieldNumber: 11)
     }
+    try { if let v = self._restore {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -3089,6 +3467,7 @@ nonisolated extension ProtoBucket: SwiftProtobuf.Message, SwiftProtobuf._Message
     if lhs.hasLifecycle_p != rhs.hasLifecycle_p {return false}
     if lhs._erasureProfile != rhs._erasureProfile {return false}
     if lhs.migration != rhs.migration {return false}
+    if lhs._restore != rhs._restore {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -3370,103 +3749,22 @@ nonisolated extension ProtoRangeBounds: SwiftProtobuf.Message, SwiftProtobuf._Me
 
 nonisolated extension ProtoSettings: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Settings"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}replication_factor\0\u{3}partition_count\0\u{3}repair_delay_ms\0\u{3}configured_repair_delay_ms\0\u{3}blocks_public_access\0\u{3}default_object_ownership\0\u{3}target_replication_factor\0\u{3}replication_epoch\0\u{3}erasure_profile\0\u{3}initial_erasure_coding\0\u{3}is_erasure_fixed\0\u{4}\u{1d}built_in_limits\0")
-
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularUInt32Field(value: &self.replicationFactor) }()
-      case 2: try { try decoder.decodeSingularUInt32Field(value: &self.partitionCount) }()
-      case 3: try { try decoder.decodeSingularInt64Field(value: &self.repairDelayMs) }()
-      case 4: try { try decoder.decodeSingularInt64Field(value: &self.configuredRepairDelayMs) }()
-      case 5: try { try decoder.decodeSingularBoolField(value: &self.blocksPublicAccess) }()
-      case 6: try { try decoder.decodeSingularStringField(value: &self.defaultObjectOwnership) }()
-      case 7: try { try decoder.decodeSingularUInt32Field(value: &self.targetReplicationFactor) }()
-      case 8: try { try decoder.decodeSingularUInt64Field(value: &self.replicationEpoch) }()
-      case 9: try { try decoder.decodeSingularUInt32Field(value: &self.erasureProfile) }()
-      case 10: try { try decoder.decodeSingularStringField(value: &self.initialErasureCoding) }()
-      case 11: try { try decoder.decodeSingularBoolField(value: &self.isErasureFixed) }()
-      case 40: try { try decoder.decodeSingularMessageField(value: &self._builtInLimits) }()
-      default: break
-      }
-    }
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if self.replicationFactor != 0 {
-      try visitor.visitSingularUInt32Field(value: self.replicationFactor, fieldNumber: 1)
-    }
-    if self.partitionCount != 0 {
-      try visitor.visitSingularUInt32Field(value: self.partitionCount, fieldNumber: 2)
-    }
-    if self.repairDelayMs != 0 {
-      try visitor.visitSingularInt64Field(value: self.repairDelayMs, fieldNumber: 3)
-    }
-    if self.configuredRepairDelayMs != 0 {
-      try visitor.visitSingularInt64Field(value: self.configuredRepairDelayMs, fieldNumber: 4)
-    }
-    if self.blocksPublicAccess != false {
-      try visitor.visitSingularBoolField(value: self.blocksPublicAccess, fieldNumber: 5)
-    }
-    if !self.defaultObjectOwnership.isEmpty {
-      try visitor.visitSingularStringField(value: self.defaultObjectOwnership, fieldNumber: 6)
-    }
-    if self.targetReplicationFactor != 0 {
-      try visitor.visitSingularUInt32Field(value: self.targetReplicationFactor, fieldNumber: 7)
-    }
-    if self.replicationEpoch != 0 {
-      try visitor.visitSingularUInt64Field(value: self.replicationEpoch, fieldNumber: 8)
-    }
-    if self.erasureProfile != 0 {
-      try visitor.visitSingularUInt32Field(value: self.erasureProfile, fieldNumber: 9)
-    }
-    if !self.initialErasureCoding.isEmpty {
-      try visitor.visitSingularStringField(value: self.initialErasureCoding, fieldNumber: 10)
-    }
-    if self.isErasureFixed != false {
-      try visitor.visitSingularBoolField(value: self.isErasureFixed, fieldNumber: 11)
-    }
-    try { if let v = self._builtInLimits {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 40)
-    } }()
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func ==(lhs: ProtoSettings, rhs: ProtoSettings) -> Bool {
-    if lhs.replicationFactor != rhs.replicationFactor {return false}
-    if lhs.partitionCount != rhs.partitionCount {return false}
-    if lhs.repairDelayMs != rhs.repairDelayMs {return false}
-    if lhs.configuredRepairDelayMs != rhs.configuredRepairDelayMs {return false}
-    if lhs.blocksPublicAccess != rhs.blocksPublicAccess {return false}
-    if lhs.defaultObjectOwnership != rhs.defaultObjectOwnership {return false}
-    if lhs.targetReplicationFactor != rhs.targetReplicationFactor {return false}
-    if lhs.replicationEpoch != rhs.replicationEpoch {return false}
-    if lhs.erasureProfile != rhs.erasureProfile {return false}
-    if lhs.initialErasureCoding != rhs.initialErasureCoding {return false}
-    if lhs.isErasureFixed != rhs.isErasureFixed {return false}
-    if lhs._builtInLimits != rhs._builtInLimits {return false}
-    if lhs.unknownFields != rhs.unknownFields {return false}
-    return true
-  }
-}
-
-nonisolated extension ProtoInitializeCluster: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = _protobuf_package + ".InitializeCluster"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}cluster\0\u{1}name\0\u{1}settings\0\u{1}ranges\0\u{1}coordinators\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}replication_factor\0\u{3}partition_count\0\u{3}repair_delay_ms\0\u{3}configured_repair_delay_ms\0\u{3}blocks_public_access\0\u{3}default_object_ownership\0\u{3}target_replication_factor\0\u{3}replication_epoch\0\u{3}erasure_profile\0\u{3}initial_erasure_coding\0\u{3}is_erasure_fixed\0\u{4}\u{1d}built_in_limits\0\u{1}restore\0")
 
   fileprivate class _StorageClass {
-    var _cluster: Data = Data()
-    var _name: String = String()
-    var _settings: ProtoSettings? = nil
-    var _ranges: [ProtoRangeBounds] = []
-    var _coordinators: [ProtoNode] = []
+    var _replicationFactor: UInt32 = 0
+    var _partitionCount: UInt32 = 0
+    var _repairDelayMs: Int64 = 0
+    var _configuredRepairDelayMs: Int64 = 0
+    var _blocksPublicAccess: Bool = false
+    var _defaultObjectOwnership: String = String()
+    var _targetReplicationFactor: UInt32 = 0
+    var _replicationEpoch: UInt64 = 0
+    var _erasureProfile: UInt32 = 0
+    var _initialErasureCoding: String = String()
+    var _isErasureFixed: Bool = false
+    var _builtInLimits: ProtoAccountLimits? = nil
+    var _restore: ProtoClusterRestore? = nil
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -3477,11 +3775,19 @@ nonisolated extension ProtoInitializeCluster: SwiftProtobuf.Message, SwiftProtob
     private init() {}
 
     init(copying source: _StorageClass) {
-      _cluster = source._cluster
-      _name = source._name
-      _settings = source._settings
-      _ranges = source._ranges
-      _coordinators = source._coordinators
+      _replicationFactor = source._replicationFactor
+      _partitionCount = source._partitionCount
+      _repairDelayMs = source._repairDelayMs
+      _configuredRepairDelayMs = source._configuredRepairDelayMs
+      _blocksPublicAccess = source._blocksPublicAccess
+      _defaultObjectOwnership = source._defaultObjectOwnership
+      _targetReplicationFactor = source._targetReplicationFactor
+      _replicationEpoch = source._replicationEpoch
+      _erasureProfile = source._erasureProfile
+      _initialErasureCoding = source._initialErasureCoding
+      _isErasureFixed = source._isErasureFixed
+      _builtInLimits = source._builtInLimits
+      _restore = source._restore
     }
   }
 
@@ -3500,11 +3806,19 @@ nonisolated extension ProtoInitializeCluster: SwiftProtobuf.Message, SwiftProtob
         // allocates stack space for every case branch when no optimizations are
         // enabled. https://github.com/apple/swift-protobuf/issues/1034
         switch fieldNumber {
-        case 1: try { try decoder.decodeSingularBytesField(value: &_storage._cluster) }()
-        case 2: try { try decoder.decodeSingularStringField(value: &_storage._name) }()
-        case 3: try { try decoder.decodeSingularMessageField(value: &_storage._settings) }()
-        case 4: try { try decoder.decodeRepeatedMessageField(value: &_storage._ranges) }()
-        case 5: try { try decoder.decodeRepeatedMessageField(value: &_storage._coordinators) }()
+        case 1: try { try decoder.decodeSingularUInt32Field(value: &_storage._replicationFactor) }()
+        case 2: try { try decoder.decodeSingularUInt32Field(value: &_storage._partitionCount) }()
+        case 3: try { try decoder.decodeSingularInt64Field(value: &_storage._repairDelayMs) }()
+        case 4: try { try decoder.decodeSingularInt64Field(value: &_storage._configuredRepairDelayMs) }()
+        case 5: try { try decoder.decodeSingularBoolField(value: &_storage._blocksPublicAccess) }()
+        case 6: try { try decoder.decodeSingularStringField(value: &_storage._defaultObjectOwnership) }()
+        case 7: try { try decoder.decodeSingularUInt32Field(value: &_storage._targetReplicationFactor) }()
+        case 8: try { try decoder.decodeSingularUInt64Field(value: &_storage._replicationEpoch) }()
+        case 9: try { try decoder.decodeSingularUInt32Field(value: &_storage._erasureProfile) }()
+        case 10: try { try decoder.decodeSingularStringField(value: &_storage._initialErasureCoding) }()
+        case 11: try { try decoder.decodeSingularBoolField(value: &_storage._isErasureFixed) }()
+        case 40: try { try decoder.decodeSingularMessageField(value: &_storage._builtInLimits) }()
+        case 41: try { try decoder.decodeSingularMessageField(value: &_storage._restore) }()
         default: break
         }
       }
@@ -3517,39 +3831,125 @@ nonisolated extension ProtoInitializeCluster: SwiftProtobuf.Message, SwiftProtob
       // allocates stack space for every if/case branch local when no optimizations
       // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
       // https://github.com/apple/swift-protobuf/issues/1182
-      if !_storage._cluster.isEmpty {
-        try visitor.visitSingularBytesField(value: _storage._cluster, fieldNumber: 1)
+      if _storage._replicationFactor != 0 {
+        try visitor.visitSingularUInt32Field(value: _storage._replicationFactor, fieldNumber: 1)
       }
-      if !_storage._name.isEmpty {
-        try visitor.visitSingularStringField(value: _storage._name, fieldNumber: 2)
+      if _storage._partitionCount != 0 {
+        try visitor.visitSingularUInt32Field(value: _storage._partitionCount, fieldNumber: 2)
       }
-      try { if let v = _storage._settings {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+      if _storage._repairDelayMs != 0 {
+        try visitor.visitSingularInt64Field(value: _storage._repairDelayMs, fieldNumber: 3)
+      }
+      if _storage._configuredRepairDelayMs != 0 {
+        try visitor.visitSingularInt64Field(value: _storage._configuredRepairDelayMs, fieldNumber: 4)
+      }
+      if _storage._blocksPublicAccess != false {
+        try visitor.visitSingularBoolField(value: _storage._blocksPublicAccess, fieldNumber: 5)
+      }
+      if !_storage._defaultObjectOwnership.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._defaultObjectOwnership, fieldNumber: 6)
+      }
+      if _storage._targetReplicationFactor != 0 {
+        try visitor.visitSingularUInt32Field(value: _storage._targetReplicationFactor, fieldNumber: 7)
+      }
+      if _storage._replicationEpoch != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._replicationEpoch, fieldNumber: 8)
+      }
+      if _storage._erasureProfile != 0 {
+        try visitor.visitSingularUInt32Field(value: _storage._erasureProfile, fieldNumber: 9)
+      }
+      if !_storage._initialErasureCoding.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._initialErasureCoding, fieldNumber: 10)
+      }
+      if _storage._isErasureFixed != false {
+        try visitor.visitSingularBoolField(value: _storage._isErasureFixed, fieldNumber: 11)
+      }
+      try { if let v = _storage._builtInLimits {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 40)
       } }()
-      if !_storage._ranges.isEmpty {
-        try visitor.visitRepeatedMessageField(value: _storage._ranges, fieldNumber: 4)
+      try { if let v = _storage._restore {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 41)
+      } }()
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoSettings, rhs: ProtoSettings) -> Bool {
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._replicationFactor != rhs_storage._replicationFactor {return false}
+        if _storage._partitionCount != rhs_storage._partitionCount {return false}
+        if _storage._repairDelayMs != rhs_storage._repairDelayMs {return false}
+        if _storage._configuredRepairDelayMs != rhs_storage._configuredRepairDelayMs {return false}
+        if _storage._blocksPublicAccess != rhs_storage._blocksPublicAccess {return false}
+        if _storage._defaultObjectOwnership != rhs_storage._defaultObjectOwnership {return false}
+        if _storage._targetReplicationFactor != rhs_storage._targetReplicationFactor {return false}
+        if _storage._replicationEpoch != rhs_storage._replicationEpoch {return false}
+        if _storage._erasureProfile != rhs_storage._erasureProfile {return false}
+        if _storage._initialErasureCoding != rhs_storage._initialErasureCoding {return false}
+        if _storage._isErasureFixed != rhs_storage._isErasureFixed {return false}
+        if _storage._builtInLimits != rhs_storage._builtInLimits {return false}
+        if _storage._restore != rhs_storage._restore {return false}
+        return true
       }
-      if !_storage._coordinators.isEmpty {
-        try visitor.visitRepeatedMessageField(value: _storage._coordinators, fieldNumber: 5)
+      if !storagesAreEqual {return false}
+    }
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoInitializeCluster: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".InitializeCluster"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}cluster\0\u{1}name\0\u{1}settings\0\u{1}ranges\0\u{1}coordinators\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularBytesField(value: &self.cluster) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.name) }()
+      case 3: try { try decoder.decodeSingularMessageField(value: &self._settings) }()
+      case 4: try { try decoder.decodeRepeatedMessageField(value: &self.ranges) }()
+      case 5: try { try decoder.decodeRepeatedMessageField(value: &self.coordinators) }()
+      default: break
       }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if !self.cluster.isEmpty {
+      try visitor.visitSingularBytesField(value: self.cluster, fieldNumber: 1)
+    }
+    if !self.name.isEmpty {
+      try visitor.visitSingularStringField(value: self.name, fieldNumber: 2)
+    }
+    try { if let v = self._settings {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+    } }()
+    if !self.ranges.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.ranges, fieldNumber: 4)
+    }
+    if !self.coordinators.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.coordinators, fieldNumber: 5)
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoInitializeCluster, rhs: ProtoInitializeCluster) -> Bool {
-    if lhs._storage !== rhs._storage {
-      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
-        let _storage = _args.0
-        let rhs_storage = _args.1
-        if _storage._cluster != rhs_storage._cluster {return false}
-        if _storage._name != rhs_storage._name {return false}
-        if _storage._settings != rhs_storage._settings {return false}
-        if _storage._ranges != rhs_storage._ranges {return false}
-        if _storage._coordinators != rhs_storage._coordinators {return false}
-        return true
-      }
-      if !storagesAreEqual {return false}
-    }
+    if lhs.cluster != rhs.cluster {return false}
+    if lhs.name != rhs.name {return false}
+    if lhs._settings != rhs._settings {return false}
+    if lhs.ranges != rhs.ranges {return false}
+    if lhs.coordinators != rhs.coordinators {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -5275,9 +5675,9 @@ nonisolated extension ProtoMarkMigrationBucket: SwiftProtobuf.Message, SwiftProt
   }
 }
 
-nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = _protobuf_package + ".SystemCommand"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{1}initialize\0\u{3}put_node\0\u{3}set_membership\0\u{3}create_bucket\0\u{3}delete_bucket\0\u{3}put_access_key\0\u{3}set_access_key_enabled\0\u{3}delete_access_key\0\u{3}change_partitions\0\u{3}put_join_token\0\u{3}revoke_join_token\0\u{3}raise_rules\0\u{3}set_hold\0\u{3}release_hold\0\u{3}begin_timeline\0\u{3}begin_backup\0\u{3}change_backup\0\u{3}end_backup_schedule\0\u{3}request_census\0\u{3}set_repair_delay\0\u{4}\u{2}raise_disk_marks\0\u{3}digest_span\0\u{3}put_key_ring\0\u{3}set_access_key_expiry\0\u{3}record_access_key_uses\0\u{3}create_user\0\u{3}set_user_enabled\0\u{3}delete_user\0\u{3}create_access_key\0\u{3}change_bucket_documents\0\u{3}set_public_access_blocked\0\u{3}set_default_ownership\0\u{3}raise_replication\0\u{3}finish_replication\0\u{3}set_erasure_coding\0\u{3}change_iam\0\u{3}set_account_limits\0\u{4}\u{a}control_conversion\0\u{3}put_migration\0\u{3}acquire_migration\0\u{3}record_migration\0\u{3}mark_migration_bucket\0\u{3}put_target\0\u{3}delete_target\0\u{3}acquire_target\0\u{3}renew_target\0\u{c}\u{17}\u{1}")
+nonisolated extension ProtoRestoredRecord: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".RestoredRecord"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}user\0\u{3}deleted_user\0\u{1}bucket\0\u{1}entity\0\u{1}target\0\u{3}access_key\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -5285,604 +5685,77 @@ nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._
       // allocates stack space for every case branch when no optimizations are
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
-      case 1: try { try decoder.decodeSingularBytesField(value: &self.id) }()
-      case 2: try { try decoder.decodeSingularInt64Field(value: &self.timeMs) }()
-      case 3: try {
-        var v: ProtoInitializeCluster?
+      case 1: try {
+        var v: ProtoUser?
         var hadOneofValue = false
         if let current = self.kind {
           hadOneofValue = true
-          if case .initialize(let m) = current {v = m}
+          if case .user(let m) = current {v = m}
         }
         try decoder.decodeSingularMessageField(value: &v)
         if let v = v {
           if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .initialize(v)
+          self.kind = .user(v)
+        }
+      }()
+      case 2: try {
+        var v: String?
+        try decoder.decodeSingularStringField(value: &v)
+        if let v = v {
+          if self.kind != nil {try decoder.handleConflictingOneOf()}
+          self.kind = .deletedUser(v)
+        }
+      }()
+      case 3: try {
+        var v: ProtoBucket?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .bucket(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .bucket(v)
         }
       }()
       case 4: try {
-        var v: ProtoPutNode?
+        var v: ProtoIAMEntity?
         var hadOneofValue = false
         if let current = self.kind {
           hadOneofValue = true
-          if case .putNode(let m) = current {v = m}
+          if case .entity(let m) = current {v = m}
         }
         try decoder.decodeSingularMessageField(value: &v)
         if let v = v {
           if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .putNode(v)
+          self.kind = .entity(v)
         }
       }()
       case 5: try {
-        var v: ProtoSetMembership?
+        var v: ProtoTarget?
         var hadOneofValue = false
         if let current = self.kind {
           hadOneofValue = true
-          if case .setMembership(let m) = current {v = m}
+          if case .target(let m) = current {v = m}
         }
         try decoder.decodeSingularMessageField(value: &v)
         if let v = v {
           if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .setMembership(v)
+          self.kind = .target(v)
         }
       }()
       case 6: try {
-        var v: ProtoCreateBucket?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .createBucket(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .createBucket(v)
-        }
-      }()
-      case 7: try {
-        var v: ProtoDeleteBucket?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .deleteBucket(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .deleteBucket(v)
-        }
-      }()
-      case 8: try {
-        var v: ProtoPutAccessKey?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .putAccessKey(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .putAccessKey(v)
-        }
-      }()
-      case 9: try {
-        var v: ProtoSetAccessKeyEnabled?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .setAccessKeyEnabled(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .setAccessKeyEnabled(v)
-        }
-      }()
-      case 10: try {
-        var v: ProtoDeleteAccessKey?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .deleteAccessKey(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .deleteAccessKey(v)
-        }
-      }()
-      case 11: try {
-        var v: ProtoChangePartitions?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .changePartitions(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .changePartitions(v)
-        }
-      }()
-      case 12: try {
-        var v: ProtoPutJoinToken?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .putJoinToken(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .putJoinToken(v)
-        }
-      }()
-      case 13: try {
-        var v: ProtoRevokeJoinToken?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .revokeJoinToken(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .revokeJoinToken(v)
-        }
-      }()
-      case 14: try {
-        var v: ProtoRaiseRules?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .raiseRules(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .raiseRules(v)
-        }
-      }()
-      case 15: try {
-        var v: ProtoSetHold?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .setHold(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .setHold(v)
-        }
-      }()
-      case 16: try {
-        var v: ProtoReleaseHold?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .releaseHold(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .releaseHold(v)
-        }
-      }()
-      case 17: try {
-        var v: ProtoBeginTimeline?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .beginTimeline(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .beginTimeline(v)
-        }
-      }()
-      case 18: try {
-        var v: ProtoBeginBackup?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .beginBackup(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .beginBackup(v)
-        }
-      }()
-      case 19: try {
-        var v: ProtoChangeBackup?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .changeBackup(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .changeBackup(v)
-        }
-      }()
-      case 20: try {
-        var v: ProtoEndBackupSchedule?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .endBackupSchedule(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .endBackupSchedule(v)
-        }
-      }()
-      case 21: try {
-        var v: ProtoRequestCensus?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .requestCensus(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .requestCensus(v)
-        }
-      }()
-      case 22: try {
-        var v: ProtoSetRepairDelay?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .setRepairDelay(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .setRepairDelay(v)
-        }
-      }()
-      case 24: try {
-        var v: ProtoRaiseDiskMarks?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .raiseDiskMarks(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .raiseDiskMarks(v)
-        }
-      }()
-      case 25: try {
-        var v: ProtoDigestSpan?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .digestSpan(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .digestSpan(v)
-        }
-      }()
-      case 26: try {
-        var v: ProtoKeyRing?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .putKeyRing(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .putKeyRing(v)
-        }
-      }()
-      case 27: try {
-        var v: ProtoSetAccessKeyExpiry?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .setAccessKeyExpiry(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .setAccessKeyExpiry(v)
-        }
-      }()
-      case 28: try {
-        var v: ProtoAccessKeyUses?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .recordAccessKeyUses(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .recordAccessKeyUses(v)
-        }
-      }()
-      case 29: try {
-        var v: ProtoCreateUser?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .createUser(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .createUser(v)
-        }
-      }()
-      case 30: try {
-        var v: ProtoSetUserEnabled?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .setUserEnabled(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .setUserEnabled(v)
-        }
-      }()
-      case 31: try {
-        var v: ProtoDeleteUser?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .deleteUser(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .deleteUser(v)
-        }
-      }()
-      case 32: try {
         var v: ProtoCreateAccessKey?
         var hadOneofValue = false
         if let current = self.kind {
           hadOneofValue = true
-          if case .createAccessKey(let m) = current {v = m}
+          if case .accessKey(let m) = current {v = m}
         }
         try decoder.decodeSingularMessageField(value: &v)
         if let v = v {
           if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .createAccessKey(v)
-        }
-      }()
-      case 33: try {
-        var v: ProtoChangeBucketDocuments?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .changeBucketDocuments(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .changeBucketDocuments(v)
-        }
-      }()
-      case 34: try {
-        var v: ProtoSetPublicAccessBlocked?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .setPublicAccessBlocked(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .setPublicAccessBlocked(v)
-        }
-      }()
-      case 35: try {
-        var v: ProtoSetDefaultOwnership?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .setDefaultOwnership(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .setDefaultOwnership(v)
-        }
-      }()
-      case 36: try {
-        var v: ProtoRaiseReplication?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .raiseReplication(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .raiseReplication(v)
-        }
-      }()
-      case 37: try {
-        var v: ProtoFinishReplication?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .finishReplication(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .finishReplication(v)
-        }
-      }()
-      case 38: try {
-        var v: ProtoSetErasureCoding?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .setErasureCoding(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .setErasureCoding(v)
-        }
-      }()
-      case 39: try {
-        var v: ProtoChangeIAM?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .changeIam(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .changeIam(v)
-        }
-      }()
-      case 40: try {
-        var v: ProtoSetAccountLimits?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .setAccountLimits(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .setAccountLimits(v)
-        }
-      }()
-      case 50: try {
-        var v: ProtoControlConversion?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .controlConversion(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .controlConversion(v)
-        }
-      }()
-      case 51: try {
-        var v: ProtoPutMigration?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .putMigration(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .putMigration(v)
-        }
-      }()
-      case 52: try {
-        var v: ProtoAcquireMigration?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .acquireMigration(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .acquireMigration(v)
-        }
-      }()
-      case 53: try {
-        var v: ProtoRecordMigration?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .recordMigration(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .recordMigration(v)
-        }
-      }()
-      case 54: try {
-        var v: ProtoMarkMigrationBucket?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .markMigrationBucket(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .markMigrationBucket(v)
-        }
-      }()
-      case 55: try {
-        var v: ProtoPutTarget?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .putTarget(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .putTarget(v)
-        }
-      }()
-      case 56: try {
-        var v: ProtoDeleteTargetByName?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .deleteTarget(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .deleteTarget(v)
-        }
-      }()
-      case 57: try {
-        var v: ProtoAcquireTarget?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .acquireTarget(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .acquireTarget(v)
-        }
-      }()
-      case 58: try {
-        var v: ProtoRenewTarget?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .renewTarget(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .renewTarget(v)
+          self.kind = .accessKey(v)
         }
       }()
       default: break
@@ -5895,206 +5768,1080 @@ nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._
     // allocates stack space for every if/case branch local when no optimizations
     // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
     // https://github.com/apple/swift-protobuf/issues/1182
-    if !self.id.isEmpty {
-      try visitor.visitSingularBytesField(value: self.id, fieldNumber: 1)
-    }
-    if self.timeMs != 0 {
-      try visitor.visitSingularInt64Field(value: self.timeMs, fieldNumber: 2)
-    }
     switch self.kind {
-    case .initialize?: try {
-      guard case .initialize(let v)? = self.kind else { preconditionFailure() }
+    case .user?: try {
+      guard case .user(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
+    }()
+    case .deletedUser?: try {
+      guard case .deletedUser(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularStringField(value: v, fieldNumber: 2)
+    }()
+    case .bucket?: try {
+      guard case .bucket(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
     }()
-    case .putNode?: try {
-      guard case .putNode(let v)? = self.kind else { preconditionFailure() }
+    case .entity?: try {
+      guard case .entity(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
     }()
-    case .setMembership?: try {
-      guard case .setMembership(let v)? = self.kind else { preconditionFailure() }
+    case .target?: try {
+      guard case .target(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
     }()
-    case .createBucket?: try {
-      guard case .createBucket(let v)? = self.kind else { preconditionFailure() }
+    case .accessKey?: try {
+      guard case .accessKey(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
-    }()
-    case .deleteBucket?: try {
-      guard case .deleteBucket(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
-    }()
-    case .putAccessKey?: try {
-      guard case .putAccessKey(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
-    }()
-    case .setAccessKeyEnabled?: try {
-      guard case .setAccessKeyEnabled(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 9)
-    }()
-    case .deleteAccessKey?: try {
-      guard case .deleteAccessKey(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 10)
-    }()
-    case .changePartitions?: try {
-      guard case .changePartitions(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
-    }()
-    case .putJoinToken?: try {
-      guard case .putJoinToken(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 12)
-    }()
-    case .revokeJoinToken?: try {
-      guard case .revokeJoinToken(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
-    }()
-    case .raiseRules?: try {
-      guard case .raiseRules(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 14)
-    }()
-    case .setHold?: try {
-      guard case .setHold(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 15)
-    }()
-    case .releaseHold?: try {
-      guard case .releaseHold(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 16)
-    }()
-    case .beginTimeline?: try {
-      guard case .beginTimeline(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 17)
-    }()
-    case .beginBackup?: try {
-      guard case .beginBackup(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 18)
-    }()
-    case .changeBackup?: try {
-      guard case .changeBackup(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 19)
-    }()
-    case .endBackupSchedule?: try {
-      guard case .endBackupSchedule(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 20)
-    }()
-    case .requestCensus?: try {
-      guard case .requestCensus(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 21)
-    }()
-    case .setRepairDelay?: try {
-      guard case .setRepairDelay(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 22)
-    }()
-    case .raiseDiskMarks?: try {
-      guard case .raiseDiskMarks(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 24)
-    }()
-    case .digestSpan?: try {
-      guard case .digestSpan(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 25)
-    }()
-    case .putKeyRing?: try {
-      guard case .putKeyRing(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 26)
-    }()
-    case .setAccessKeyExpiry?: try {
-      guard case .setAccessKeyExpiry(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 27)
-    }()
-    case .recordAccessKeyUses?: try {
-      guard case .recordAccessKeyUses(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 28)
-    }()
-    case .createUser?: try {
-      guard case .createUser(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 29)
-    }()
-    case .setUserEnabled?: try {
-      guard case .setUserEnabled(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 30)
-    }()
-    case .deleteUser?: try {
-      guard case .deleteUser(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 31)
-    }()
-    case .createAccessKey?: try {
-      guard case .createAccessKey(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 32)
-    }()
-    case .changeBucketDocuments?: try {
-      guard case .changeBucketDocuments(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 33)
-    }()
-    case .setPublicAccessBlocked?: try {
-      guard case .setPublicAccessBlocked(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 34)
-    }()
-    case .setDefaultOwnership?: try {
-      guard case .setDefaultOwnership(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 35)
-    }()
-    case .raiseReplication?: try {
-      guard case .raiseReplication(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 36)
-    }()
-    case .finishReplication?: try {
-      guard case .finishReplication(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 37)
-    }()
-    case .setErasureCoding?: try {
-      guard case .setErasureCoding(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 38)
-    }()
-    case .changeIam?: try {
-      guard case .changeIam(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 39)
-    }()
-    case .setAccountLimits?: try {
-      guard case .setAccountLimits(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 40)
-    }()
-    case .controlConversion?: try {
-      guard case .controlConversion(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 50)
-    }()
-    case .putMigration?: try {
-      guard case .putMigration(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 51)
-    }()
-    case .acquireMigration?: try {
-      guard case .acquireMigration(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 52)
-    }()
-    case .recordMigration?: try {
-      guard case .recordMigration(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 53)
-    }()
-    case .markMigrationBucket?: try {
-      guard case .markMigrationBucket(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 54)
-    }()
-    case .putTarget?: try {
-      guard case .putTarget(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 55)
-    }()
-    case .deleteTarget?: try {
-      guard case .deleteTarget(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 56)
-    }()
-    case .acquireTarget?: try {
-      guard case .acquireTarget(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 57)
-    }()
-    case .renewTarget?: try {
-      guard case .renewTarget(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 58)
     }()
     case nil: break
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSystemCommand, rhs: ProtoSystemCommand) -> Bool {
-    if lhs.id != rhs.id {return false}
-    if lhs.timeMs != rhs.timeMs {return false}
+  package static func ==(lhs: ProtoRestoredRecord, rhs: ProtoRestoredRecord) -> Bool {
     if lhs.kind != rhs.kind {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoRestoredRecords: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".RestoredRecords"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}first\0\u{1}records\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.first) }()
+      case 2: try { try decoder.decodeRepeatedMessageField(value: &self.records) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.first != 0 {
+      try visitor.visitSingularUInt64Field(value: self.first, fieldNumber: 1)
+    }
+    if !self.records.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.records, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoRestoredRecords, rhs: ProtoRestoredRecords) -> Bool {
+    if lhs.first != rhs.first {return false}
+    if lhs.records != rhs.records {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoChangeRestore: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".ChangeRestore"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}backup\0\u{1}begin\0\u{1}append\0\u{1}finish\0\u{1}cancel\0\u{1}reserve\0\u{1}publish\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.backup) }()
+      case 2: try {
+        var v: ProtoSettings?
+        var hadOneofValue = false
+        if let current = self.step {
+          hadOneofValue = true
+          if case .begin(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.step = .begin(v)
+        }
+      }()
+      case 3: try {
+        var v: ProtoRestoredRecords?
+        var hadOneofValue = false
+        if let current = self.step {
+          hadOneofValue = true
+          if case .append(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.step = .append(v)
+        }
+      }()
+      case 4: try {
+        var v: Bool?
+        try decoder.decodeSingularBoolField(value: &v)
+        if let v = v {
+          if self.step != nil {try decoder.handleConflictingOneOf()}
+          self.step = .finish(v)
+        }
+      }()
+      case 5: try {
+        var v: Bool?
+        try decoder.decodeSingularBoolField(value: &v)
+        if let v = v {
+          if self.step != nil {try decoder.handleConflictingOneOf()}
+          self.step = .cancel(v)
+        }
+      }()
+      case 6: try {
+        var v: ProtoBucket?
+        var hadOneofValue = false
+        if let current = self.step {
+          hadOneofValue = true
+          if case .reserve(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.step = .reserve(v)
+        }
+      }()
+      case 7: try {
+        var v: UInt64?
+        try decoder.decodeSingularFixed64Field(value: &v)
+        if let v = v {
+          if self.step != nil {try decoder.handleConflictingOneOf()}
+          self.step = .publish(v)
+        }
+      }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if !self.backup.isEmpty {
+      try visitor.visitSingularStringField(value: self.backup, fieldNumber: 1)
+    }
+    switch self.step {
+    case .begin?: try {
+      guard case .begin(let v)? = self.step else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
+    }()
+    case .append?: try {
+      guard case .append(let v)? = self.step else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+    }()
+    case .finish?: try {
+      guard case .finish(let v)? = self.step else { preconditionFailure() }
+      try visitor.visitSingularBoolField(value: v, fieldNumber: 4)
+    }()
+    case .cancel?: try {
+      guard case .cancel(let v)? = self.step else { preconditionFailure() }
+      try visitor.visitSingularBoolField(value: v, fieldNumber: 5)
+    }()
+    case .reserve?: try {
+      guard case .reserve(let v)? = self.step else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
+    }()
+    case .publish?: try {
+      guard case .publish(let v)? = self.step else { preconditionFailure() }
+      try visitor.visitSingularFixed64Field(value: v, fieldNumber: 7)
+    }()
+    case nil: break
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoChangeRestore, rhs: ProtoChangeRestore) -> Bool {
+    if lhs.backup != rhs.backup {return false}
+    if lhs.step != rhs.step {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".SystemCommand"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{1}initialize\0\u{3}put_node\0\u{3}set_membership\0\u{3}create_bucket\0\u{3}delete_bucket\0\u{3}put_access_key\0\u{3}set_access_key_enabled\0\u{3}delete_access_key\0\u{3}change_partitions\0\u{3}put_join_token\0\u{3}revoke_join_token\0\u{3}raise_rules\0\u{3}set_hold\0\u{3}release_hold\0\u{3}begin_timeline\0\u{3}begin_backup\0\u{3}change_backup\0\u{3}end_backup_schedule\0\u{3}request_census\0\u{3}set_repair_delay\0\u{4}\u{2}raise_disk_marks\0\u{3}digest_span\0\u{3}put_key_ring\0\u{3}set_access_key_expiry\0\u{3}record_access_key_uses\0\u{3}create_user\0\u{3}set_user_enabled\0\u{3}delete_user\0\u{3}create_access_key\0\u{3}change_bucket_documents\0\u{3}set_public_access_blocked\0\u{3}set_default_ownership\0\u{3}raise_replication\0\u{3}finish_replication\0\u{3}set_erasure_coding\0\u{3}change_iam\0\u{3}set_account_limits\0\u{4}\u{a}control_conversion\0\u{3}put_migration\0\u{3}acquire_migration\0\u{3}record_migration\0\u{3}mark_migration_bucket\0\u{3}put_target\0\u{3}delete_target\0\u{3}acquire_target\0\u{3}renew_target\0\u{4}\u{2}change_restore\0\u{c}\u{17}\u{1}")
+
+  fileprivate class _StorageClass {
+    var _id: Data = Data()
+    var _timeMs: Int64 = 0
+    var _kind: ProtoSystemCommand.OneOf_Kind?
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _id = source._id
+      _timeMs = source._timeMs
+      _kind = source._kind
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularBytesField(value: &_storage._id) }()
+        case 2: try { try decoder.decodeSingularInt64Field(value: &_storage._timeMs) }()
+        case 3: try {
+          var v: ProtoInitializeCluster?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .initialize(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .initialize(v)
+          }
+        }()
+        case 4: try {
+          var v: ProtoPutNode?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .putNode(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .putNode(v)
+          }
+        }()
+        case 5: try {
+          var v: ProtoSetMembership?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .setMembership(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .setMembership(v)
+          }
+        }()
+        case 6: try {
+          var v: ProtoCreateBucket?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .createBucket(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .createBucket(v)
+          }
+        }()
+        case 7: try {
+          var v: ProtoDeleteBucket?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .deleteBucket(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .deleteBucket(v)
+          }
+        }()
+        case 8: try {
+          var v: ProtoPutAccessKey?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .putAccessKey(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .putAccessKey(v)
+          }
+        }()
+        case 9: try {
+          var v: ProtoSetAccessKeyEnabled?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .setAccessKeyEnabled(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .setAccessKeyEnabled(v)
+          }
+        }()
+        case 10: try {
+          var v: ProtoDeleteAccessKey?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .deleteAccessKey(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .deleteAccessKey(v)
+          }
+        }()
+        case 11: try {
+          var v: ProtoChangePartitions?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .changePartitions(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .changePartitions(v)
+          }
+        }()
+        case 12: try {
+          var v: ProtoPutJoinToken?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .putJoinToken(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .putJoinToken(v)
+          }
+        }()
+        case 13: try {
+          var v: ProtoRevokeJoinToken?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .revokeJoinToken(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .revokeJoinToken(v)
+          }
+        }()
+        case 14: try {
+          var v: ProtoRaiseRules?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .raiseRules(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .raiseRules(v)
+          }
+        }()
+        case 15: try {
+          var v: ProtoSetHold?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .setHold(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .setHold(v)
+          }
+        }()
+        case 16: try {
+          var v: ProtoReleaseHold?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .releaseHold(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .releaseHold(v)
+          }
+        }()
+        case 17: try {
+          var v: ProtoBeginTimeline?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .beginTimeline(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .beginTimeline(v)
+          }
+        }()
+        case 18: try {
+          var v: ProtoBeginBackup?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .beginBackup(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .beginBackup(v)
+          }
+        }()
+        case 19: try {
+          var v: ProtoChangeBackup?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .changeBackup(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .changeBackup(v)
+          }
+        }()
+        case 20: try {
+          var v: ProtoEndBackupSchedule?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .endBackupSchedule(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .endBackupSchedule(v)
+          }
+        }()
+        case 21: try {
+          var v: ProtoRequestCensus?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .requestCensus(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .requestCensus(v)
+          }
+        }()
+        case 22: try {
+          var v: ProtoSetRepairDelay?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .setRepairDelay(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .setRepairDelay(v)
+          }
+        }()
+        case 24: try {
+          var v: ProtoRaiseDiskMarks?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .raiseDiskMarks(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .raiseDiskMarks(v)
+          }
+        }()
+        case 25: try {
+          var v: ProtoDigestSpan?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .digestSpan(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .digestSpan(v)
+          }
+        }()
+        case 26: try {
+          var v: ProtoKeyRing?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .putKeyRing(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .putKeyRing(v)
+          }
+        }()
+        case 27: try {
+          var v: ProtoSetAccessKeyExpiry?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .setAccessKeyExpiry(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .setAccessKeyExpiry(v)
+          }
+        }()
+        case 28: try {
+          var v: ProtoAccessKeyUses?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .recordAccessKeyUses(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .recordAccessKeyUses(v)
+          }
+        }()
+        case 29: try {
+          var v: ProtoCreateUser?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .createUser(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .createUser(v)
+          }
+        }()
+        case 30: try {
+          var v: ProtoSetUserEnabled?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .setUserEnabled(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .setUserEnabled(v)
+          }
+        }()
+        case 31: try {
+          var v: ProtoDeleteUser?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .deleteUser(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .deleteUser(v)
+          }
+        }()
+        case 32: try {
+          var v: ProtoCreateAccessKey?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .createAccessKey(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .createAccessKey(v)
+          }
+        }()
+        case 33: try {
+          var v: ProtoChangeBucketDocuments?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .changeBucketDocuments(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .changeBucketDocuments(v)
+          }
+        }()
+        case 34: try {
+          var v: ProtoSetPublicAccessBlocked?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .setPublicAccessBlocked(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .setPublicAccessBlocked(v)
+          }
+        }()
+        case 35: try {
+          var v: ProtoSetDefaultOwnership?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .setDefaultOwnership(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .setDefaultOwnership(v)
+          }
+        }()
+        case 36: try {
+          var v: ProtoRaiseReplication?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .raiseReplication(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .raiseReplication(v)
+          }
+        }()
+        case 37: try {
+          var v: ProtoFinishReplication?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .finishReplication(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .finishReplication(v)
+          }
+        }()
+        case 38: try {
+          var v: ProtoSetErasureCoding?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .setErasureCoding(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .setErasureCoding(v)
+          }
+        }()
+        case 39: try {
+          var v: ProtoChangeIAM?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .changeIam(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .changeIam(v)
+          }
+        }()
+        case 40: try {
+          var v: ProtoSetAccountLimits?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .setAccountLimits(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .setAccountLimits(v)
+          }
+        }()
+        case 50: try {
+          var v: ProtoControlConversion?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .controlConversion(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .controlConversion(v)
+          }
+        }()
+        case 51: try {
+          var v: ProtoPutMigration?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .putMigration(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .putMigration(v)
+          }
+        }()
+        case 52: try {
+          var v: ProtoAcquireMigration?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .acquireMigration(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .acquireMigration(v)
+          }
+        }()
+        case 53: try {
+          var v: ProtoRecordMigration?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .recordMigration(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .recordMigration(v)
+          }
+        }()
+        case 54: try {
+          var v: ProtoMarkMigrationBucket?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .markMigrationBucket(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .markMigrationBucket(v)
+          }
+        }()
+        case 55: try {
+          var v: ProtoPutTarget?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .putTarget(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .putTarget(v)
+          }
+        }()
+        case 56: try {
+          var v: ProtoDeleteTargetByName?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .deleteTarget(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .deleteTarget(v)
+          }
+        }()
+        case 57: try {
+          var v: ProtoAcquireTarget?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .acquireTarget(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .acquireTarget(v)
+          }
+        }()
+        case 58: try {
+          var v: ProtoRenewTarget?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .renewTarget(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .renewTarget(v)
+          }
+        }()
+        case 60: try {
+          var v: ProtoChangeRestore?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .changeRestore(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .changeRestore(v)
+          }
+        }()
+        default: break
+        }
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      if !_storage._id.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._id, fieldNumber: 1)
+      }
+      if _storage._timeMs != 0 {
+        try visitor.visitSingularInt64Field(value: _storage._timeMs, fieldNumber: 2)
+      }
+      switch _storage._kind {
+      case .initialize?: try {
+        guard case .initialize(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+      }()
+      case .putNode?: try {
+        guard case .putNode(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
+      }()
+      case .setMembership?: try {
+        guard case .setMembership(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
+      }()
+      case .createBucket?: try {
+        guard case .createBucket(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
+      }()
+      case .deleteBucket?: try {
+        guard case .deleteBucket(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
+      }()
+      case .putAccessKey?: try {
+        guard case .putAccessKey(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
+      }()
+      case .setAccessKeyEnabled?: try {
+        guard case .setAccessKeyEnabled(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 9)
+      }()
+      case .deleteAccessKey?: try {
+        guard case .deleteAccessKey(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 10)
+      }()
+      case .changePartitions?: try {
+        guard case .changePartitions(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
+      }()
+      case .putJoinToken?: try {
+        guard case .putJoinToken(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 12)
+      }()
+      case .revokeJoinToken?: try {
+        guard case .revokeJoinToken(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
+      }()
+      case .raiseRules?: try {
+        guard case .raiseRules(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 14)
+      }()
+      case .setHold?: try {
+        guard case .setHold(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 15)
+      }()
+      case .releaseHold?: try {
+        guard case .releaseHold(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 16)
+      }()
+      case .beginTimeline?: try {
+        guard case .beginTimeline(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 17)
+      }()
+      case .beginBackup?: try {
+        guard case .beginBackup(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 18)
+      }()
+      case .changeBackup?: try {
+        guard case .changeBackup(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 19)
+      }()
+      case .endBackupSchedule?: try {
+        guard case .endBackupSchedule(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 20)
+      }()
+      case .requestCensus?: try {
+        guard case .requestCensus(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 21)
+      }()
+      case .setRepairDelay?: try {
+        guard case .setRepairDelay(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 22)
+      }()
+      case .raiseDiskMarks?: try {
+        guard case .raiseDiskMarks(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 24)
+      }()
+      case .digestSpan?: try {
+        guard case .digestSpan(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 25)
+      }()
+      case .putKeyRing?: try {
+        guard case .putKeyRing(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 26)
+      }()
+      case .setAccessKeyExpiry?: try {
+        guard case .setAccessKeyExpiry(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 27)
+      }()
+      case .recordAccessKeyUses?: try {
+        guard case .recordAccessKeyUses(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 28)
+      }()
+      case .createUser?: try {
+        guard case .createUser(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 29)
+      }()
+      case .setUserEnabled?: try {
+        guard case .setUserEnabled(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 30)
+      }()
+      case .deleteUser?: try {
+        guard case .deleteUser(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 31)
+      }()
+      case .createAccessKey?: try {
+        guard case .createAccessKey(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 32)
+      }()
+      case .changeBucketDocuments?: try {
+        guard case .changeBucketDocuments(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 33)
+      }()
+      case .setPublicAccessBlocked?: try {
+        guard case .setPublicAccessBlocked(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 34)
+      }()
+      case .setDefaultOwnership?: try {
+        guard case .setDefaultOwnership(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 35)
+      }()
+      case .raiseReplication?: try {
+        guard case .raiseReplication(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 36)
+      }()
+      case .finishReplication?: try {
+        guard case .finishReplication(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 37)
+      }()
+      case .setErasureCoding?: try {
+        guard case .setErasureCoding(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 38)
+      }()
+      case .changeIam?: try {
+        guard case .changeIam(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 39)
+      }()
+      case .setAccountLimits?: try {
+        guard case .setAccountLimits(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 40)
+      }()
+      case .controlConversion?: try {
+        guard case .controlConversion(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 50)
+      }()
+      case .putMigration?: try {
+        guard case .putMigration(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 51)
+      }()
+      case .acquireMigration?: try {
+        guard case .acquireMigration(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 52)
+      }()
+      case .recordMigration?: try {
+        guard case .recordMigration(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 53)
+      }()
+      case .markMigrationBucket?: try {
+        guard case .markMigrationBucket(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 54)
+      }()
+      case .putTarget?: try {
+        guard case .putTarget(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 55)
+      }()
+      case .deleteTarget?: try {
+        guard case .deleteTarget(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 56)
+      }()
+      case .acquireTarget?: try {
+        guard case .acquireTarget(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 57)
+      }()
+      case .renewTarget?: try {
+        guard case .renewTarget(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 58)
+      }()
+      case .changeRestore?: try {
+        guard case .changeRestore(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 60)
+      }()
+      case nil: break
+      }
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoSystemCommand, rhs: ProtoSystemCommand) -> Bool {
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._id != rhs_storage._id {return false}
+        if _storage._timeMs != rhs_storage._timeMs {return false}
+        if _storage._kind != rhs_storage._kind {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -6821,46 +7568,88 @@ nonisolated extension ProtoDocumentList: SwiftProtobuf.Message, SwiftProtobuf._M
   package static let protoMessageName: String = _protobuf_package + ".DocumentList"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}documents\0\u{1}timeline\0\u{1}revision\0\u{1}bucket\0")
 
+  fileprivate class _StorageClass {
+    var _documents: [ProtoDocument] = []
+    var _timeline: UInt64 = 0
+    var _revision: UInt64 = 0
+    var _bucket: ProtoBucket? = nil
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _documents = source._documents
+      _timeline = source._timeline
+      _revision = source._revision
+      _bucket = source._bucket
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
+
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeRepeatedMessageField(value: &self.documents) }()
-      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.timeline) }()
-      case 3: try { try decoder.decodeSingularUInt64Field(value: &self.revision) }()
-      case 4: try { try decoder.decodeSingularMessageField(value: &self._bucket) }()
-      default: break
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeRepeatedMessageField(value: &_storage._documents) }()
+        case 2: try { try decoder.decodeSingularUInt64Field(value: &_storage._timeline) }()
+        case 3: try { try decoder.decodeSingularUInt64Field(value: &_storage._revision) }()
+        case 4: try { try decoder.decodeSingularMessageField(value: &_storage._bucket) }()
+        default: break
+        }
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if !self.documents.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.documents, fieldNumber: 1)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      if !_storage._documents.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._documents, fieldNumber: 1)
+      }
+      if _storage._timeline != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._timeline, fieldNumber: 2)
+      }
+      if _storage._revision != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._revision, fieldNumber: 3)
+      }
+      try { if let v = _storage._bucket {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
+      } }()
     }
-    if self.timeline != 0 {
-      try visitor.visitSingularUInt64Field(value: self.timeline, fieldNumber: 2)
-    }
-    if self.revision != 0 {
-      try visitor.visitSingularUInt64Field(value: self.revision, fieldNumber: 3)
-    }
-    try { if let v = self._bucket {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
-    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoDocumentList, rhs: ProtoDocumentList) -> Bool {
-    if lhs.documents != rhs.documents {return false}
-    if lhs.timeline != rhs.timeline {return false}
-    if lhs.revision != rhs.revision {return false}
-    if lhs._bucket != rhs._bucket {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._documents != rhs_storage._documents {return false}
+        if _storage._timeline != rhs_storage._timeline {return false}
+        if _storage._revision != rhs_storage._revision {return false}
+        if _storage._bucket != rhs_storage._bucket {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -7267,324 +8056,364 @@ nonisolated extension ProtoSystemAnswer: SwiftProtobuf.Message, SwiftProtobuf._M
   package static let protoMessageName: String = _protobuf_package + ".SystemAnswer"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}bucket\0\u{1}buckets\0\u{1}changes\0\u{3}join_token\0\u{3}join_tokens\0\u{1}backups\0\u{3}disk_mark\0\u{3}access_key_uses\0\u{1}documents\0\u{1}deleted\0\u{3}iam_changes\0\u{4}%conversion_control\0\u{1}migration\0\u{3}migration_buckets\0\u{3}migration_settings\0\u{3}migration_failures\0\u{1}targets\0")
 
+  fileprivate class _StorageClass {
+    var _failure: ProtoCatalogueFailure = .none
+    var _detail: String = String()
+    var _kind: ProtoSystemAnswer.OneOf_Kind?
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _failure = source._failure
+      _detail = source._detail
+      _kind = source._kind
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
+
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularEnumField(value: &self.failure) }()
-      case 2: try { try decoder.decodeSingularStringField(value: &self.detail) }()
-      case 3: try {
-        var v: ProtoBucket?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .bucket(let m) = current {v = m}
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularEnumField(value: &_storage._failure) }()
+        case 2: try { try decoder.decodeSingularStringField(value: &_storage._detail) }()
+        case 3: try {
+          var v: ProtoBucket?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .bucket(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .bucket(v)
+          }
+        }()
+        case 4: try {
+          var v: ProtoBucketList?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .buckets(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .buckets(v)
+          }
+        }()
+        case 5: try {
+          var v: ProtoChanges?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .changes(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .changes(v)
+          }
+        }()
+        case 6: try {
+          var v: ProtoJoinToken?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .joinToken(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .joinToken(v)
+          }
+        }()
+        case 7: try {
+          var v: ProtoJoinTokenList?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .joinTokens(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .joinTokens(v)
+          }
+        }()
+        case 8: try {
+          var v: ProtoBackupList?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .backups(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .backups(v)
+          }
+        }()
+        case 9: try {
+          var v: UInt64?
+          try decoder.decodeSingularUInt64Field(value: &v)
+          if let v = v {
+            if _storage._kind != nil {try decoder.handleConflictingOneOf()}
+            _storage._kind = .diskMark(v)
+          }
+        }()
+        case 10: try {
+          var v: ProtoAccessKeyUses?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .accessKeyUses(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .accessKeyUses(v)
+          }
+        }()
+        case 11: try {
+          var v: ProtoDocumentList?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .documents(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .documents(v)
+          }
+        }()
+        case 12: try {
+          var v: ProtoDeletedNames?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .deleted(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .deleted(v)
+          }
+        }()
+        case 13: try {
+          var v: ProtoIAMChanges?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .iamChanges(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .iamChanges(v)
+          }
+        }()
+        case 50: try {
+          var v: ProtoConversionControl?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .conversionControl(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .conversionControl(v)
+          }
+        }()
+        case 51: try {
+          var v: ProtoMigrationState?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .migration(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .migration(v)
+          }
+        }()
+        case 52: try {
+          var v: ProtoMigrationBucketList?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .migrationBuckets(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .migrationBuckets(v)
+          }
+        }()
+        case 53: try {
+          var v: ProtoMigrationSettings?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .migrationSettings(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .migrationSettings(v)
+          }
+        }()
+        case 54: try {
+          var v: ProtoMigrationFailureList?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .migrationFailures(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .migrationFailures(v)
+          }
+        }()
+        case 55: try {
+          var v: ProtoTargetList?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .targets(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .targets(v)
+          }
+        }()
+        default: break
         }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .bucket(v)
-        }
-      }()
-      case 4: try {
-        var v: ProtoBucketList?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .buckets(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .buckets(v)
-        }
-      }()
-      case 5: try {
-        var v: ProtoChanges?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .changes(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .changes(v)
-        }
-      }()
-      case 6: try {
-        var v: ProtoJoinToken?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .joinToken(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .joinToken(v)
-        }
-      }()
-      case 7: try {
-        var v: ProtoJoinTokenList?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .joinTokens(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .joinTokens(v)
-        }
-      }()
-      case 8: try {
-        var v: ProtoBackupList?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .backups(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .backups(v)
-        }
-      }()
-      case 9: try {
-        var v: UInt64?
-        try decoder.decodeSingularUInt64Field(value: &v)
-        if let v = v {
-          if self.kind != nil {try decoder.handleConflictingOneOf()}
-          self.kind = .diskMark(v)
-        }
-      }()
-      case 10: try {
-        var v: ProtoAccessKeyUses?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .accessKeyUses(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .accessKeyUses(v)
-        }
-      }()
-      case 11: try {
-        var v: ProtoDocumentList?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .documents(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .documents(v)
-        }
-      }()
-      case 12: try {
-        var v: ProtoDeletedNames?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .deleted(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .deleted(v)
-        }
-      }()
-      case 13: try {
-        var v: ProtoIAMChanges?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .iamChanges(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .iamChanges(v)
-        }
-      }()
-      case 50: try {
-        var v: ProtoConversionControl?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .conversionControl(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .conversionControl(v)
-        }
-      }()
-      case 51: try {
-        var v: ProtoMigrationState?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .migration(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .migration(v)
-        }
-      }()
-      case 52: try {
-        var v: ProtoMigrationBucketList?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .migrationBuckets(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .migrationBuckets(v)
-        }
-      }()
-      case 53: try {
-        var v: ProtoMigrationSettings?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .migrationSettings(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .migrationSettings(v)
-        }
-      }()
-      case 54: try {
-        var v: ProtoMigrationFailureList?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .migrationFailures(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .migrationFailures(v)
-        }
-      }()
-      case 55: try {
-        var v: ProtoTargetList?
-        var hadOneofValue = false
-        if let current = self.kind {
-          hadOneofValue = true
-          if case .targets(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.kind = .targets(v)
-        }
-      }()
-      default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if self.failure != .none {
-      try visitor.visitSingularEnumField(value: self.failure, fieldNumber: 1)
-    }
-    if !self.detail.isEmpty {
-      try visitor.visitSingularStringField(value: self.detail, fieldNumber: 2)
-    }
-    switch self.kind {
-    case .bucket?: try {
-      guard case .bucket(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
-    }()
-    case .buckets?: try {
-      guard case .buckets(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
-    }()
-    case .changes?: try {
-      guard case .changes(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
-    }()
-    case .joinToken?: try {
-      guard case .joinToken(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
-    }()
-    case .joinTokens?: try {
-      guard case .joinTokens(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
-    }()
-    case .backups?: try {
-      guard case .backups(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
-    }()
-    case .diskMark?: try {
-      guard case .diskMark(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularUInt64Field(value: v, fieldNumber: 9)
-    }()
-    case .accessKeyUses?: try {
-      guard case .accessKeyUses(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 10)
-    }()
-    case .documents?: try {
-      guard case .documents(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
-    }()
-    case .deleted?: try {
-      guard case .deleted(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 12)
-    }()
-    case .iamChanges?: try {
-      guard case .iamChanges(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
-    }()
-    case .conversionControl?: try {
-      guard case .conversionControl(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 50)
-    }()
-    case .migration?: try {
-      guard case .migration(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 51)
-    }()
-    case .migrationBuckets?: try {
-      guard case .migrationBuckets(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 52)
-    }()
-    case .migrationSettings?: try {
-      guard case .migrationSettings(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 53)
-    }()
-    case .migrationFailures?: try {
-      guard case .migrationFailures(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 54)
-    }()
-    case .targets?: try {
-      guard case .targets(let v)? = self.kind else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 55)
-    }()
-    case nil: break
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      if _storage._failure != .none {
+        try visitor.visitSingularEnumField(value: _storage._failure, fieldNumber: 1)
+      }
+      if !_storage._detail.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._detail, fieldNumber: 2)
+      }
+      switch _storage._kind {
+      case .bucket?: try {
+        guard case .bucket(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+      }()
+      case .buckets?: try {
+        guard case .buckets(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
+      }()
+      case .changes?: try {
+        guard case .changes(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
+      }()
+      case .joinToken?: try {
+        guard case .joinToken(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
+      }()
+      case .joinTokens?: try {
+        guard case .joinTokens(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
+      }()
+      case .backups?: try {
+        guard case .backups(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
+      }()
+      case .diskMark?: try {
+        guard case .diskMark(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularUInt64Field(value: v, fieldNumber: 9)
+      }()
+      case .accessKeyUses?: try {
+        guard case .accessKeyUses(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 10)
+      }()
+      case .documents?: try {
+        guard case .documents(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
+      }()
+      case .deleted?: try {
+        guard case .deleted(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 12)
+      }()
+      case .iamChanges?: try {
+        guard case .iamChanges(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
+      }()
+      case .conversionControl?: try {
+        guard case .conversionControl(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 50)
+      }()
+      case .migration?: try {
+        guard case .migration(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 51)
+      }()
+      case .migrationBuckets?: try {
+        guard case .migrationBuckets(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 52)
+      }()
+      case .migrationSettings?: try {
+        guard case .migrationSettings(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 53)
+      }()
+      case .migrationFailures?: try {
+        guard case .migrationFailures(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 54)
+      }()
+      case .targets?: try {
+        guard case .targets(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 55)
+      }()
+      case nil: break
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoSystemAnswer, rhs: ProtoSystemAnswer) -> Bool {
-    if lhs.failure != rhs.failure {return false}
-    if lhs.detail != rhs.detail {return false}
-    if lhs.kind != rhs.kind {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._failure != rhs_storage._failure {return false}
+        if _storage._detail != rhs_storage._detail {return false}
+        if _storage._kind != rhs_storage._kind {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -14,15 +14,25 @@ struct RetryingClient {
         _ method: String, _ path: String, body: (any Encodable)? = nil, as type: Answer.Type
     ) async throws -> Answer {
         let bytes = try body.map { Array(try JSONEncoder().encode($0)) } ?? []
+        let response = try await response(of: path) { [client] in
+            try await client.send(method, path, body: bytes)
+        }
+        return try client.decode(type, from: response, of: path)
+    }
+
+    /// - Returns: The first successful response of `send`.
+    mutating func response(
+        of path: String, _ send: () async throws -> SignedClient.Response
+    ) async throws -> SignedClient.Response {
         var end: ContinuousClock.Instant?
         while true {
             var isTransient = true
             do {
-                let response = try await client.send(method, path, body: bytes)
+                let response = try await send()
                 isTransient = [429, 500, 502, 503, 504].contains(response.status)
                 try client.check(response, ofNewRoute: path)
                 hasResponded = true
-                return try client.decode(type, from: response, of: path)
+                return response
             } catch {
                 let now = ContinuousClock.now
                 guard hasResponded, isTransient,

@@ -25,7 +25,7 @@ struct BackupCommand: AsyncParsableCommand {
             """,
         subcommands: [
             Create.self, Start.self, List.self, Verify.self, Cancel.self, Delete.self,
-            Prune.self, EndSchedule.self,
+            Prune.self, EndSchedule.self, Restore.self, CancelRestore.self,
         ])
 
     /// The S3 settings and `ENCRYPTION_KEY`, from the environment or the file in `DST_CONFIG`.

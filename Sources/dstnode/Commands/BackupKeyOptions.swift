@@ -4,6 +4,7 @@ import ClusterView
 import Core
 import Foundation
 import Messages
+import NodeConfiguration
 
 /// Finds the key of a backup. `ENCRYPTION_KEY` or Vault decrypts the backup's own key ring, or
 /// after a rotation a later ring, which has all earlier keys.
@@ -20,6 +21,14 @@ struct BackupKeyOptions: ParsableArguments {
         _ backup: StoredBackup, with search: BackupKeySearch,
         fromGateway: () async -> ProtoKeyRing? = { nil }
     ) async throws -> BackupReader {
+        try await unlock(backup, with: search, fromGateway: fromGateway).reader
+    }
+
+    /// The same, with the key-encryption keys that the backup's objects may need.
+    func unlock(
+        _ backup: StoredBackup, with search: BackupKeySearch,
+        fromGateway: () async -> ProtoKeyRing?
+    ) async throws -> (reader: BackupReader, keys: [[UInt8]]) {
         var search = search
         let (id, own) = (backup.manifest.keyID, Self.ring(of: backup.manifest))
         var found = await search.key(id, in: [try readFile(), own])
@@ -27,7 +36,7 @@ struct BackupKeyOptions: ParsableArguments {
             found = await search.key(id, in: try await backup.manifestsAtLocation().map(Self.ring))
         }
         if found == nil { found = await search.key(id, in: [await fromGateway()]) }
-        if let found { return try backup.authenticate(with: [found]) }
+        if let found { return (try backup.authenticate(with: [found]), search.allKeys) }
         let advice = "After a rotation or a move, pass a later key ring as --key-ring"
         if let failure = search.failure {
             let concernsKey = [.refused, .missingKey, .denied].contains(failure.kind)
@@ -41,6 +50,16 @@ struct BackupKeyOptions: ParsableArguments {
         }
         let ids = own?.current.valueIDs ?? []
         throw BackupError.wrongKey(keyID: ids.isEmpty ? id : KeyID.names(ids.reversed()))
+    }
+
+    static func keyRing(from options: ClientOptions) async -> ProtoKeyRing? {
+        guard options.namesGateway(SettingText.environment) else { return nil }
+        do {
+            return KeyRingFile.decode(try await EncryptionCommand.export(options))
+        } catch {
+            Terminal.complain("warning: no gateway sent the key ring: \(error)")
+            return nil
+        }
     }
 
     private static func ring(of manifest: BackupManifest) -> ProtoKeyRing? {

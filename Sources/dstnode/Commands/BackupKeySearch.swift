@@ -8,6 +8,7 @@ import Vault
 struct BackupKeySearch {
     private var access: KeyRingAccess
     private let vault: VaultClient?
+    private var seen: [ProtoKeyRing] = []
     private var tried: Set<TransitCiphertext> = []
     /// The first one. It does not end the search: another ring may have a slot that works.
     private(set) var failure: VaultError?
@@ -20,8 +21,12 @@ struct BackupKeySearch {
         self.vault = try vault.map { try VaultClient($0) }
     }
 
+    /// Those of the rings that the search has been able to decrypt, and the values themselves.
+    var allKeys: [[UInt8]] { access.values + seen.flatMap { access.view(of: $0).keys } }
+
     mutating func key(_ id: String, in rings: [ProtoKeyRing?]) async -> [UInt8]? {
         func match(_ keys: [[UInt8]]) -> [UInt8]? { keys.first { BackupKey($0).id == id } }
+        seen += rings.compactMap { $0 }
         if let key = match(access.values) { return key }
         for case let ring? in rings {
             if let key = match(access.view(of: ring).keys) { return key }

@@ -1,0 +1,107 @@
+import Core
+import Messages
+
+/// What the commands of a restore may not be, whatever the state. A row or record has the limits
+/// of the command that usually writes it.
+extension RestoreLimits {
+    private static let rules = FeatureVersion.interoperability
+
+    static func broken(by command: ProtoRestoreBucket) -> String? {
+        if command.token == 0 { return "the token is missing" }
+        switch command.step {
+        case .open(let restored): return broken(by: restored)
+        case .append(let batch):
+            if batch.rows.count > rowsMax { return "too many rows" }
+            return batch.rows.lazy.compactMap {
+                RangeLimits.key($0.key) ?? RangeLimits.missing($0.missing) ?? broken(by: $0)
+            }.first
+        case .finish, .discard: return nil
+        case nil: return "the step is missing"
+        }
+    }
+
+    private static func broken(by restored: ProtoRestoredSettings) -> String? {
+        // Leaves room for the sequences of later versions.
+        guard (0..<Int64.max - (1 << 48)).contains(restored.lastSequence),
+            min(restored.bytesMax, restored.objectsMax) >= 0
+        else { return "the sequence or the quota is out of range" }
+        let settings = restored.settings
+        if case .UNRECOGNIZED = settings.versioning { return "the versioning state is unknown" }
+        guard settings.hasDefaultRetention else { return nil }
+        return RangeLimits.versions(
+            in: .setObjectLock(.with { $0.defaultRetention = settings.defaultRetention }))
+    }
+
+    private static func broken(by row: ProtoRestoredRow) -> String? {
+        switch row.kind {
+        case .upload(let upload):
+            RangeLimits.broken(by: .createUpload(.with { $0.upload = upload }), rules: rules)
+        case .part: RangeLimits.broken(by: .putPart(row.putPart(in: 0)), rules: rules)
+        case .version(let version): place(of: version) ?? content(of: version)
+        case nil: "the row is empty"
+        }
+    }
+
+    private static func place(of version: ProtoRestoredVersion) -> String? {
+        let isCurrentObject = version.hasBody && version.noncurrentMs == 0
+        guard min(version.position, version.alias) >= 0, isCurrentObject == (version.position == 0)
+        else { return "the version's position is invalid" }
+        return RangeLimits.time(version.noncurrentMs) ?? RangeLimits.version(version.head.version)
+    }
+
+    private static func content(of version: ProtoRestoredVersion) -> String? {
+        let head = version.head
+        let metadata =
+            RangeLimits.head(head) ?? RangeLimits.access(head.access)
+            ?? RangeLimits.additions(to: head) ?? RangeLimits.tags(version.tags.tags)
+        guard metadata == nil, version.hasBody else { return metadata }
+        guard case .multipart(let body) = version.body.kind else {
+            return RangeLimits.body(version.body, size: head.size)
+        }
+        return body.partCount == 0 ? "a body has no parts" : RangeLimits.id(body.upload, "upload")
+    }
+
+    // MARK: The system range
+
+    static func broken(by command: ProtoChangeRestore) -> String? {
+        guard (1...CatalogueLimits.backupIDBytesMax).contains(command.backup.utf8.count) else {
+            return "a backup's ID is empty or too long"
+        }
+        switch command.step {
+        case .begin(let settings):
+            return SystemLimits.ownership(settings.defaultObjectOwnership)
+                ?? settings.builtInLimits.problem
+        case .append(let batch):
+            return batch.records.count > recordsMax
+                ? "too many records" : batch.records.lazy.compactMap { broken(by: $0) }.first
+        case .reserve(let bucket): return broken(by: bucket)
+        case .publish, .finish, .cancel: return nil
+        case nil: return "the step is missing"
+        }
+    }
+
+    private static func broken(by record: ProtoRestoredRecord) -> String? {
+        switch record.kind {
+        case .user(let user): SystemLimits.user(user.creation) ?? user.limits.problem
+        case .deletedUser(let name): SystemLimits.user(.with { $0.name = name })
+        case .bucket(let bucket): broken(by: bucket)
+        case .entity(let entity):
+            SystemLimits.iam(.with { ($0.account, $0.put) = (entity.account, [entity]) })
+        case .target(let target):
+            SystemLimits.broken(by: .putTarget(.with { $0.target = target }), version: rules)
+        case .accessKey(let key): SystemLimits.broken(by: .createAccessKey(key), version: rules)
+        case nil: "the record is empty"
+        }
+    }
+
+    private static func broken(by bucket: ProtoBucket) -> String? {
+        if bucket.erasureProfile != 0, ErasureProfile(code: bucket.erasureProfile) == nil {
+            return "the erasure profile is unknown"
+        }
+        if bucket.restore.source.utf8.count > CatalogueLimits.bucketNameBytesMax {
+            return "the source's name is too long"
+        }
+        return RangeLimits.time(bucket.createdMs)
+            ?? SystemLimits.broken(by: .createBucket(bucket.creation), version: rules)
+    }
+}

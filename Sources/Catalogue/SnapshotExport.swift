@@ -1,0 +1,114 @@
+import Core
+import Foundation
+import Messages
+
+/// Reads a backup's snapshot of the system range for a restore. The file may be removed once it
+/// is open. Blocks.
+package struct SystemExport {
+    private let connection: SQLiteConnection
+    package let state: ProtoChanges
+
+    package init(path: String) throws {
+        connection = try SQLiteConnection(
+            path: path, mode: .readOnly, cacheKiB: CatalogueLimits.readerCacheKiB)
+        state = try Self.ask(.getChanges(.init()), connection).changes
+    }
+
+    package func documents(of bucket: UInt64) throws -> [ProtoDocument] {
+        try StoredDocuments.read(.bucket(bucket), on: connection)
+    }
+
+    /// Each comes after what it refers to, and bucket names are taken before any client can sign
+    /// in. A restore resumes by a record's number, so the order must stay the same.
+    package func records() throws -> [ProtoRestoredRecord] {
+        var kinds: [ProtoRestoredRecord.OneOf_Kind] = state.users.map { .user($0) }
+        let names = try connection.prepare("SELECT name FROM users WHERE is_deleted ORDER BY name")
+        while try names.step() { kinds.append(.deletedUser(names.text(0))) }
+        kinds += state.buckets.filter { !$0.hasRestore }.map { .bucket($0) }
+        var page = ProtoIAMChanges()
+        repeat {
+            page = try IAMTable(connection: connection).changes(since: page.next)
+            kinds += page.entities.map { .entity($0) }
+        } while page.next != 0
+        kinds += try Self.ask(.listTargets(.init()), connection).targets.targets.map {
+            .target($0.target)
+        }
+        let keys = try connection.prepare("SELECT value FROM access_keys ORDER BY id")
+        while try keys.step() {
+            var command = ProtoCreateAccessKey()
+            command.key = try decode(ProtoAccessKey.self, keys.bytes(0))
+            if command.key.policyRevision != 0 {
+                let found = try StoredDocuments.read(.accessKey(command.key.id), on: connection)
+                guard let policy = found.first else {
+                    throw SQLiteError.damage("the policy of an access key is missing")
+                }
+                command.policy = policy.content
+            }
+            kinds.append(.accessKey(command))
+        }
+        return kinds.map { kind in .with { $0.kind = kind } }
+    }
+
+    private static func ask(
+        _ query: ProtoSystemQuery.OneOf_Kind, _ connection: SQLiteConnection
+    ) throws -> ProtoSystemAnswer {
+        try decode(ProtoSystemAnswer.self, SystemReader(connection: connection).answer(query))
+    }
+}
+
+/// The same for a data range.
+package struct RangeExport {
+    package struct Bucket {
+        package var settings = ProtoRestoredSettings()
+        package var usage: ProtoBucketUsage
+        /// It was itself being restored.
+        package var isPartial: Bool
+        package var consumers: [ProtoSetConsumers] = []
+        /// Queued or refused changes.
+        package var undelivered: UInt64 = 0
+    }
+
+    private let connection: SQLiteConnection
+
+    package init(path: String) throws {
+        connection = try SQLiteConnection(
+            path: path, mode: .readOnly, cacheKiB: CatalogueLimits.writerCacheKiB)
+        // One transaction for all statements, which would otherwise each lock the file.
+        try connection.execute("BEGIN")
+    }
+
+    package func bucket(_ id: UInt64) throws -> Bucket {
+        let usage = try UsageTable(connection: connection, isCounting: false).usage(of: id)
+        var bucket = Bucket(
+            usage: usage.proto, isPartial: try RestoreTable(connection: connection).isUnfinished(id)
+        )
+        bucket.settings.settings = usage.settings
+        bucket.settings.lastSequence = usage.lastSequence
+        if let bytes = usage.bytesMax { bucket.settings.bytesMax = bytes }
+        if let objects = usage.objectsMax { bucket.settings.objectsMax = objects }
+        guard try Registers.read(.changeRevision, on: connection) > 0 else { return bucket }
+        let all = try ChangeLogTables(connection: connection).consumers(of: id, withRules: true)
+        for kind in [ProtoConsumerKind.notification, .replication] {
+            let answer = try connection.prepare(
+                "SELECT content FROM consumer_documents WHERE bucket = ?1 AND kind = ?2")
+            guard try answer.bind(1, RangeSchema.column(id)).bind(2, kind.rawValue).step() else {
+                continue
+            }
+            var command = ProtoSetConsumers()
+            (command.kind, command.document) = (kind, answer.data(0))
+            for consumer in all where consumer.spec.kind == kind {
+                command.consumers.append(consumer.spec)
+                bucket.undelivered += consumer.backlog + consumer.progress.failed
+            }
+            bucket.consumers.append(command)
+        }
+        return bucket
+    }
+
+    /// - Parameter destination: The id of the new bucket.
+    package func rows(
+        of bucket: UInt64, for destination: UInt64, withUploads: Bool
+    ) throws -> ExportedRows {
+        try ExportedRows(connection, bucket, destination: destination, withUploads: withUploads)
+    }
+}

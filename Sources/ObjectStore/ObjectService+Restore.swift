@@ -1,0 +1,122 @@
+import Core
+import Foundation
+import Messages
+import NIOCore
+
+// Stores the ciphertext and rows of a backup. Chunks get new ids and the layout of their new
+// bucket. Data keys stay the same, so SSE-C and SSE-KMS objects need no customer's key.
+extension ObjectService {
+    private static let restoredChunksAtOnce = 16
+
+    /// Encrypts the data keys of its rows, and applies the command.
+    package func restore(_ command: ProtoRestoreBucket) async throws -> ProtoRestoreState {
+        var command = command
+        if case .append(var batch) = command.step {
+            for index in batch.rows.indices {
+                // A key that the sender could not decrypt stays as it is, and fsck reports it.
+                try batch.rows[index].replaceDataKey { $0.nonce.isEmpty ? try wrapped($0) : $0 }
+            }
+            command.append = batch
+        }
+        do throws(ObjectStoreError) {
+            let bucket = BucketID(rawValue: command.bucket)
+            return try await commit(.restoreBucket(command), bucket: bucket).restore
+        } catch {
+            guard case .damaged(let reason) = error else { throw error }
+            throw ObjectStoreError.invalidRequest(reason)
+        }
+    }
+
+    /// Nothing references the new chunks yet. After an error, none is left.
+    package func restore(
+        _ chunks: [ProtoChunkToRestore], into bucket: BucketInfo
+    ) async throws -> [ProtoRestoredChunk] {
+        let bytes = chunks.reduce(0) { $0 + $1.ciphertext.count }
+        let reservation = try await reserveMemory(memoryForCopy + bytes)
+        defer { withExtendedLifetime(reservation) {} }
+        var written: [Int: ChunkRewrite.Written] = [:]
+        var failure: (any Error)?
+        await withThrowingTaskGroup(of: (Int, ChunkRewrite.Written).self) { group in
+            var waiting = chunks.indices
+            while true {
+                while failure == nil,
+                    waiting.lowerBound - written.count < Self.restoredChunksAtOnce,
+                    let index = waiting.popFirst()
+                {
+                    group.addTask {
+                        let chunk = try await self.store(chunks[index], in: bucket)
+                        return (index, chunk)
+                    }
+                }
+                switch await group.nextResult() {
+                case .success(let (index, chunk)): written[index] = chunk
+                case .failure(let error): failure = failure ?? error
+                case nil: return
+                }
+            }
+        }
+        if let failure {
+            writer.writing.discard(written.values.map { ($0.chunk, $0.nodes) })
+            throw failure
+        }
+        return chunks.indices.compactMap { written[$0] }.map { chunk in
+            .with { ($0.id, $0.lacking) = (chunk.chunk.data, chunk.lacking.map(\.data)) }
+        }
+    }
+
+    private func store(
+        _ chunk: ProtoChunkToRestore, in bucket: BucketInfo
+    ) async throws -> ChunkRewrite.Written {
+        guard (1...Limits.chunkBytesMax).contains(Int(chunk.plainBytes)),
+            chunk.ciphertext.count == Limits.sealedBytes(ofPlain: Int(chunk.plainBytes))
+        else { throw ObjectStoreError.invalidRequest("A chunk does not have its recorded length.") }
+        var upload = try ChunkUpload(
+            writer.writing, sealedBytes: chunk.ciphertext.count,
+            owner: try owner(of: chunk, in: bucket).sealed(by: keys, random: random),
+            layout: .preferring(cluster.snapshot.erasureProfile(of: bucket.id)))
+        do {
+            var rest = chunk.ciphertext
+            while !rest.isEmpty {
+                let piece = rest.prefix(ObjectStoreLimits.sendBlocksMax * Limits.sealedBlockBytes)
+                rest = rest.dropFirst(piece.count)
+                try await upload.send(
+                    piece.withUnsafeBytes { ByteBuffer(bytes: $0) }, end: rest.isEmpty)
+            }
+            let lacking = try await upload.settle()
+            return ChunkRewrite.Written(chunk: upload.chunk, nodes: upload.nodes, lacking: lacking)
+        } catch {
+            upload.discard()
+            throw error
+        }
+    }
+
+    private func owner(of chunk: ProtoChunkToRestore, in bucket: BucketInfo) throws -> OwnerRecord {
+        let key = try wrapped(chunk.dataKey)
+        // Salvage groups the chunks of a body by this id.
+        let digest = Digest.of(bucket.id.rawValue.bigEndianBytes + key.nonce, .sha256)
+        guard OwnerRecord.fits(key), let write = CommandID(bytes: digest.prefix(16)) else {
+            throw ObjectStoreError.invalidRequest("A data key's SSE parameters are malformed.")
+        }
+        var record = OwnerRecord(
+            bucket: bucket.id, key: try ObjectKey(Array(chunk.key)), write: write,
+            bodyBytes: Int(clamping: chunk.bodyBytes), written: clocks.wall, wrappedKey: key)
+        (record.upload, record.part) = (UploadID(bytes: chunk.upload), Int(chunk.part))
+        (record.chunk, record.chunkBytes) = (Int(chunk.position), Int(chunk.plainBytes))
+        (record.bucketName, record.contentType) = (bucket.name, chunk.contentType)
+        return record
+    }
+
+    /// The nonce is derived from the data key, so a body and the owner records of its chunks, which
+    /// arrive in separate requests, get the same result. It repeats only with the same plaintext.
+    private func wrapped(_ plain: ProtoWrappedKey) throws -> ProtoWrappedKey {
+        guard plain.sealed.count == BlockCipher.keyBytes else {
+            throw ObjectStoreError.invalidRequest("A data key does not have 32 bytes.")
+        }
+        let secret = Array(plain.sealed)
+        let nonce = HMACSHA256.derive(
+            from: secret, info: "dstorage restore v1 nonce", byteCount: BlockCipher.nonceBytes)
+        var key = keys.wrap(secret, nonce: nonce)
+        if plain.hasCustomerKey { key.customerKey = plain.customerKey }
+        return key
+    }
+}
