@@ -87,6 +87,7 @@ def assert_refused(case, cluster):
     case.assertRaisesRegex(ClientError, "feature version 4", exchange_token, cluster)
     case.assertIn("feature version 4", import_iam(cluster).stderr)
     case.assertIn("feature version 4", back_up_data(cluster).stderr)
+    case.assertIn("feature version 4", cluster.dstnode("backup", "cancel-restore", gateway=-1).stderr)
     case.assertIn("feature version 4", provision_user(cluster).stderr)
     for call, arguments in requests(cluster):
         with case.assertRaisesRegex(ClientError, "feature version 4", msg=call.__name__):
@@ -111,6 +112,7 @@ def assert_accepted(case, cluster):
     case.assertIn("arn:dstorage:sqs::gate:webhook", cluster.dstnode(*TARGET, gateway=-1).stdout)
     case.assertIn("not a zip file", import_iam(cluster).stderr)
     case.assertIn("had to be copied", back_up_data(cluster).stdout)
+    case.assertIn("no restore is unfinished", cluster.dstnode("backup", "cancel-restore", gateway=-1).stderr)
     case.assertEqual(provision_user(cluster).returncode, 0)
     for command in ERASURE:
         case.assertIn("conversion: complete", cluster.dstnode(*command, gateway=-1).stdout)

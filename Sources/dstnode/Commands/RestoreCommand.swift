@@ -15,7 +15,8 @@ struct RestoreCommand: AsyncParsableCommand {
             `dstnode backup --help` \
             describes locations. If a coordinator's data directory has survived, `dstnode \
             recover` loses less. Without --yes and without a terminal it changes nothing. It can \
-            be run again after an interruption, until the node has been started.
+            be run again after an interruption, until the node has been started. To restore the \
+            data too, use `dstnode backup restore`.
             """)
 
     @Option(
@@ -52,6 +53,11 @@ struct RestoreCommand: AsyncParsableCommand {
             let reader = try await keyOptions.authenticate(stored, with: keys)
             let time = Timestamp.iso8601(WallTime(milliseconds: manifest.createdMilliseconds))
             rebuild.explain(summary(of: stored, createdAt: time))
+            if manifest.data != nil {
+                rebuild.explain(
+                    "This restores only the catalogue. If the storage nodes are lost too, start a "
+                        + "new cluster and run `dstnode backup restore` instead.")
+            }
             try rebuild.confirm()
             try await rebuild.commit(reason: "backup \(manifest.id), created \(time)") {
                 try await extract(reader, into: rebuild.core)

@@ -50,7 +50,8 @@ struct RestoreRun {
             let names = system.state.buckets.map(\.name).sorted()
             throw CommandFailure(
                 "backup \(source.id) has no bucket \(name); select an earlier one with --id. Its "
-                    + "buckets: \(names.isEmpty ? "none" : names.prefix(20).joined(separator: ", "))"
+                    + "buckets: "
+                    + (names.isEmpty ? "none" : names.prefix(20).joined(separator: ", "))
                     + (names.count > 20 ? ", …" : ""))
         }
         if bucket.hasRestore { try skip(partial: name) }
