@@ -166,7 +166,9 @@ extension BackupCommand {
                 location, id: try id.map { try BackupID(parsing: $0) }, s3: access.s3)
             var reader: BackupReader?
             if let keys = try BackupKeySearch(values: access.encryptionKeys, vault: access.vault) {
-                reader = try await keyOptions.authenticate(backup, with: keys, fromGateway: keyRing)
+                reader = try await keyOptions.authenticate(backup, with: keys) {
+                    await BackupKeyOptions.keyRing(from: options)
+                }
             } else if keyOptions.keyRing != nil {
                 throw CommandFailure("--key-ring needs ENCRYPTION_KEY or Vault, which decrypts it")
             }
@@ -212,16 +214,6 @@ extension BackupCommand {
             let data = verified.dataBytes.map { " and \(ByteSize.format($0)) of data" } ?? ""
             return "backup \(verified.id) is intact: \(ByteSize.format(verified.bytes))\(data) in "
                 + "\(verified.location)\n\(checked)"
-        }
-
-        private func keyRing() async -> ProtoKeyRing? {
-            guard options.namesGateway(SettingText.environment) else { return nil }
-            do {
-                return KeyRingFile.decode(try await EncryptionCommand.export(options))
-            } catch {
-                Terminal.complain("warning: no gateway sent the key ring: \(error)")
-                return nil
-            }
         }
 
         /// - Returns: `false` if no gateway could be asked.
