@@ -83,6 +83,13 @@ def import_iam(cluster):
     return cluster.dstnode("migrate", "import-iam", __file__, gateway=-1)
 
 
+def notify(cluster, *arns):
+    """Returns how many rules the bucket has afterwards."""
+    s3, rules = cluster.s3(gateway=-1), [{"QueueArn": arn, "Events": ["s3:ObjectAcl:Put"]} for arn in arns]
+    s3.put_bucket_notification_configuration(**BUCKET, NotificationConfiguration={"QueueConfigurations": rules})
+    return len(s3.get_bucket_notification_configuration(**BUCKET).get("QueueConfigurations", []))
+
+
 def assert_refused(case, cluster):
     case.assertRaisesRegex(ClientError, "feature version 4", exchange_token, cluster)
     case.assertIn("feature version 4", import_iam(cluster).stderr)
@@ -97,6 +104,8 @@ def assert_refused(case, cluster):
     for command in (*ERASURE, ("migrate", "pause"), LIMIT, TARGET):
         case.assertIn("feature version 4", cluster.dstnode(*command, gateway=-1).stderr)
     assert_kms_needs(case, cluster, "feature version 4")
+    case.assertRaisesRegex(ClientError, "feature version 4", notify, cluster, "arn:aws:sqs:::gate")
+    case.assertEqual(notify(cluster), 0)
     case.assertEqual(json.loads(cluster.dstnode("migrate", "status", "--json", gateway=-1).stdout)["state"], "none")
     case.assertIn("no replication", cluster.dstnode("replication", "status", gateway=-1).stdout)
     case.assertIn("cluster: off", cluster.dstnode("erasure", gateway=-1).stdout)
@@ -110,6 +119,7 @@ def assert_accepted(case, cluster):
     case.assertRaisesRegex(ClientError, "InvalidIdentityToken", exchange_token, cluster)
     case.assertIn("1 TiB", cluster.dstnode(*LIMIT, gateway=-1).stdout)
     case.assertIn("arn:dstorage:sqs::gate:webhook", cluster.dstnode(*TARGET, gateway=-1).stdout)
+    case.assertEqual((notify(cluster, "arn:aws:sqs:::gate"), notify(cluster)), (1, 0))
     case.assertIn("not a zip file", import_iam(cluster).stderr)
     case.assertIn("had to be copied", back_up_data(cluster).stdout)
     case.assertIn("no restore is unfinished", cluster.dstnode("backup", "cancel-restore", gateway=-1).stderr)

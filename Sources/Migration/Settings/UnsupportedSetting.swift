@@ -18,7 +18,9 @@ enum UnsupportedSetting {
         let root = try XMLElement(source: document)
         switch setting {
         case .notification where !root.children.isEmpty:
-            return "Event notifications are not supported. Use the audit log to follow changes."
+            return
+                "Notification rules are not copied. Add their targets with `dstnode target add`, "
+                + "and put the rules again before clients switch."
         case .replication where root.child("Rule") != nil:
             return "Bucket replication is not supported. Keep the other copy current with a tool "
                 + "such as rclone."
