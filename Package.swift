@@ -272,7 +272,7 @@ let package = Package(
         module(
             "Jobs",
             [
-                "EventSinks", "Notifications",
+                "EventSinks", "Notifications", "Replication",
                 "Core", "Messages", "AdminAPI", "Placement", "S3", "Wire", "Backup", "ClusterView",
                 "ObjectStore", "ClusterClient", "Access", "Migration", "Delivery", nioCore, logging,
             ]),
@@ -289,7 +289,7 @@ let package = Package(
         module(
             "Gateway",
             [
-                "IAMAPI", "Migration", "Notifications",
+                "IAMAPI", "Migration", "Notifications", "Replication", "Delivery",
                 "CConsole", "Core", "Messages", "AdminAPI", "Placement", "S3", "S3Lifecycle",
                 "Provisioning", "Wire", "ClusterView", "ObjectStore", "ClusterClient", "Access",
                 "HTTPServer", "Audit", "Jobs", "AdminServer", httpTypes, nioCore, nioHTTP1, logging,
@@ -353,6 +353,7 @@ let package = Package(
             ["Wire", "Core", "Messages", nioEmbedded, nioCore, nioPosix, nioSSL, nioTLS, logging]),
         tests("Cloud", ["Cloud", "Core", nioCore, nioPosix, nioHTTP1]),
         tests("S3Client", ["S3Client", "S3Base", "Cloud", nioCore, nioPosix, nioHTTP1]),
+        tests("Replication", ["Replication", "Core", "Delivery", "Messages", "ObjectStore", "S3"]),
         tests("Notifications", ["Notifications", "EventSinks", "Messages", "S3"]),
         tests("OIDC", ["OIDC", "Cloud", "Core", crypto, logging]),
         tests("Vault", ["Vault", "Cloud", "Core", "S3Client"]),

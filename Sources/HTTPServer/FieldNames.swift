@@ -30,6 +30,7 @@ extension HTTPField.Name {
     package static let lockMode = named("x-amz-object-lock-mode")
     package static let retainUntilDate = named("x-amz-object-lock-retain-until-date")
     package static let legalHold = named("x-amz-object-lock-legal-hold")
+    package static let replicationStatus = named("x-amz-replication-status")
     package static let taggingCount = named("x-amz-tagging-count")
     package static let expiration = named("x-amz-expiration")
     package static let abortDate = named("x-amz-abort-date")

@@ -7,7 +7,6 @@ extension BucketSetting {
         switch self {
         case .location: "LocationConstraint"
         case .logging: "BucketLoggingStatus"
-        case .replication: "ReplicationConfiguration"
         case .requestPayment: "RequestPaymentConfiguration"
         case .accelerate: "AccelerateConfiguration"
         case .abac: "AbacStatus"
@@ -20,19 +19,14 @@ extension BucketSetting {
         case .requestPayment: ("Payer", "BucketOwner", "Requester")
         case .accelerate: ("Status", "Suspended", "Enabled")
         case .abac: ("Status", "Disabled", "Enabled")
-        case .location, .logging, .replication: nil
+        case .location, .logging: nil
         }
     }
 
-    /// The document, or the error that says there is none.
-    ///
     /// - Parameters:
     ///   - region: Of this server.
     ///   - isAccelerationSet: As in S3, a bucket has no acceleration status until one is put.
-    package func document(
-        region: String, isAccelerationSet: Bool = false
-    ) throws(S3Error) -> [UInt8] {
-        guard self != .replication else { throw S3Error(.replicationConfigurationNotFound) }
+    package func document(region: String, isAccelerationSet: Bool = false) -> [UInt8] {
         var xml = XMLWriter()
         xml.openRoot(root)
         // S3 reports its first region as an empty name.

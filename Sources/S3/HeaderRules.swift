@@ -58,7 +58,8 @@ package enum HeaderRules {
         case .createBucket:
             aclHeaders.contains(name) || name == "x-amz-object-ownership"
                 || name == "x-amz-bucket-object-lock-enabled"
-        case .putObjectLockConfiguration: name == "x-amz-bucket-object-lock-token"
+        case .putObjectLockConfiguration, .putBucketReplication:
+            name == "x-amz-bucket-object-lock-token"
         case .abortMultipartUpload: name == "x-amz-if-match-initiated-time"
         case .putBucketACL, .putObjectACL: aclHeaders.contains(name)
         default: false

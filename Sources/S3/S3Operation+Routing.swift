@@ -60,7 +60,7 @@ extension S3Operation {
             "ownershipControls",
             "policy", "policyStatus", "publicAccessBlock", "renameObject", "restore", "retention",
             "select", "session", "tagging", "torrent", "uploadId", "uploads", "versioning",
-            "versions", "website",
+            "versions", "website", "replication",
         ])
 
     private static func bucketOperation(
@@ -112,14 +112,14 @@ extension S3Operation {
         case ("GET", "encryption"): return .getBucketEncryption
         case ("PUT", "encryption"): return .putBucketEncryption
         case ("DELETE", "encryption"): return .deleteBucketEncryption
+        case ("GET", "replication"): return .getBucketReplication
+        case ("PUT", "replication"): return .putBucketReplication
+        case ("DELETE", "replication"): return .deleteBucketReplication
         default: break
         }
         if let setting = subresource.flatMap(BucketSetting.init(rawValue:)) {
             if method == "GET" { return .getBucketSetting(setting) }
             if method == "PUT", setting.putAction != nil { return .putBucketSetting(setting) }
-            if method == "DELETE", setting.deleteAction != nil {
-                return .deleteBucketSetting(setting)
-            }
         }
         return unsupported(method, subresource)
     }

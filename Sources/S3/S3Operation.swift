@@ -9,8 +9,7 @@ package enum S3Operation: Equatable, Sendable {
     case getBucketSetting(BucketSetting)
     /// Succeeds for a document that leaves the feature off.
     case putBucketSetting(BucketSetting)
-    /// Removes a setting that cannot be there.
-    case deleteBucketSetting(BucketSetting)
+    case getBucketReplication, putBucketReplication, deleteBucketReplication
     case getBucketPolicy, putBucketPolicy, deleteBucketPolicy, getBucketPolicyStatus
     case getBucketACL, putBucketACL
     case getOwnershipControls, putOwnershipControls, deleteOwnershipControls
@@ -54,7 +53,9 @@ package enum S3Operation: Equatable, Sendable {
         case .deleteBucket: "DeleteBucket"
         case .getBucketSetting(let setting): setting.getOperationName
         case .putBucketSetting: "PutBucketSetting"
-        case .deleteBucketSetting: "DeleteBucketSetting"
+        case .getBucketReplication: "GetBucketReplication"
+        case .putBucketReplication: "PutBucketReplication"
+        case .deleteBucketReplication: "DeleteBucketReplication"
         case .getBucketPolicy: "GetBucketPolicy"
         case .putBucketPolicy: "PutBucketPolicy"
         case .deleteBucketPolicy: "DeleteBucketPolicy"
@@ -133,7 +134,7 @@ package enum S3Operation: Equatable, Sendable {
 
 /// Settings of a bucket that S3 has and this server reads out as they are by default.
 package enum BucketSetting: String, Sendable, CaseIterable {
-    case location, logging, replication, requestPayment, accelerate, abac
+    case location, logging, requestPayment, accelerate, abac
 
     var getOperationName: String { self == .location ? "GetBucketLocation" : "GetBucketSetting" }
 }

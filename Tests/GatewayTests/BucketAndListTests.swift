@@ -49,7 +49,7 @@ import Testing
             #expect(try await world.ask("GET", "/bucket?versioning").status == 200)
             #expect(try await world.ask("GET", "/nobody?versioning").code == "NoSuchBucket")
             #expect(try await world.ask("GET", "/bucket?policy").code == "NoSuchBucketPolicy")
-            #expect(try await world.ask("PUT", "/bucket?replication").code == "NotImplemented")
+            #expect(try await world.ask("PUT", "/bucket?analytics").code == "NotImplemented")
             #expect(try await world.ask("DELETE", "/bucket?policy").status == 204)
             #expect(try await world.ask("GET", "/bucket?inventory").status == 501)
         }

@@ -107,6 +107,9 @@ BUCKET_OPERATIONS = {
         "GET /{b}?lifecycle", "GetLifecycleConfiguration", 404),
     "DeleteBucketLifecycle": Entry("DELETE /{b}?lifecycle", "PutLifecycleConfiguration", 204),
     "GetBucketReplication": Entry("GET /{b}?replication", "GetReplicationConfiguration", 404),
+    # A document without rules is refused after authorization, and needs no target.
+    "PutBucketReplication": Entry(
+        "PUT /{b}?replication", "PutReplicationConfiguration", 400, "<ReplicationConfiguration/>"),
     "DeleteBucketReplication": Entry("DELETE /{b}?replication", "PutReplicationConfiguration", 204),
     "GetBucketTagging": Entry("GET /{b}?tagging", "GetBucketTagging", 404),
     "PutBucketTagging": Entry("PUT /{b}?tagging", "PutBucketTagging", 204, TAGS),

@@ -20,14 +20,8 @@ import Testing
     private func behaviour(of operation: S3Operation) -> String? {
         switch operation {
         case .notImplemented, .methodNotAllowed: return nil
-        case .getBucketSetting(let setting):
-            do {
-                _ = try setting.document(region: "us-east-1")
-                return "fixed value"
-            } catch { return "never set: `\(error.code.rawValue)`" }
         case .putBucketSetting: return "succeeds if it leaves the feature off"
-        case .deleteBucketSetting: return "succeeds: never set"
-        case .listObjectAnnotations: return "fixed value"
+        case .getBucketSetting, .listObjectAnnotations: return "fixed value"
         default: return "supported"
         }
     }

@@ -21,7 +21,7 @@ import Testing
         ("GET", "/b?location", .getBucketSetting(.location)),
         ("GET", "/b/?versioning", .getBucketVersioning),
         ("PUT", "/b?versioning", .putBucketVersioning),
-        ("DELETE", "/b?replication", .deleteBucketSetting(.replication)),
+        ("DELETE", "/b?replication", .deleteBucketReplication),
         ("DELETE", "/b?versioning", .notImplemented("DELETE ?versioning")),
         ("DELETE", "/b?policy", .deleteBucketPolicy), ("OPTIONS", "/b/k?uploads&a=1", .preflight),
         ("GET", "/b?versions", .listObjectVersions),
@@ -138,14 +138,13 @@ import Testing
         #expect(result("cookie", 17000) == .requestHeaderSectionTooLarge)
     }
 
-    @Test func `a bucket's settings are S3's defaults`() throws {
-        func text(_ setting: BucketSetting, _ region: String = "us-east-1") throws -> String {
-            String(decoding: try setting.document(region: region), as: UTF8.self)
+    @Test func `a bucket's settings are S3's defaults`() {
+        func text(_ setting: BucketSetting, _ region: String = "us-east-1") -> String {
+            String(decoding: setting.document(region: region), as: UTF8.self)
         }
-        #expect(try text(.location).contains("></LocationConstraint>"))
-        #expect(try text(.location, "eu-west-1").contains(">eu-west-1</LocationConstraint>"))
-        #expect(code { _ = try text(.replication) } == .replicationConfigurationNotFound)
-        for setting in BucketSetting.allCases { _ = try? text(setting) }
+        #expect(text(.location).contains("></LocationConstraint>"))
+        #expect(text(.location, "eu-west-1").contains(">eu-west-1</LocationConstraint>"))
+        for setting in BucketSetting.allCases { #expect(text(setting).hasPrefix("<?xml")) }
     }
 
     @Test func `parameters of listings`() throws {

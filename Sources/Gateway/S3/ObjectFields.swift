@@ -1,6 +1,7 @@
 import Core
 import HTTPTypes
 import ObjectStore
+import Replication
 import S3
 
 /// The header fields of an object, in answers.
@@ -13,6 +14,9 @@ enum ObjectFields {
         addValidators(info, to: &fields)
         fields.append(HTTPField(name: .acceptRanges, value: "bytes"))
         addStored(info, query, to: &fields)
+        if info.head.hasReplication, let status = info.head.replication.header {
+            fields.append(HTTPField(name: .replicationStatus, value: status))
+        }
         for item in info.userMetadata {
             if let name = HTTPField.Name("x-amz-meta-" + item.name) {
                 fields.append(HTTPField(name: name, value: EncodedWords.encodeIfNeeded(item.value)))

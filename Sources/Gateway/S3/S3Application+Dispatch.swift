@@ -46,7 +46,9 @@ extension S3Application {
         switch operation {
         case .getBucketSetting(let setting): try getBucketSetting(setting, request)
         case .putBucketSetting(let setting): try await putBucketSetting(setting, request)
-        case .deleteBucketSetting: Reply(204)
+        case .getBucketReplication: try await getBucketReplication(request)
+        case .putBucketReplication: try await putBucketReplication(request)
+        case .deleteBucketReplication: try await deleteBucketReplication(request)
         case .getBucketPolicy: try await getBucketPolicy(request)
         case .putBucketPolicy: try await putBucketPolicy(request)
         case .deleteBucketPolicy: try await deleteBucketPolicy(request)

@@ -8,7 +8,7 @@ extension S3Application {
     func getBucketSetting(_ setting: BucketSetting, _ request: S3Request) throws -> Reply {
         let isSet = try request.bucketAccess().content(of: .acceleration) != nil
         return .xml(
-            200, try setting.document(region: configuration.location, isAccelerationSet: isSet))
+            200, setting.document(region: configuration.location, isAccelerationSet: isSet))
     }
 
     func putBucketSetting(_ setting: BucketSetting, _ request: S3Request) async throws -> Reply {

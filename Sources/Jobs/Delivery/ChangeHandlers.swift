@@ -2,6 +2,7 @@ import Delivery
 import EventSinks
 import Messages
 import Notifications
+import Replication
 
 /// Creates the handler for each type of target.
 struct ChangeHandlers: Sendable {
@@ -13,13 +14,9 @@ struct ChangeHandlers: Sendable {
         case .webhook, .nats, .redis, .kafka:
             return NotificationHandler(
                 sink: try EventSinkFactory.make(target), region: context.region)
+        case .s3: return try ReplicationHandler(target, objects: context.objects, log: log)
         case .unknown, .UNRECOGNIZED:
-            throw Self.unknownType
-        case .s3:
-            throw Self.unknownType
+            throw InvalidTarget("This gateway does not know the target's type. Upgrade it.")
         }
     }
-
-    private static let unknownType = InvalidTarget(
-        "This gateway does not know the target's type. Upgrade it.")
 }

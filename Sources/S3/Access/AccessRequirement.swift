@@ -38,7 +38,9 @@ extension S3Operation {
         case .deleteBucket: .init(.deleteBucket, on: .bucket)
         case .getBucketSetting(let setting): .init(setting.readAction, on: .bucket)
         case .putBucketSetting(let setting): setting.putAction.map { .init($0, on: .bucket) }
-        case .deleteBucketSetting(let setting): setting.deleteAction.map { .init($0, on: .bucket) }
+        case .getBucketReplication: .init(.getReplicationConfiguration, on: .bucket)
+        case .putBucketReplication, .deleteBucketReplication:
+            .init(.putReplicationConfiguration, on: .bucket)
         case .getBucketPolicy: .init(.getBucketPolicy, on: .bucket)
         case .putBucketPolicy: .init(.putBucketPolicy, on: .bucket)
         case .deleteBucketPolicy: .init(.deleteBucketPolicy, on: .bucket)
@@ -192,7 +194,6 @@ extension BucketSetting {
         switch self {
         case .location: .getBucketLocation
         case .logging: .getBucketLogging
-        case .replication: .getReplicationConfiguration
         case .requestPayment: .getBucketRequestPayment
         case .accelerate: .getAccelerateConfiguration
         case .abac: .getBucketAbac
@@ -202,14 +203,11 @@ extension BucketSetting {
     /// `nil` for a setting that has no document which leaves it off.
     var putAction: PolicyAction? {
         switch self {
-        case .location, .replication: nil
+        case .location: nil
         case .logging: .putBucketLogging
         case .requestPayment: .putBucketRequestPayment
         case .accelerate: .putAccelerateConfiguration
         case .abac: .putBucketAbac
         }
     }
-
-    /// `nil` for a setting whose deletion is refused.
-    var deleteAction: PolicyAction? { self == .replication ? .putReplicationConfiguration : nil }
 }
