@@ -48,23 +48,32 @@ extension BucketChange {
     mutating func insertImported(
         _ command: ProtoImportVersion, body: ProtoBody?
     ) throws(SQLiteError) {
-        let key = command.key
-        var head = body == nil ? ProtoObjectHead() : command.head
-        (head.version, head.modifiedMs) = (command.head.version, command.head.modifiedMs)
-        (head.origin, head.nullSequence) = (revised(command.head.origin), 0)
-        let position = StoredVersion.position(sequence: head.origin.sequence)
+        var head = command.storedHead
+        head.origin = revised(command.head.origin)
+        try insert(
+            head, key: command.key, tags: command.tags, body: body, sequence: head.origin.sequence)
+    }
+
+    /// Adds a version or delete marker at a sequence that no other version of its key has.
+    mutating func insert(
+        _ head: ProtoObjectHead, key: Data, tags: ProtoTagSet, body: ProtoBody?, sequence: UInt64
+    ) throws(SQLiteError) {
+        var head = head
+        let position = StoredVersion.position(sequence: sequence)
         let current = try find(key)
         try supersede(current, replacing: nil)
         if let current, current.isInHeads { try deleteRow(of: current) }
         if let body {
-            head.tagCount = UInt32(command.tags.tags.count)
+            head.tagCount = UInt32(tags.tags.count)
             if !settings.isLockEnabled { head.legalHold = .none }
             try insertHead(head, stored: encode(head), key: key, body: body)
-            if head.tagCount > 0 { try setTags(command.tags, key: key, id: head.version) }
+            if head.tagCount > 0 { try setTags(tags, key: key, id: head.version) }
         } else {
             try insertMarkerRow(head, key: key, position: position)
         }
-        try range.imports.setAlias(bucket, key, id: head.version, position: position)
+        if head.hasOrigin {
+            try range.imports.setAlias(bucket, key, id: head.version, position: position)
+        }
         guard current != nil else { return }
         try demoteHead(key)
         try restoreOrder(key, around: position)
@@ -98,7 +107,7 @@ extension BucketChange {
     }
 
     /// Its head has the new sequence already.
-    private mutating func move(_ old: StoredVersion, to position: Int64) throws(SQLiteError) {
+    mutating func move(_ old: StoredVersion, to position: Int64) throws(SQLiteError) {
         if let current = try find(old.key), current.isMarker {
             try supersede(current, replacing: nil)
         }
@@ -123,7 +132,16 @@ extension BucketChange {
     /// With all of the key's versions in `versions`, makes the newest one current. The version at
     /// `position` and the next older one count as noncurrent since their successors were written,
     /// so lifecycle rules see the ages that the source had.
+    ///
+    /// Replicas count by this site's clock instead, or a backdated one would let lifecycle rules
+    /// remove its predecessor at once.
     private mutating func restoreOrder(_ key: Data, around position: Int64) throws(SQLiteError) {
+        guard isMigrating else {
+            if let row = try table.next(bucket, key, after: position - 1), row.isCurrent {
+                try supersede(row, replacing: nil)
+            }
+            return try promoteNewest(key)
+        }
         let older = try table.next(bucket, key, after: position)?.position ?? position
         try statement(
             """
@@ -137,9 +155,21 @@ extension BucketChange {
         try promoteNewest(key)
     }
 
-    private func revised(_ origin: ProtoOrigin) -> ProtoOrigin {
+    func revised(_ origin: ProtoOrigin) -> ProtoOrigin {
         var origin = origin
         (origin.revision, origin.isEdited) = (max(1, range.random), false)
         return origin
+    }
+}
+
+extension ProtoImportVersion {
+    /// Without its place in the key's history.
+    var storedHead: ProtoObjectHead {
+        var stored = action == .marker ? ProtoObjectHead() : head
+        (stored.version, stored.modifiedMs, stored.nullSequence) = (
+            head.version, head.modifiedMs, 0
+        )
+        stored.clearOrigin()
+        return stored
     }
 }

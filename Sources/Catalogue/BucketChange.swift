@@ -76,12 +76,23 @@ struct BucketChange {
         }
         guard settings.versioning != .never || isMigrating, let last = usage?.lastSequence
         else { return }
-        usage?.lastSequence = last + 1
+        let next =
+            settings.isReplicated
+            ? HybridClock.next(after: last, at: range.clocks, random: range.random) : last + 1
+        usage?.lastSequence = next
         if settings.versioning == .enabled {
-            head.version = Data(VersionID(sequence: UInt64(last + 1), random: range.random).bytes)
+            head.version = Data(VersionID(sequence: UInt64(next), random: range.random).bytes)
         } else {
-            head.nullSequence = UInt64(last + 1)
+            head.nullSequence = UInt64(next)
         }
+    }
+
+    /// Orders later local versions after a replica.
+    mutating func noteReplica(sequence: UInt64) {
+        let last = max(usage?.lastSequence ?? 0, Int64(clamping: sequence))
+        usage?.lastSequence = last
+        usage?.settings.isReplicated = true
+        isChanged = true
     }
 
     /// Makes way for a new current version. The caller then replaces or deletes the row of `heads`.

@@ -42,7 +42,8 @@ enum CommandVersions {
         case .setConsumers, .putWatch, .setQueueLimit, .ackChanges, .controlConsumer:
             FeatureVersion.interoperability
         case .setConversionPolicy, .swapChunk, .advanceConversion: FeatureVersion.interoperability
-        case .beginImport, .endImport, .importVersion: FeatureVersion.interoperability
+        case .beginImport, .endImport, .importVersion, .storeReplica:
+            FeatureVersion.interoperability
         }
     }
 }

@@ -21,11 +21,29 @@ enum ImportLimits {
         }
     }
 
+    static func broken(by command: ProtoStoreReplica) -> String? {
+        let sent = command.version
+        let name = RangeLimits.key(sent.key) ?? RangeLimits.version(sent.head.version)
+        if let broken = name ?? attributes(of: sent) { return broken }
+        guard command.sequence < VersionID.replicaSequenceEnd,
+            sent.head.replication.destinations.isEmpty
+        else { return "the sequence or the state of a replica is invalid" }
+        switch sent.action {
+        case .marker, .update, .remove: return nil
+        case .put: return body(of: sent)
+        case .move, .unknown, .UNRECOGNIZED: return "the action does not apply to a replica"
+        }
+    }
+
     private static func metadata(of command: ProtoImportVersion) -> String? {
-        let head = command.head
-        guard (1..<VersionID.importedSequenceEnd).contains(head.origin.sequence) else {
+        guard (1..<VersionID.importedSequenceEnd).contains(command.head.origin.sequence) else {
             return "the sequence of an imported version is out of range"
         }
+        return attributes(of: command)
+    }
+
+    private static func attributes(of command: ProtoImportVersion) -> String? {
+        let head = command.head
         return RangeLimits.head(head) ?? RangeLimits.access(head.access)
             ?? RangeLimits.additions(to: head) ?? RangeLimits.tags(command.tags.tags)
     }

@@ -2,7 +2,8 @@ import Core
 import Foundation
 import Messages
 
-/// The tables that migrations add to a range. The first BeginImport creates them.
+/// The tables that migrations add to a range. The first BeginImport creates them, or the first
+/// replica that needs an alias.
 struct ImportTables {
     let connection: SQLiteConnection
 

@@ -57,7 +57,7 @@ enum LockRules {
         return .with { ($0.mode, $0.untilMs) = (rule.mode, clocks.later + days * 86_400_000) }
     }
 
-    private static func binds(
+    static func binds(
         _ retention: ProtoRetention, at clocks: CommandClocks, bypassing: Bool
     ) -> Bool {
         guard retention.mode != .none, retention.untilMs > clocks.earlier else { return false }

@@ -51,36 +51,46 @@ extension RangeChange {
         default:
             let replaced = old.flatMap { LockRules.removable(imported: $0, at: clocks) }
             if old != nil, replaced == nil { return RangeResult(.objectLocked) }
-            refusal = try replace(replaced, by: command, in: &change)
+            refusal = try replace(replaced, by: command, in: &change) {
+                change, body throws(SQLiteError) in
+                try change.insertImported(command, body: body)
+            }
         }
         if let refusal { return refusal }
         try change.finish()
         return .done
     }
 
+    /// Adds the row of the version with this body, or of a delete marker.
+    typealias Insertion = (inout BucketChange, ProtoBody?) throws(SQLiteError) -> Void
+
     /// - Returns: A refusal, with nothing written.
-    private func replace(
-        _ old: LockRules.Removable?, by command: ProtoImportVersion, in change: inout BucketChange
+    func replace(
+        _ old: LockRules.Removable?, by command: ProtoImportVersion, in change: inout BucketChange,
+        insert: Insertion
     ) throws(SQLiteError) -> RangeResult? {
         guard command.action == .put else {
             if let old { try change.remove(old) }
-            if command.action == .marker { try change.insertImported(command, body: nil) }
+            if command.action == .marker { try insert(&change, nil) }
             return nil
         }
-        if case .multipart = command.body.kind { return try complete(command, old, in: &change) }
+        if case .multipart = command.body.kind {
+            return try complete(command, old, in: &change, insert: insert)
+        }
         let growth = Int64(command.head.size)
         let overQuota = change.quotaRefusal(command.key, growth: growth, replacing: old?.version)
         if let refusal = tooOld(command.body) ?? overQuota { return refusal }
         if let old { try change.remove(old) }
         try named.add(command.body)
-        try change.insertImported(command, body: command.body)
+        try insert(&change, command.body)
         try queueRepairs(command.missing)
         try queueConversion(of: command.body.chunked.chunks, command.bucket, command.key)
         return nil
     }
 
     private func complete(
-        _ command: ProtoImportVersion, _ old: LockRules.Removable?, in change: inout BucketChange
+        _ command: ProtoImportVersion, _ old: LockRules.Removable?, in change: inout BucketChange,
+        insert: Insertion
     ) throws(SQLiteError) -> RangeResult? {
         var upload = ProtoCompleteUpload()
         (upload.bucket, upload.key) = (command.bucket, command.key)
@@ -98,7 +108,7 @@ extension RangeChange {
         }
         if let old { try change.remove(old) }
         change.count(.upload(upload.upload, of: upload.key, count: -1, bytes: -partBytes))
-        try change.insertImported(command, body: try close(upload, sizes: sizes))
+        try insert(&change, try close(upload, sizes: sizes))
         try queueConversion(of: upload)
         try moveDamage(
             ofUpload: ProtoBodyAddress(

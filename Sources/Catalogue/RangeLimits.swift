@@ -21,6 +21,7 @@ enum RangeLimits {
         case .completeUpload(let command): head = command.head
         case .createUpload(let command): head = command.upload.head
         case .importVersion(let command): head = command.head
+        case .storeReplica(let command): head = command.version.head
         default: return nil
         }
         guard head.hasCustomerKey || head.hasKms else { return nil }
@@ -72,6 +73,7 @@ enum RangeLimits {
         case .beginImport(let command): return ImportLimits.migration(command.migration)
         case .endImport(let command): return ImportLimits.migration(command.migration)
         case .importVersion(let command): return ImportLimits.broken(by: command)
+        case .storeReplica(let command): return ImportLimits.broken(by: command)
         case .setConsumers(let command): return ChangeLogLimits.broken(by: command)
         case .putWatch(let command): return ChangeLogLimits.broken(by: command)
         case .ackChanges(let command): return ChangeLogLimits.broken(by: command)

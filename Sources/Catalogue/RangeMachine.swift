@@ -99,6 +99,7 @@ struct RangeMachine: StoreMachine {
         case .beginImport(let command): return try change.beginImport(command)
         case .endImport(let command): return try change.endImport(command)
         case .importVersion(let command): return try change.importVersion(command)
+        case .storeReplica(let command): return try change.storeReplica(command)
         case .setConsumers(let command): return try change.setConsumers(command)
         case .putWatch(let command): return try change.putWatch(command)
         case .setQueueLimit(let command): return try change.setQueueLimit(command)

@@ -28,7 +28,7 @@ struct StoredVersion {
     var isCurrent: Bool { noncurrentMs == 0 }
     var isImported: Bool { state.hasOrigin }
 
-    /// The place that it has or would have in `versions`. Only a migration changes it.
+    /// The place that it has or would have in `versions`. A migration or a replica may change it.
     var order: Int64 { Self.position(sequence: sequence) }
 
     var sequence: UInt64 {

@@ -37,6 +37,9 @@ extension SystemChange {
         if kinds.contains(.lifecycle) { bucket.hasLifecycle_p = command.put.hasLifecycle }
         if kinds.contains(.ownershipControls) { bucket.omitsDefaultOwnership = true }
         if kinds.contains(.publicAccessBlock) { bucket.omitsDefaultBlock = true }
+        if command.allowsForeignVersions, writer.rules >= FeatureVersion.interoperability {
+            bucket.allowsForeignVersions = true
+        }
         try write(bucket, revision: revision)
         return result(.none, bucket: bucket)
     }

@@ -16,6 +16,8 @@ package struct VersionID: Hashable, Sendable, CustomStringConvertible {
     /// Imported versions have lower sequences, and versions written during or after a migration
     /// have higher ones.
     package static let importedSequenceEnd: UInt64 = 1 << 62
+    /// Replicas have lower sequences, which leaves space for the versions that follow them.
+    package static let replicaSequenceEnd: UInt64 = 15 << 59
     /// The version that a bucket writes while its versioning is not enabled.
     package static let null = VersionID(sequence: 0, random: 0)
 

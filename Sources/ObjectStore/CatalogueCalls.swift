@@ -178,6 +178,7 @@ extension ObjectStoreError {
         case .isDeleteMarker, .versionChanged, .needsNewVersion, .overridden: self = .versionChanged
         case .noSuchVersion: self = .noSuchVersion
         case .objectLocked: self = .objectLocked(detail)
+        case .replicaRefused: self = .invalidRequest(detail)
         case .lockNotEnabled: self = .objectLockNotEnabled
         case .invalidBucketState: self = .invalidBucketState(detail)
         case .clockAhead: self = .slowDown(Self.clockAhead)

@@ -60,6 +60,7 @@ package struct BucketInfo: Hashable, Sendable {
     /// Of the last change to its policy or other documents, or of its creation.
     package let documentsRevision: UInt64
     package var migration = ProtoBucketMigration.none
+    var hasForeignReplicas = false
     package init(
         id: BucketID, name: String, created: WallTime, owner: String, documentsRevision: UInt64 = 0
     ) {
@@ -76,7 +77,11 @@ package struct BucketInfo: Hashable, Sendable {
             created: WallTime(milliseconds: proto.createdMs), owner: proto.owner,
             documentsRevision: proto.documentsRevision)
         migration = proto.migration
+        hasForeignReplicas = proto.allowsForeignVersions
     }
+
+    /// Whether it can have versions that were first written to another kind of store.
+    package var allowsForeignVersions: Bool { migration != .none || hasForeignReplicas }
 
     /// The user who owns it.
     package var user: String { UserName.user(ofOwner: owner) }
@@ -147,6 +152,12 @@ package struct ObjectInfo: Hashable, Sendable {
 
 /// Headers and metadata for an object to be.
 package struct ObjectAttributes: Hashable, Sendable {
+    /// The names that ``headers`` can have.
+    package static let headerNames: Set = [
+        "cache-control", "content-disposition", "content-encoding", "content-language",
+        "content-type", "expires", websiteRedirectName,
+    ]
+
     /// Content-Type, Cache-Control, Content-Disposition, Content-Encoding, Content-Language,
     /// Expires, the website redirect; lower-case names.
     package var headers: [ProtoNameValue]

@@ -9,9 +9,9 @@ extension VersionID {
         self = id
     }
 
-    /// As a client sent it. Only a bucket that was migrated can have foreign ids.
+    /// As a client sent it. Only a bucket with migrated versions can have foreign ids.
     package init?(text: String, in bucket: BucketInfo) {
-        guard let id = VersionID(anyText: text), !id.isForeign || bucket.migration != .none
+        guard let id = VersionID(anyText: text), !id.isForeign || bucket.allowsForeignVersions
         else { return nil }
         self = id
     }

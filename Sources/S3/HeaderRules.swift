@@ -110,6 +110,7 @@ package enum HeaderRules {
         case .putObject, .uploadPart: misplaced = ["x-amz-copy-source-", "x-amz-if-"]
         case .copyObject: misplaced = ["x-amz-copy-source-range", "x-amz-if-"]
         case .uploadPartCopy, .completeMultipartUpload: misplaced = ["x-amz-if-"]
+        case .replicate: misplaced = ["if-", "x-amz-if-", "x-amz-copy-source"]
         case .deleteObject: misplaced = []
         case .deleteBucket, .deleteObjects: misplaced = ["if-", "x-amz-if-"]
         case .abortMultipartUpload:

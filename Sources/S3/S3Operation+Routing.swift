@@ -60,7 +60,7 @@ extension S3Operation {
             "ownershipControls",
             "policy", "policyStatus", "publicAccessBlock", "renameObject", "restore", "retention",
             "select", "session", "tagging", "torrent", "uploadId", "uploads", "versioning",
-            "versions", "website", "replication",
+            "versions", "website", "replication", ReplicaProtocol.parameter,
         ])
 
     private static func bucketOperation(
@@ -143,6 +143,9 @@ extension S3Operation {
         case ("PUT", "legal-hold"): .putObjectLegalHold
         case ("GET", "attributes"): .getObjectAttributes
         case ("GET", "annotation") where !query.has("annotationName"): .listObjectAnnotations
+        case ("POST", ReplicaProtocol.parameter):
+            ReplicaAction(rawValue: query[ReplicaProtocol.parameter] ?? "").map(Self.replicate)
+                ?? unsupported(head.method, subresource)
         case ("POST", "uploads"): .createMultipartUpload
         case ("GET", "uploadId"): .listParts
         case ("POST", "uploadId"): .completeMultipartUpload

@@ -33,6 +33,8 @@ package enum S3Operation: Equatable, Sendable {
     case getObjectRetention, putObjectRetention, getObjectLegalHold, putObjectLegalHold
     case createMultipartUpload, uploadPart, uploadPartCopy
     case completeMultipartUpload, abortMultipartUpload, listParts
+    /// Not part of S3: a change that another cluster replicates to this one.
+    case replicate(ReplicaAction)
     /// An upload by an HTML form, which carries its signature in its body.
     case postObject
     /// A CORS preflight request, which browsers send without credentials.
@@ -117,6 +119,7 @@ package enum S3Operation: Equatable, Sendable {
         case .completeMultipartUpload: "CompleteMultipartUpload"
         case .abortMultipartUpload: "AbortMultipartUpload"
         case .listParts: "ListParts"
+        case .replicate(let action): action.operationName
         case .postObject: "PostObject"
         case .preflight: "OptionsObject"
         case .securityToken: "STS"
@@ -129,7 +132,10 @@ package enum S3Operation: Equatable, Sendable {
     package var takesObjectBody: Bool { self == .putObject || self == .uploadPart }
 
     /// It applies to the version that `versionId` names.
-    package var takesVersion: Bool { self == .deleteObject || requirement?.subject == .object }
+    package var takesVersion: Bool {
+        if case .replicate = self { return true }
+        return self == .deleteObject || requirement?.subject == .object
+    }
 }
 
 /// Settings of a bucket that S3 has and this server reads out as they are by default.

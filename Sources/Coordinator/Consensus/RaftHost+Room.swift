@@ -56,6 +56,7 @@ extension RaftHost {
         switch (try? ProtoRangeCommand(serializedBytes: command))?.kind {
         case .putObject?, .createUpload?, .putPart?: return true
         case .importVersion(let command)?: return [.put, .marker].contains(command.action)
+        case .storeReplica(let command)?: return command.version.action != .remove
         case .setConsumers(let command)?: return !command.document.isEmpty
         case .updateVersion(let update)?: return !update.tags.tags.isEmpty
         case .restoreBucket(let command)?: return !command.append.rows.isEmpty

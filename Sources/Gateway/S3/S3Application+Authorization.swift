@@ -414,6 +414,10 @@ extension S3Application {
                 $0.headers = headers
                 $0.readSettings(of: operation)
             }
+            if upload.isReplica, action == .putObject {
+                try grant.require(
+                    Question(.replicateObject, on: request.target.key ?? [], in: bucket, .new))
+            }
         } else {
             // Its headers are gone with it. Nothing can be written any more: the response is
             // NoSuchUpload, or that of the completion which this request repeats.

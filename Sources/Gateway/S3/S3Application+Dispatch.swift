@@ -27,7 +27,7 @@ extension S3Application {
         case .deleteObjects: try await deleteObjects(request)
         case .listBuckets: try await listing(request, listBuckets)
         case .createBucket: try await createBucket(request)
-        case .headBucket: headBucket()
+        case .headBucket: try announcingReplicas(headBucket(), request)
         case .deleteBucket: try await deleteBucket(request)
         case .createMultipartUpload: try await createUpload(request)
         case .uploadPart: try await uploadPart(request)
@@ -36,6 +36,8 @@ extension S3Application {
         case .abortMultipartUpload: try await abortUpload(request)
         case .listParts: try await listing(request, listParts)
         case .listMultipartUploads: try await listing(request, listUploads)
+        case .replicate(let action):
+            try announcingReplicas(await replicate(action, request), request)
         default: try await performOnSettings(operation, request)
         }
     }

@@ -161,7 +161,7 @@ extension S3Application {
     /// A migrated bucket lists milliseconds, because its clients may have recorded the source's.
     private static func listed(_ time: WallTime, in bucket: BucketInfo) -> String {
         let text = ISODate.format(time)
-        guard bucket.migration != .none else { return text }
+        guard bucket.allowsForeignVersions else { return text }
         let fraction = String(1_000 + time.milliseconds.magnitude % 1_000).dropFirst()
         return "\(text.dropLast("000Z".count))\(fraction)Z"
     }

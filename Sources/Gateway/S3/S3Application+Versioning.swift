@@ -18,7 +18,7 @@ extension S3Application {
             }
         let versioning = VersioningConfiguration(
             status: status, namesMFADelete: bucket.content(of: .mfaDelete) != nil)
-        return .xml(200, versioning.document)
+        return try announcingReplicas(.xml(200, versioning.document), request)
     }
 
     func putBucketVersioning(_ request: S3Request) async throws -> Reply {

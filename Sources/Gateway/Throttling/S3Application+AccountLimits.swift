@@ -99,6 +99,7 @@ extension S3Operation {
     var isTransfer: Bool {
         switch self {
         case .getObject, .putObject, .postObject, .copyObject, .uploadPart, .uploadPartCopy: true
+        case .replicate(.put): true
         default: false
         }
     }

@@ -637,13 +637,14 @@ package nonisolated struct ProtoKMSParameters: Sendable {
   package init() {}
 }
 
-/// Marks a version or delete marker that a migration has copied. Since feature version 4.
+/// Marks a version or delete marker that a migration has copied, or that replication has placed at
+/// another sequence than the one in its id. Since feature version 4.
 package nonisolated struct ProtoOrigin: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  /// 1..<2^62: orders the imported versions of a key; higher is newer
+  /// orders the versions of a key; higher is newer. Imports: 1..<2^62.
   package var sequence: UInt64 = 0
 
   /// of the metadata in the source's listing; 0: it lists none
@@ -654,6 +655,9 @@ package nonisolated struct ProtoOrigin: Sendable {
 
   /// a client has changed its metadata during the migration. Set by apply.
   package var isEdited: Bool = false
+
+  /// by how much `sequence` was raised after a tie between two sites
+  package var displacement: UInt64 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1734,7 +1738,7 @@ nonisolated extension ProtoKMSParameters: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension ProtoOrigin: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Origin"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}sequence\0\u{1}fingerprint\0\u{1}revision\0\u{3}is_edited\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}sequence\0\u{1}fingerprint\0\u{1}revision\0\u{3}is_edited\0\u{1}displacement\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1746,6 +1750,7 @@ nonisolated extension ProtoOrigin: SwiftProtobuf.Message, SwiftProtobuf._Message
       case 2: try { try decoder.decodeSingularFixed64Field(value: &self.fingerprint) }()
       case 3: try { try decoder.decodeSingularFixed64Field(value: &self.revision) }()
       case 4: try { try decoder.decodeSingularBoolField(value: &self.isEdited) }()
+      case 5: try { try decoder.decodeSingularUInt64Field(value: &self.displacement) }()
       default: break
       }
     }
@@ -1764,6 +1769,9 @@ nonisolated extension ProtoOrigin: SwiftProtobuf.Message, SwiftProtobuf._Message
     if self.isEdited != false {
       try visitor.visitSingularBoolField(value: self.isEdited, fieldNumber: 4)
     }
+    if self.displacement != 0 {
+      try visitor.visitSingularUInt64Field(value: self.displacement, fieldNumber: 5)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1772,6 +1780,7 @@ nonisolated extension ProtoOrigin: SwiftProtobuf.Message, SwiftProtobuf._Message
     if lhs.fingerprint != rhs.fingerprint {return false}
     if lhs.revision != rhs.revision {return false}
     if lhs.isEdited != rhs.isEdited {return false}
+    if lhs.displacement != rhs.displacement {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

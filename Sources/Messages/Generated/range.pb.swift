@@ -78,6 +78,9 @@ package nonisolated enum ProtoCatalogueFailure: SwiftProtobuf.Enum, Swift.CaseIt
   /// see ImportVersion
   case overridden // = 29
   case noSuchConsumer // = 30
+
+  /// the detail is for the other site's operator
+  case replicaRefused // = 31
   case UNRECOGNIZED(Int)
 
   package init() {
@@ -117,6 +120,7 @@ package nonisolated enum ProtoCatalogueFailure: SwiftProtobuf.Enum, Swift.CaseIt
     case 28: self = .clockAhead
     case 29: self = .overridden
     case 30: self = .noSuchConsumer
+    case 31: self = .replicaRefused
     default: self = .UNRECOGNIZED(rawValue)
     }
   }
@@ -154,6 +158,7 @@ package nonisolated enum ProtoCatalogueFailure: SwiftProtobuf.Enum, Swift.CaseIt
     case .clockAhead: return 28
     case .overridden: return 29
     case .noSuchConsumer: return 30
+    case .replicaRefused: return 31
     case .UNRECOGNIZED(let i): return i
     }
   }
@@ -191,6 +196,7 @@ package nonisolated enum ProtoCatalogueFailure: SwiftProtobuf.Enum, Swift.CaseIt
     .clockAhead,
     .overridden,
     .noSuchConsumer,
+    .replicaRefused,
   ]
 
 }
@@ -608,6 +614,39 @@ package nonisolated struct ProtoImportVersion: @unchecked Sendable {
   package init() {}
 
   fileprivate var _storage = _StorageClass.defaultInstance
+}
+
+/// Applies a change that another site has replicated. It is not replicated again. Since feature
+/// version 4.
+///
+/// PUT and MARKER add a version; VERSION_CHANGED if its id exists. UPDATE merges tags and locks by the
+/// times in head.replication; NO_SUCH_VERSION. REMOVE takes the null version only if it has head.etag.
+/// INVALID_BUCKET_STATE unless versioning is enabled and no migration is in progress.
+package nonisolated struct ProtoStoreReplica: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// without migration and if_revision; head.origin only if imported
+  package var version: ProtoImportVersion {
+    get {_version ?? ProtoImportVersion()}
+    set {_version = newValue}
+  }
+  /// Returns true if `version` has been explicitly set.
+  package var hasVersion: Bool {self._version != nil}
+  /// Clears the value of `version`. Subsequent reads from it will return its default value.
+  package mutating func clearVersion() {self._version = nil}
+
+  /// as assigned where it was written
+  package var sequence: UInt64 = 0
+
+  package var bypassesGovernance: Bool = false
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+
+  fileprivate var _version: ProtoImportVersion? = nil
 }
 
 package nonisolated struct ProtoAbortUpload: Sendable {
@@ -1328,6 +1367,14 @@ package nonisolated struct ProtoRangeCommand: @unchecked Sendable {
     set {_uniqueStorage()._kind = .controlConsumer(newValue)}
   }
 
+  package var storeReplica: ProtoStoreReplica {
+    get {
+      if case .storeReplica(let v)? = _storage._kind {return v}
+      return ProtoStoreReplica()
+    }
+    set {_uniqueStorage()._kind = .storeReplica(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Kind: Equatable, Sendable {
@@ -1370,6 +1417,7 @@ package nonisolated struct ProtoRangeCommand: @unchecked Sendable {
     case setQueueLimit(ProtoSetQueueLimit)
     case ackChanges(ProtoAckChanges)
     case controlConsumer(ProtoControlConsumer)
+    case storeReplica(ProtoStoreReplica)
 
   }
 
@@ -2810,7 +2858,7 @@ package nonisolated struct ProtoRangeAnswer: @unchecked Sendable {
 fileprivate nonisolated let _protobuf_package = "dst.v1"
 
 nonisolated extension ProtoCatalogueFailure: SwiftProtobuf._ProtoNameProviding {
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0CATALOGUE_FAILURE_NONE\0\u{1}CATALOGUE_FAILURE_NO_SUCH_BUCKET\0\u{1}CATALOGUE_FAILURE_NO_SUCH_KEY\0\u{1}CATALOGUE_FAILURE_NO_SUCH_UPLOAD\0\u{1}CATALOGUE_FAILURE_PRECONDITION_FAILED\0\u{1}CATALOGUE_FAILURE_INVALID_PART\0\u{1}CATALOGUE_FAILURE_INVALID_PART_ORDER\0\u{1}CATALOGUE_FAILURE_ENTITY_TOO_SMALL\0\u{1}CATALOGUE_FAILURE_BUCKET_NOT_EMPTY\0\u{1}CATALOGUE_FAILURE_BUCKET_ALREADY_EXISTS\0\u{1}CATALOGUE_FAILURE_NO_SUCH_ACCESS_KEY\0\u{1}CATALOGUE_FAILURE_STALE_EPOCH\0\u{1}CATALOGUE_FAILURE_INVALID_COMMAND\0\u{1}CATALOGUE_FAILURE_NO_SUCH_NODE\0\u{1}CATALOGUE_FAILURE_DUPLICATE_NODE_LABEL\0\u{1}CATALOGUE_FAILURE_TOO_MANY\0\u{1}CATALOGUE_FAILURE_CHUNK_TOO_OLD\0\u{1}CATALOGUE_FAILURE_NO_SUCH_JOIN_TOKEN\0\u{1}CATALOGUE_FAILURE_COMMAND_TOO_OLD\0\u{1}CATALOGUE_FAILURE_NO_SUCH_USER\0\u{1}CATALOGUE_FAILURE_QUOTA_EXCEEDED\0\u{1}CATALOGUE_FAILURE_NO_SUCH_VERSION\0\u{1}CATALOGUE_FAILURE_IS_DELETE_MARKER\0\u{1}CATALOGUE_FAILURE_OBJECT_LOCKED\0\u{1}CATALOGUE_FAILURE_LOCK_NOT_ENABLED\0\u{1}CATALOGUE_FAILURE_INVALID_BUCKET_STATE\0\u{1}CATALOGUE_FAILURE_VERSION_CHANGED\0\u{1}CATALOGUE_FAILURE_NEEDS_NEW_VERSION\0\u{1}CATALOGUE_FAILURE_CLOCK_AHEAD\0\u{1}CATALOGUE_FAILURE_OVERRIDDEN\0\u{1}CATALOGUE_FAILURE_NO_SUCH_CONSUMER\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0CATALOGUE_FAILURE_NONE\0\u{1}CATALOGUE_FAILURE_NO_SUCH_BUCKET\0\u{1}CATALOGUE_FAILURE_NO_SUCH_KEY\0\u{1}CATALOGUE_FAILURE_NO_SUCH_UPLOAD\0\u{1}CATALOGUE_FAILURE_PRECONDITION_FAILED\0\u{1}CATALOGUE_FAILURE_INVALID_PART\0\u{1}CATALOGUE_FAILURE_INVALID_PART_ORDER\0\u{1}CATALOGUE_FAILURE_ENTITY_TOO_SMALL\0\u{1}CATALOGUE_FAILURE_BUCKET_NOT_EMPTY\0\u{1}CATALOGUE_FAILURE_BUCKET_ALREADY_EXISTS\0\u{1}CATALOGUE_FAILURE_NO_SUCH_ACCESS_KEY\0\u{1}CATALOGUE_FAILURE_STALE_EPOCH\0\u{1}CATALOGUE_FAILURE_INVALID_COMMAND\0\u{1}CATALOGUE_FAILURE_NO_SUCH_NODE\0\u{1}CATALOGUE_FAILURE_DUPLICATE_NODE_LABEL\0\u{1}CATALOGUE_FAILURE_TOO_MANY\0\u{1}CATALOGUE_FAILURE_CHUNK_TOO_OLD\0\u{1}CATALOGUE_FAILURE_NO_SUCH_JOIN_TOKEN\0\u{1}CATALOGUE_FAILURE_COMMAND_TOO_OLD\0\u{1}CATALOGUE_FAILURE_NO_SUCH_USER\0\u{1}CATALOGUE_FAILURE_QUOTA_EXCEEDED\0\u{1}CATALOGUE_FAILURE_NO_SUCH_VERSION\0\u{1}CATALOGUE_FAILURE_IS_DELETE_MARKER\0\u{1}CATALOGUE_FAILURE_OBJECT_LOCKED\0\u{1}CATALOGUE_FAILURE_LOCK_NOT_ENABLED\0\u{1}CATALOGUE_FAILURE_INVALID_BUCKET_STATE\0\u{1}CATALOGUE_FAILURE_VERSION_CHANGED\0\u{1}CATALOGUE_FAILURE_NEEDS_NEW_VERSION\0\u{1}CATALOGUE_FAILURE_CLOCK_AHEAD\0\u{1}CATALOGUE_FAILURE_OVERRIDDEN\0\u{1}CATALOGUE_FAILURE_NO_SUCH_CONSUMER\0\u{1}CATALOGUE_FAILURE_REPLICA_REFUSED\0")
 }
 
 nonisolated extension ProtoPrecondition: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
@@ -3433,6 +3481,50 @@ nonisolated extension ProtoImportVersion: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension ProtoImportVersion.Action: SwiftProtobuf._ProtoNameProviding {
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0ACTION_UNKNOWN\0\u{1}ACTION_PUT\0\u{1}ACTION_MARKER\0\u{1}ACTION_UPDATE\0\u{1}ACTION_MOVE\0\u{1}ACTION_REMOVE\0")
+}
+
+nonisolated extension ProtoStoreReplica: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".StoreReplica"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}version\0\u{1}sequence\0\u{3}bypasses_governance\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularMessageField(value: &self._version) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.sequence) }()
+      case 3: try { try decoder.decodeSingularBoolField(value: &self.bypassesGovernance) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    try { if let v = self._version {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
+    } }()
+    if self.sequence != 0 {
+      try visitor.visitSingularUInt64Field(value: self.sequence, fieldNumber: 2)
+    }
+    if self.bypassesGovernance != false {
+      try visitor.visitSingularBoolField(value: self.bypassesGovernance, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoStoreReplica, rhs: ProtoStoreReplica) -> Bool {
+    if lhs._version != rhs._version {return false}
+    if lhs.sequence != rhs.sequence {return false}
+    if lhs.bypassesGovernance != rhs.bypassesGovernance {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
 }
 
 nonisolated extension ProtoAbortUpload: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
@@ -4112,7 +4204,7 @@ nonisolated extension ProtoCountUsage: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeCommand"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{3}put_object\0\u{3}delete_objects\0\u{3}create_upload\0\u{3}put_part\0\u{3}complete_upload\0\u{3}abort_upload\0\u{3}fence_bucket\0\u{3}confirm_fence\0\u{3}garbage_done\0\u{3}garbage_parts_done\0\u{3}repair_done\0\u{3}raise_sweep_fence\0\u{3}replace_head\0\u{3}raise_rules\0\u{3}pin_garbage\0\u{3}unpin_garbage\0\u{3}digest_span\0\u{3}record_findings\0\u{3}finish_census\0\u{3}set_object_access\0\u{3}set_quota\0\u{3}count_usage\0\u{3}set_versioning\0\u{3}set_object_lock\0\u{3}delete_versions\0\u{3}update_version\0\u{3}expire_versions\0\u{3}leader_time_ms\0\u{3}postdated_ms\0\u{1}requester\0\u{4}\u{12}set_conversion_policy\0\u{3}swap_chunk\0\u{3}advance_conversion\0\u{3}begin_import\0\u{3}end_import\0\u{3}import_version\0\u{3}set_consumers\0\u{3}put_watch\0\u{3}set_queue_limit\0\u{3}ack_changes\0\u{3}control_consumer\0\u{4}\u{4}restore_bucket\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{3}put_object\0\u{3}delete_objects\0\u{3}create_upload\0\u{3}put_part\0\u{3}complete_upload\0\u{3}abort_upload\0\u{3}fence_bucket\0\u{3}confirm_fence\0\u{3}garbage_done\0\u{3}garbage_parts_done\0\u{3}repair_done\0\u{3}raise_sweep_fence\0\u{3}replace_head\0\u{3}raise_rules\0\u{3}pin_garbage\0\u{3}unpin_garbage\0\u{3}digest_span\0\u{3}record_findings\0\u{3}finish_census\0\u{3}set_object_access\0\u{3}set_quota\0\u{3}count_usage\0\u{3}set_versioning\0\u{3}set_object_lock\0\u{3}delete_versions\0\u{3}update_version\0\u{3}expire_versions\0\u{3}leader_time_ms\0\u{3}postdated_ms\0\u{1}requester\0\u{4}\u{12}set_conversion_policy\0\u{3}swap_chunk\0\u{3}advance_conversion\0\u{3}begin_import\0\u{3}end_import\0\u{3}import_version\0\u{3}set_consumers\0\u{3}put_watch\0\u{3}set_queue_limit\0\u{3}ack_changes\0\u{3}control_consumer\0\u{3}store_replica\0\u{4}\u{3}restore_bucket\0")
 
   fileprivate class _StorageClass {
     var _id: Data = Data()
@@ -4654,6 +4746,19 @@ nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._M
             _storage._kind = .controlConsumer(v)
           }
         }()
+        case 61: try {
+          var v: ProtoStoreReplica?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .storeReplica(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .storeReplica(v)
+          }
+        }()
         case 64: try {
           var v: ProtoRestoreBucket?
           var hadOneofValue = false
@@ -4849,6 +4954,10 @@ nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._M
       case .controlConsumer?: try {
         guard case .controlConsumer(let v)? = _storage._kind else { preconditionFailure() }
         try visitor.visitSingularMessageField(value: v, fieldNumber: 60)
+      }()
+      case .storeReplica?: try {
+        guard case .storeReplica(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 61)
       }()
       case .restoreBucket?: try {
         guard case .restoreBucket(let v)? = _storage._kind else { preconditionFailure() }

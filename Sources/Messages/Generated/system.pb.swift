@@ -548,6 +548,9 @@ package nonisolated struct ProtoBucket: Sendable {
   /// Clears the value of `restore`. Subsequent reads from it will return its default value.
   package mutating func clearRestore() {self._restore = nil}
 
+  /// replicas have brought ids from another kind of store
+  package var allowsForeignVersions: Bool = false
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -894,6 +897,9 @@ package nonisolated struct ProtoChangeBucketDocuments: Sendable {
   package var hasIfRevision: Bool {self._ifRevision != nil}
   /// Clears the value of `ifRevision`. Subsequent reads from it will return its default value.
   package mutating func clearIfRevision() {self._ifRevision = nil}
+
+  /// permanently; ignored before feature version 4
+  package var allowsForeignVersions: Bool = false
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1773,64 +1779,70 @@ package nonisolated struct ProtoRestoredRecords: Sendable {
 }
 
 /// Each step can be repeated. PRECONDITION_FAILED names what is in the way.
-package nonisolated struct ProtoChangeRestore: Sendable {
+package nonisolated struct ProtoChangeRestore: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var backup: String = String()
+  package var backup: String {
+    get {_storage._backup}
+    set {_uniqueStorage()._backup = newValue}
+  }
 
-  package var step: ProtoChangeRestore.OneOf_Step? = nil
+  package var step: OneOf_Step? {
+    get {return _storage._step}
+    set {_uniqueStorage()._step = newValue}
+  }
 
   /// A whole backup, into a cluster without buckets, users and IAM entities.
   package var begin: ProtoSettings {
     get {
-      if case .begin(let v)? = step {return v}
+      if case .begin(let v)? = _storage._step {return v}
       return ProtoSettings()
     }
-    set {step = .begin(newValue)}
+    set {_uniqueStorage()._step = .begin(newValue)}
   }
 
   package var append: ProtoRestoredRecords {
     get {
-      if case .append(let v)? = step {return v}
+      if case .append(let v)? = _storage._step {return v}
       return ProtoRestoredRecords()
     }
-    set {step = .append(newValue)}
+    set {_uniqueStorage()._step = .append(newValue)}
   }
 
   package var finish: Bool {
     get {
-      if case .finish(let v)? = step {return v}
+      if case .finish(let v)? = _storage._step {return v}
       return false
     }
-    set {step = .finish(newValue)}
+    set {_uniqueStorage()._step = .finish(newValue)}
   }
 
   package var cancel: Bool {
     get {
-      if case .cancel(let v)? = step {return v}
+      if case .cancel(let v)? = _storage._step {return v}
       return false
     }
-    set {step = .cancel(newValue)}
+    set {_uniqueStorage()._step = .cancel(newValue)}
   }
 
   /// One bucket.
   package var reserve: ProtoBucket {
     get {
-      if case .reserve(let v)? = step {return v}
+      if case .reserve(let v)? = _storage._step {return v}
       return ProtoBucket()
     }
-    set {step = .reserve(newValue)}
+    set {_uniqueStorage()._step = .reserve(newValue)}
   }
 
   /// removes its mark, after its range has finished
   package var publish: UInt64 {
     get {
-      if case .publish(let v)? = step {return v}
+      if case .publish(let v)? = _storage._step {return v}
       return 0
     }
-    set {step = .publish(newValue)}
+    set {_uniqueStorage()._step = .publish(newValue)}
   }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -1849,414 +1861,407 @@ package nonisolated struct ProtoChangeRestore: Sendable {
   }
 
   package init() {}
+
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
-package nonisolated struct ProtoSystemCommand: @unchecked Sendable {
+package nonisolated struct ProtoSystemCommand: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   /// CommandID
-  package var id: Data {
-    get {_storage._id}
-    set {_uniqueStorage()._id = newValue}
-  }
+  package var id: Data = Data()
 
-  package var timeMs: Int64 {
-    get {_storage._timeMs}
-    set {_uniqueStorage()._timeMs = newValue}
-  }
+  package var timeMs: Int64 = 0
 
-  package var kind: OneOf_Kind? {
-    get {return _storage._kind}
-    set {_uniqueStorage()._kind = newValue}
-  }
+  package var kind: ProtoSystemCommand.OneOf_Kind? = nil
 
   package var initialize: ProtoInitializeCluster {
     get {
-      if case .initialize(let v)? = _storage._kind {return v}
+      if case .initialize(let v)? = kind {return v}
       return ProtoInitializeCluster()
     }
-    set {_uniqueStorage()._kind = .initialize(newValue)}
+    set {kind = .initialize(newValue)}
   }
 
   package var putNode: ProtoPutNode {
     get {
-      if case .putNode(let v)? = _storage._kind {return v}
+      if case .putNode(let v)? = kind {return v}
       return ProtoPutNode()
     }
-    set {_uniqueStorage()._kind = .putNode(newValue)}
+    set {kind = .putNode(newValue)}
   }
 
   package var setMembership: ProtoSetMembership {
     get {
-      if case .setMembership(let v)? = _storage._kind {return v}
+      if case .setMembership(let v)? = kind {return v}
       return ProtoSetMembership()
     }
-    set {_uniqueStorage()._kind = .setMembership(newValue)}
+    set {kind = .setMembership(newValue)}
   }
 
   package var createBucket: ProtoCreateBucket {
     get {
-      if case .createBucket(let v)? = _storage._kind {return v}
+      if case .createBucket(let v)? = kind {return v}
       return ProtoCreateBucket()
     }
-    set {_uniqueStorage()._kind = .createBucket(newValue)}
+    set {kind = .createBucket(newValue)}
   }
 
   package var deleteBucket: ProtoDeleteBucket {
     get {
-      if case .deleteBucket(let v)? = _storage._kind {return v}
+      if case .deleteBucket(let v)? = kind {return v}
       return ProtoDeleteBucket()
     }
-    set {_uniqueStorage()._kind = .deleteBucket(newValue)}
+    set {kind = .deleteBucket(newValue)}
   }
 
   package var putAccessKey: ProtoPutAccessKey {
     get {
-      if case .putAccessKey(let v)? = _storage._kind {return v}
+      if case .putAccessKey(let v)? = kind {return v}
       return ProtoPutAccessKey()
     }
-    set {_uniqueStorage()._kind = .putAccessKey(newValue)}
+    set {kind = .putAccessKey(newValue)}
   }
 
   package var setAccessKeyEnabled: ProtoSetAccessKeyEnabled {
     get {
-      if case .setAccessKeyEnabled(let v)? = _storage._kind {return v}
+      if case .setAccessKeyEnabled(let v)? = kind {return v}
       return ProtoSetAccessKeyEnabled()
     }
-    set {_uniqueStorage()._kind = .setAccessKeyEnabled(newValue)}
+    set {kind = .setAccessKeyEnabled(newValue)}
   }
 
   package var deleteAccessKey: ProtoDeleteAccessKey {
     get {
-      if case .deleteAccessKey(let v)? = _storage._kind {return v}
+      if case .deleteAccessKey(let v)? = kind {return v}
       return ProtoDeleteAccessKey()
     }
-    set {_uniqueStorage()._kind = .deleteAccessKey(newValue)}
+    set {kind = .deleteAccessKey(newValue)}
   }
 
   package var changePartitions: ProtoChangePartitions {
     get {
-      if case .changePartitions(let v)? = _storage._kind {return v}
+      if case .changePartitions(let v)? = kind {return v}
       return ProtoChangePartitions()
     }
-    set {_uniqueStorage()._kind = .changePartitions(newValue)}
+    set {kind = .changePartitions(newValue)}
   }
 
   package var putJoinToken: ProtoPutJoinToken {
     get {
-      if case .putJoinToken(let v)? = _storage._kind {return v}
+      if case .putJoinToken(let v)? = kind {return v}
       return ProtoPutJoinToken()
     }
-    set {_uniqueStorage()._kind = .putJoinToken(newValue)}
+    set {kind = .putJoinToken(newValue)}
   }
 
   package var revokeJoinToken: ProtoRevokeJoinToken {
     get {
-      if case .revokeJoinToken(let v)? = _storage._kind {return v}
+      if case .revokeJoinToken(let v)? = kind {return v}
       return ProtoRevokeJoinToken()
     }
-    set {_uniqueStorage()._kind = .revokeJoinToken(newValue)}
+    set {kind = .revokeJoinToken(newValue)}
   }
 
   package var raiseRules: ProtoRaiseRules {
     get {
-      if case .raiseRules(let v)? = _storage._kind {return v}
+      if case .raiseRules(let v)? = kind {return v}
       return ProtoRaiseRules()
     }
-    set {_uniqueStorage()._kind = .raiseRules(newValue)}
+    set {kind = .raiseRules(newValue)}
   }
 
   package var setHold: ProtoSetHold {
     get {
-      if case .setHold(let v)? = _storage._kind {return v}
+      if case .setHold(let v)? = kind {return v}
       return ProtoSetHold()
     }
-    set {_uniqueStorage()._kind = .setHold(newValue)}
+    set {kind = .setHold(newValue)}
   }
 
   package var releaseHold: ProtoReleaseHold {
     get {
-      if case .releaseHold(let v)? = _storage._kind {return v}
+      if case .releaseHold(let v)? = kind {return v}
       return ProtoReleaseHold()
     }
-    set {_uniqueStorage()._kind = .releaseHold(newValue)}
+    set {kind = .releaseHold(newValue)}
   }
 
   package var beginTimeline: ProtoBeginTimeline {
     get {
-      if case .beginTimeline(let v)? = _storage._kind {return v}
+      if case .beginTimeline(let v)? = kind {return v}
       return ProtoBeginTimeline()
     }
-    set {_uniqueStorage()._kind = .beginTimeline(newValue)}
+    set {kind = .beginTimeline(newValue)}
   }
 
   package var beginBackup: ProtoBeginBackup {
     get {
-      if case .beginBackup(let v)? = _storage._kind {return v}
+      if case .beginBackup(let v)? = kind {return v}
       return ProtoBeginBackup()
     }
-    set {_uniqueStorage()._kind = .beginBackup(newValue)}
+    set {kind = .beginBackup(newValue)}
   }
 
   package var changeBackup: ProtoChangeBackup {
     get {
-      if case .changeBackup(let v)? = _storage._kind {return v}
+      if case .changeBackup(let v)? = kind {return v}
       return ProtoChangeBackup()
     }
-    set {_uniqueStorage()._kind = .changeBackup(newValue)}
+    set {kind = .changeBackup(newValue)}
   }
 
   package var endBackupSchedule: ProtoEndBackupSchedule {
     get {
-      if case .endBackupSchedule(let v)? = _storage._kind {return v}
+      if case .endBackupSchedule(let v)? = kind {return v}
       return ProtoEndBackupSchedule()
     }
-    set {_uniqueStorage()._kind = .endBackupSchedule(newValue)}
+    set {kind = .endBackupSchedule(newValue)}
   }
 
   package var requestCensus: ProtoRequestCensus {
     get {
-      if case .requestCensus(let v)? = _storage._kind {return v}
+      if case .requestCensus(let v)? = kind {return v}
       return ProtoRequestCensus()
     }
-    set {_uniqueStorage()._kind = .requestCensus(newValue)}
+    set {kind = .requestCensus(newValue)}
   }
 
   package var setRepairDelay: ProtoSetRepairDelay {
     get {
-      if case .setRepairDelay(let v)? = _storage._kind {return v}
+      if case .setRepairDelay(let v)? = kind {return v}
       return ProtoSetRepairDelay()
     }
-    set {_uniqueStorage()._kind = .setRepairDelay(newValue)}
+    set {kind = .setRepairDelay(newValue)}
   }
 
   package var raiseDiskMarks: ProtoRaiseDiskMarks {
     get {
-      if case .raiseDiskMarks(let v)? = _storage._kind {return v}
+      if case .raiseDiskMarks(let v)? = kind {return v}
       return ProtoRaiseDiskMarks()
     }
-    set {_uniqueStorage()._kind = .raiseDiskMarks(newValue)}
+    set {kind = .raiseDiskMarks(newValue)}
   }
 
   package var digestSpan: ProtoDigestSpan {
     get {
-      if case .digestSpan(let v)? = _storage._kind {return v}
+      if case .digestSpan(let v)? = kind {return v}
       return ProtoDigestSpan()
     }
-    set {_uniqueStorage()._kind = .digestSpan(newValue)}
+    set {kind = .digestSpan(newValue)}
   }
 
   /// PRECONDITION_FAILED unless its generation is the next one
   package var putKeyRing: ProtoKeyRing {
     get {
-      if case .putKeyRing(let v)? = _storage._kind {return v}
+      if case .putKeyRing(let v)? = kind {return v}
       return ProtoKeyRing()
     }
-    set {_uniqueStorage()._kind = .putKeyRing(newValue)}
+    set {kind = .putKeyRing(newValue)}
   }
 
   package var setAccessKeyExpiry: ProtoSetAccessKeyExpiry {
     get {
-      if case .setAccessKeyExpiry(let v)? = _storage._kind {return v}
+      if case .setAccessKeyExpiry(let v)? = kind {return v}
       return ProtoSetAccessKeyExpiry()
     }
-    set {_uniqueStorage()._kind = .setAccessKeyExpiry(newValue)}
+    set {kind = .setAccessKeyExpiry(newValue)}
   }
 
   package var recordAccessKeyUses: ProtoAccessKeyUses {
     get {
-      if case .recordAccessKeyUses(let v)? = _storage._kind {return v}
+      if case .recordAccessKeyUses(let v)? = kind {return v}
       return ProtoAccessKeyUses()
     }
-    set {_uniqueStorage()._kind = .recordAccessKeyUses(newValue)}
+    set {kind = .recordAccessKeyUses(newValue)}
   }
 
   package var createUser: ProtoCreateUser {
     get {
-      if case .createUser(let v)? = _storage._kind {return v}
+      if case .createUser(let v)? = kind {return v}
       return ProtoCreateUser()
     }
-    set {_uniqueStorage()._kind = .createUser(newValue)}
+    set {kind = .createUser(newValue)}
   }
 
   package var setUserEnabled: ProtoSetUserEnabled {
     get {
-      if case .setUserEnabled(let v)? = _storage._kind {return v}
+      if case .setUserEnabled(let v)? = kind {return v}
       return ProtoSetUserEnabled()
     }
-    set {_uniqueStorage()._kind = .setUserEnabled(newValue)}
+    set {kind = .setUserEnabled(newValue)}
   }
 
   package var deleteUser: ProtoDeleteUser {
     get {
-      if case .deleteUser(let v)? = _storage._kind {return v}
+      if case .deleteUser(let v)? = kind {return v}
       return ProtoDeleteUser()
     }
-    set {_uniqueStorage()._kind = .deleteUser(newValue)}
+    set {kind = .deleteUser(newValue)}
   }
 
   package var createAccessKey: ProtoCreateAccessKey {
     get {
-      if case .createAccessKey(let v)? = _storage._kind {return v}
+      if case .createAccessKey(let v)? = kind {return v}
       return ProtoCreateAccessKey()
     }
-    set {_uniqueStorage()._kind = .createAccessKey(newValue)}
+    set {kind = .createAccessKey(newValue)}
   }
 
   package var changeBucketDocuments: ProtoChangeBucketDocuments {
     get {
-      if case .changeBucketDocuments(let v)? = _storage._kind {return v}
+      if case .changeBucketDocuments(let v)? = kind {return v}
       return ProtoChangeBucketDocuments()
     }
-    set {_uniqueStorage()._kind = .changeBucketDocuments(newValue)}
+    set {kind = .changeBucketDocuments(newValue)}
   }
 
   package var setPublicAccessBlocked: ProtoSetPublicAccessBlocked {
     get {
-      if case .setPublicAccessBlocked(let v)? = _storage._kind {return v}
+      if case .setPublicAccessBlocked(let v)? = kind {return v}
       return ProtoSetPublicAccessBlocked()
     }
-    set {_uniqueStorage()._kind = .setPublicAccessBlocked(newValue)}
+    set {kind = .setPublicAccessBlocked(newValue)}
   }
 
   /// feature version 4
   package var setDefaultOwnership: ProtoSetDefaultOwnership {
     get {
-      if case .setDefaultOwnership(let v)? = _storage._kind {return v}
+      if case .setDefaultOwnership(let v)? = kind {return v}
       return ProtoSetDefaultOwnership()
     }
-    set {_uniqueStorage()._kind = .setDefaultOwnership(newValue)}
+    set {kind = .setDefaultOwnership(newValue)}
   }
 
   /// feature version 4
   package var raiseReplication: ProtoRaiseReplication {
     get {
-      if case .raiseReplication(let v)? = _storage._kind {return v}
+      if case .raiseReplication(let v)? = kind {return v}
       return ProtoRaiseReplication()
     }
-    set {_uniqueStorage()._kind = .raiseReplication(newValue)}
+    set {kind = .raiseReplication(newValue)}
   }
 
   /// feature version 4
   package var finishReplication: ProtoFinishReplication {
     get {
-      if case .finishReplication(let v)? = _storage._kind {return v}
+      if case .finishReplication(let v)? = kind {return v}
       return ProtoFinishReplication()
     }
-    set {_uniqueStorage()._kind = .finishReplication(newValue)}
+    set {kind = .finishReplication(newValue)}
   }
 
   /// feature version 4
   package var setErasureCoding: ProtoSetErasureCoding {
     get {
-      if case .setErasureCoding(let v)? = _storage._kind {return v}
+      if case .setErasureCoding(let v)? = kind {return v}
       return ProtoSetErasureCoding()
     }
-    set {_uniqueStorage()._kind = .setErasureCoding(newValue)}
+    set {kind = .setErasureCoding(newValue)}
   }
 
   /// feature version 4
   package var changeIam: ProtoChangeIAM {
     get {
-      if case .changeIam(let v)? = _storage._kind {return v}
+      if case .changeIam(let v)? = kind {return v}
       return ProtoChangeIAM()
     }
-    set {_uniqueStorage()._kind = .changeIam(newValue)}
+    set {kind = .changeIam(newValue)}
   }
 
   /// feature version 4
   package var setAccountLimits: ProtoSetAccountLimits {
     get {
-      if case .setAccountLimits(let v)? = _storage._kind {return v}
+      if case .setAccountLimits(let v)? = kind {return v}
       return ProtoSetAccountLimits()
     }
-    set {_uniqueStorage()._kind = .setAccountLimits(newValue)}
+    set {kind = .setAccountLimits(newValue)}
   }
 
   /// feature version 4
   package var controlConversion: ProtoControlConversion {
     get {
-      if case .controlConversion(let v)? = _storage._kind {return v}
+      if case .controlConversion(let v)? = kind {return v}
       return ProtoControlConversion()
     }
-    set {_uniqueStorage()._kind = .controlConversion(newValue)}
+    set {kind = .controlConversion(newValue)}
   }
 
   /// feature version 4, like the next three
   package var putMigration: ProtoPutMigration {
     get {
-      if case .putMigration(let v)? = _storage._kind {return v}
+      if case .putMigration(let v)? = kind {return v}
       return ProtoPutMigration()
     }
-    set {_uniqueStorage()._kind = .putMigration(newValue)}
+    set {kind = .putMigration(newValue)}
   }
 
   package var acquireMigration: ProtoAcquireMigration {
     get {
-      if case .acquireMigration(let v)? = _storage._kind {return v}
+      if case .acquireMigration(let v)? = kind {return v}
       return ProtoAcquireMigration()
     }
-    set {_uniqueStorage()._kind = .acquireMigration(newValue)}
+    set {kind = .acquireMigration(newValue)}
   }
 
   package var recordMigration: ProtoRecordMigration {
     get {
-      if case .recordMigration(let v)? = _storage._kind {return v}
+      if case .recordMigration(let v)? = kind {return v}
       return ProtoRecordMigration()
     }
-    set {_uniqueStorage()._kind = .recordMigration(newValue)}
+    set {kind = .recordMigration(newValue)}
   }
 
   package var markMigrationBucket: ProtoMarkMigrationBucket {
     get {
-      if case .markMigrationBucket(let v)? = _storage._kind {return v}
+      if case .markMigrationBucket(let v)? = kind {return v}
       return ProtoMarkMigrationBucket()
     }
-    set {_uniqueStorage()._kind = .markMigrationBucket(newValue)}
+    set {kind = .markMigrationBucket(newValue)}
   }
 
   /// feature version 4
   package var changeRestore: ProtoChangeRestore {
     get {
-      if case .changeRestore(let v)? = _storage._kind {return v}
+      if case .changeRestore(let v)? = kind {return v}
       return ProtoChangeRestore()
     }
-    set {_uniqueStorage()._kind = .changeRestore(newValue)}
+    set {kind = .changeRestore(newValue)}
   }
 
   /// feature version 4, like the next three
   package var putTarget: ProtoPutTarget {
     get {
-      if case .putTarget(let v)? = _storage._kind {return v}
+      if case .putTarget(let v)? = kind {return v}
       return ProtoPutTarget()
     }
-    set {_uniqueStorage()._kind = .putTarget(newValue)}
+    set {kind = .putTarget(newValue)}
   }
 
   package var deleteTarget: ProtoDeleteTargetByName {
     get {
-      if case .deleteTarget(let v)? = _storage._kind {return v}
+      if case .deleteTarget(let v)? = kind {return v}
       return ProtoDeleteTargetByName()
     }
-    set {_uniqueStorage()._kind = .deleteTarget(newValue)}
+    set {kind = .deleteTarget(newValue)}
   }
 
   package var acquireTarget: ProtoAcquireTarget {
     get {
-      if case .acquireTarget(let v)? = _storage._kind {return v}
+      if case .acquireTarget(let v)? = kind {return v}
       return ProtoAcquireTarget()
     }
-    set {_uniqueStorage()._kind = .acquireTarget(newValue)}
+    set {kind = .acquireTarget(newValue)}
   }
 
   package var renewTarget: ProtoRenewTarget {
     get {
-      if case .renewTarget(let v)? = _storage._kind {return v}
+      if case .renewTarget(let v)? = kind {return v}
       return ProtoRenewTarget()
     }
-    set {_uniqueStorage()._kind = .renewTarget(newValue)}
+    set {kind = .renewTarget(newValue)}
   }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -2324,8 +2329,6 @@ package nonisolated struct ProtoSystemCommand: @unchecked Sendable {
   }
 
   package init() {}
-
-  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 package nonisolated struct ProtoSystemResult: @unchecked Sendable {
@@ -3386,7 +3389,7 @@ nonisolated extension ProtoClusterRestore: SwiftProtobuf.Message, SwiftProtobuf.
 
 nonisolated extension ProtoBucket: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Bucket"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}name\0\u{3}created_ms\0\u{1}owner\0\u{3}documents_revision\0\u{3}is_configured\0\u{3}omits_default_ownership\0\u{3}omits_default_block\0\u{3}has_lifecycle\0\u{3}erasure_profile\0\u{1}migration\0\u{2}\u{2}restore\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}name\0\u{3}created_ms\0\u{1}owner\0\u{3}documents_revision\0\u{3}is_configured\0\u{3}omits_default_ownership\0\u{3}omits_default_block\0\u{3}has_lifecycle\0\u{3}erasure_profile\0\u{1}migration\0\u{3}allows_foreign_versions\0\u{1}restore\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -3405,6 +3408,7 @@ nonisolated extension ProtoBucket: SwiftProtobuf.Message, SwiftProtobuf._Message
       case 9: try { try decoder.decodeSingularBoolField(value: &self.hasLifecycle_p) }()
       case 10: try { try decoder.decodeSingularUInt32Field(value: &self._erasureProfile) }()
       case 11: try { try decoder.decodeSingularEnumField(value: &self.migration) }()
+      case 12: try { try decoder.decodeSingularBoolField(value: &self.allowsForeignVersions) }()
       case 13: try { try decoder.decodeSingularMessageField(value: &self._restore) }()
       default: break
       }
@@ -3449,6 +3453,9 @@ nonisolated extension ProtoBucket: SwiftProtobuf.Message, SwiftProtobuf._Message
     if self.migration != .none {
       try visitor.visitSingularEnumField(value: self.migration, fieldNumber: 11)
     }
+    if self.allowsForeignVersions != false {
+      try visitor.visitSingularBoolField(value: self.allowsForeignVersions, fieldNumber: 12)
+    }
     try { if let v = self._restore {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
     } }()
@@ -3468,6 +3475,7 @@ nonisolated extension ProtoBucket: SwiftProtobuf.Message, SwiftProtobuf._Message
     if lhs._erasureProfile != rhs._erasureProfile {return false}
     if lhs.migration != rhs.migration {return false}
     if lhs._restore != rhs._restore {return false}
+    if lhs.allowsForeignVersions != rhs.allowsForeignVersions {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -4071,7 +4079,7 @@ nonisolated extension ProtoCreateBucket: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension ProtoChangeBucketDocuments: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ChangeBucketDocuments"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}put\0\u{1}delete\0\u{3}if_revision\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}put\0\u{1}delete\0\u{3}if_revision\0\u{3}allows_foreign_versions\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -4083,6 +4091,7 @@ nonisolated extension ProtoChangeBucketDocuments: SwiftProtobuf.Message, SwiftPr
       case 2: try { try decoder.decodeRepeatedMessageField(value: &self.put) }()
       case 3: try { try decoder.decodeRepeatedEnumField(value: &self.delete) }()
       case 4: try { try decoder.decodeSingularUInt64Field(value: &self._ifRevision) }()
+      case 5: try { try decoder.decodeSingularBoolField(value: &self.allowsForeignVersions) }()
       default: break
       }
     }
@@ -4105,6 +4114,9 @@ nonisolated extension ProtoChangeBucketDocuments: SwiftProtobuf.Message, SwiftPr
     try { if let v = self._ifRevision {
       try visitor.visitSingularUInt64Field(value: v, fieldNumber: 4)
     } }()
+    if self.allowsForeignVersions != false {
+      try visitor.visitSingularBoolField(value: self.allowsForeignVersions, fieldNumber: 5)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -4113,6 +4125,7 @@ nonisolated extension ProtoChangeBucketDocuments: SwiftProtobuf.Message, SwiftPr
     if lhs.put != rhs.put {return false}
     if lhs.delete != rhs.delete {return false}
     if lhs._ifRevision != rhs._ifRevision {return false}
+    if lhs.allowsForeignVersions != rhs.allowsForeignVersions {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -5844,135 +5857,9 @@ nonisolated extension ProtoChangeRestore: SwiftProtobuf.Message, SwiftProtobuf._
   package static let protoMessageName: String = _protobuf_package + ".ChangeRestore"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}backup\0\u{1}begin\0\u{1}append\0\u{1}finish\0\u{1}cancel\0\u{1}reserve\0\u{1}publish\0")
 
-  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularStringField(value: &self.backup) }()
-      case 2: try {
-        var v: ProtoSettings?
-        var hadOneofValue = false
-        if let current = self.step {
-          hadOneofValue = true
-          if case .begin(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.step = .begin(v)
-        }
-      }()
-      case 3: try {
-        var v: ProtoRestoredRecords?
-        var hadOneofValue = false
-        if let current = self.step {
-          hadOneofValue = true
-          if case .append(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.step = .append(v)
-        }
-      }()
-      case 4: try {
-        var v: Bool?
-        try decoder.decodeSingularBoolField(value: &v)
-        if let v = v {
-          if self.step != nil {try decoder.handleConflictingOneOf()}
-          self.step = .finish(v)
-        }
-      }()
-      case 5: try {
-        var v: Bool?
-        try decoder.decodeSingularBoolField(value: &v)
-        if let v = v {
-          if self.step != nil {try decoder.handleConflictingOneOf()}
-          self.step = .cancel(v)
-        }
-      }()
-      case 6: try {
-        var v: ProtoBucket?
-        var hadOneofValue = false
-        if let current = self.step {
-          hadOneofValue = true
-          if case .reserve(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.step = .reserve(v)
-        }
-      }()
-      case 7: try {
-        var v: UInt64?
-        try decoder.decodeSingularFixed64Field(value: &v)
-        if let v = v {
-          if self.step != nil {try decoder.handleConflictingOneOf()}
-          self.step = .publish(v)
-        }
-      }()
-      default: break
-      }
-    }
-  }
-
-  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if !self.backup.isEmpty {
-      try visitor.visitSingularStringField(value: self.backup, fieldNumber: 1)
-    }
-    switch self.step {
-    case .begin?: try {
-      guard case .begin(let v)? = self.step else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
-    }()
-    case .append?: try {
-      guard case .append(let v)? = self.step else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
-    }()
-    case .finish?: try {
-      guard case .finish(let v)? = self.step else { preconditionFailure() }
-      try visitor.visitSingularBoolField(value: v, fieldNumber: 4)
-    }()
-    case .cancel?: try {
-      guard case .cancel(let v)? = self.step else { preconditionFailure() }
-      try visitor.visitSingularBoolField(value: v, fieldNumber: 5)
-    }()
-    case .reserve?: try {
-      guard case .reserve(let v)? = self.step else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
-    }()
-    case .publish?: try {
-      guard case .publish(let v)? = self.step else { preconditionFailure() }
-      try visitor.visitSingularFixed64Field(value: v, fieldNumber: 7)
-    }()
-    case nil: break
-    }
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  package static func ==(lhs: ProtoChangeRestore, rhs: ProtoChangeRestore) -> Bool {
-    if lhs.backup != rhs.backup {return false}
-    if lhs.step != rhs.step {return false}
-    if lhs.unknownFields != rhs.unknownFields {return false}
-    return true
-  }
-}
-
-nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = _protobuf_package + ".SystemCommand"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{1}initialize\0\u{3}put_node\0\u{3}set_membership\0\u{3}create_bucket\0\u{3}delete_bucket\0\u{3}put_access_key\0\u{3}set_access_key_enabled\0\u{3}delete_access_key\0\u{3}change_partitions\0\u{3}put_join_token\0\u{3}revoke_join_token\0\u{3}raise_rules\0\u{3}set_hold\0\u{3}release_hold\0\u{3}begin_timeline\0\u{3}begin_backup\0\u{3}change_backup\0\u{3}end_backup_schedule\0\u{3}request_census\0\u{3}set_repair_delay\0\u{4}\u{2}raise_disk_marks\0\u{3}digest_span\0\u{3}put_key_ring\0\u{3}set_access_key_expiry\0\u{3}record_access_key_uses\0\u{3}create_user\0\u{3}set_user_enabled\0\u{3}delete_user\0\u{3}create_access_key\0\u{3}change_bucket_documents\0\u{3}set_public_access_blocked\0\u{3}set_default_ownership\0\u{3}raise_replication\0\u{3}finish_replication\0\u{3}set_erasure_coding\0\u{3}change_iam\0\u{3}set_account_limits\0\u{4}\u{a}control_conversion\0\u{3}put_migration\0\u{3}acquire_migration\0\u{3}record_migration\0\u{3}mark_migration_bucket\0\u{3}put_target\0\u{3}delete_target\0\u{3}acquire_target\0\u{3}renew_target\0\u{4}\u{2}change_restore\0\u{c}\u{17}\u{1}")
-
   fileprivate class _StorageClass {
-    var _id: Data = Data()
-    var _timeMs: Int64 = 0
-    var _kind: ProtoSystemCommand.OneOf_Kind?
+    var _backup: String = String()
+    var _step: ProtoChangeRestore.OneOf_Step?
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -5983,9 +5870,8 @@ nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._
     private init() {}
 
     init(copying source: _StorageClass) {
-      _id = source._id
-      _timeMs = source._timeMs
-      _kind = source._kind
+      _backup = source._backup
+      _step = source._step
     }
   }
 
@@ -6004,617 +5890,68 @@ nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._
         // allocates stack space for every case branch when no optimizations are
         // enabled. https://github.com/apple/swift-protobuf/issues/1034
         switch fieldNumber {
-        case 1: try { try decoder.decodeSingularBytesField(value: &_storage._id) }()
-        case 2: try { try decoder.decodeSingularInt64Field(value: &_storage._timeMs) }()
-        case 3: try {
-          var v: ProtoInitializeCluster?
+        case 1: try { try decoder.decodeSingularStringField(value: &_storage._backup) }()
+        case 2: try {
+          var v: ProtoSettings?
           var hadOneofValue = false
-          if let current = _storage._kind {
+          if let current = _storage._step {
             hadOneofValue = true
-            if case .initialize(let m) = current {v = m}
+            if case .begin(let m) = current {v = m}
           }
           try decoder.decodeSingularMessageField(value: &v)
           if let v = v {
             if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .initialize(v)
+            _storage._step = .begin(v)
+          }
+        }()
+        case 3: try {
+          var v: ProtoRestoredRecords?
+          var hadOneofValue = false
+          if let current = _storage._step {
+            hadOneofValue = true
+            if case .append(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._step = .append(v)
           }
         }()
         case 4: try {
-          var v: ProtoPutNode?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .putNode(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
+          var v: Bool?
+          try decoder.decodeSingularBoolField(value: &v)
           if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .putNode(v)
+            if _storage._step != nil {try decoder.handleConflictingOneOf()}
+            _storage._step = .finish(v)
           }
         }()
         case 5: try {
-          var v: ProtoSetMembership?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .setMembership(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
+          var v: Bool?
+          try decoder.decodeSingularBoolField(value: &v)
           if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .setMembership(v)
+            if _storage._step != nil {try decoder.handleConflictingOneOf()}
+            _storage._step = .cancel(v)
           }
         }()
         case 6: try {
-          var v: ProtoCreateBucket?
+          var v: ProtoBucket?
           var hadOneofValue = false
-          if let current = _storage._kind {
+          if let current = _storage._step {
             hadOneofValue = true
-            if case .createBucket(let m) = current {v = m}
+            if case .reserve(let m) = current {v = m}
           }
           try decoder.decodeSingularMessageField(value: &v)
           if let v = v {
             if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .createBucket(v)
+            _storage._step = .reserve(v)
           }
         }()
         case 7: try {
-          var v: ProtoDeleteBucket?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .deleteBucket(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
+          var v: UInt64?
+          try decoder.decodeSingularFixed64Field(value: &v)
           if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .deleteBucket(v)
-          }
-        }()
-        case 8: try {
-          var v: ProtoPutAccessKey?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .putAccessKey(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .putAccessKey(v)
-          }
-        }()
-        case 9: try {
-          var v: ProtoSetAccessKeyEnabled?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .setAccessKeyEnabled(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .setAccessKeyEnabled(v)
-          }
-        }()
-        case 10: try {
-          var v: ProtoDeleteAccessKey?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .deleteAccessKey(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .deleteAccessKey(v)
-          }
-        }()
-        case 11: try {
-          var v: ProtoChangePartitions?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .changePartitions(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .changePartitions(v)
-          }
-        }()
-        case 12: try {
-          var v: ProtoPutJoinToken?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .putJoinToken(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .putJoinToken(v)
-          }
-        }()
-        case 13: try {
-          var v: ProtoRevokeJoinToken?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .revokeJoinToken(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .revokeJoinToken(v)
-          }
-        }()
-        case 14: try {
-          var v: ProtoRaiseRules?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .raiseRules(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .raiseRules(v)
-          }
-        }()
-        case 15: try {
-          var v: ProtoSetHold?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .setHold(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .setHold(v)
-          }
-        }()
-        case 16: try {
-          var v: ProtoReleaseHold?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .releaseHold(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .releaseHold(v)
-          }
-        }()
-        case 17: try {
-          var v: ProtoBeginTimeline?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .beginTimeline(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .beginTimeline(v)
-          }
-        }()
-        case 18: try {
-          var v: ProtoBeginBackup?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .beginBackup(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .beginBackup(v)
-          }
-        }()
-        case 19: try {
-          var v: ProtoChangeBackup?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .changeBackup(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .changeBackup(v)
-          }
-        }()
-        case 20: try {
-          var v: ProtoEndBackupSchedule?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .endBackupSchedule(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .endBackupSchedule(v)
-          }
-        }()
-        case 21: try {
-          var v: ProtoRequestCensus?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .requestCensus(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .requestCensus(v)
-          }
-        }()
-        case 22: try {
-          var v: ProtoSetRepairDelay?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .setRepairDelay(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .setRepairDelay(v)
-          }
-        }()
-        case 24: try {
-          var v: ProtoRaiseDiskMarks?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .raiseDiskMarks(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .raiseDiskMarks(v)
-          }
-        }()
-        case 25: try {
-          var v: ProtoDigestSpan?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .digestSpan(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .digestSpan(v)
-          }
-        }()
-        case 26: try {
-          var v: ProtoKeyRing?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .putKeyRing(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .putKeyRing(v)
-          }
-        }()
-        case 27: try {
-          var v: ProtoSetAccessKeyExpiry?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .setAccessKeyExpiry(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .setAccessKeyExpiry(v)
-          }
-        }()
-        case 28: try {
-          var v: ProtoAccessKeyUses?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .recordAccessKeyUses(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .recordAccessKeyUses(v)
-          }
-        }()
-        case 29: try {
-          var v: ProtoCreateUser?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .createUser(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .createUser(v)
-          }
-        }()
-        case 30: try {
-          var v: ProtoSetUserEnabled?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .setUserEnabled(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .setUserEnabled(v)
-          }
-        }()
-        case 31: try {
-          var v: ProtoDeleteUser?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .deleteUser(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .deleteUser(v)
-          }
-        }()
-        case 32: try {
-          var v: ProtoCreateAccessKey?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .createAccessKey(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .createAccessKey(v)
-          }
-        }()
-        case 33: try {
-          var v: ProtoChangeBucketDocuments?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .changeBucketDocuments(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .changeBucketDocuments(v)
-          }
-        }()
-        case 34: try {
-          var v: ProtoSetPublicAccessBlocked?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .setPublicAccessBlocked(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .setPublicAccessBlocked(v)
-          }
-        }()
-        case 35: try {
-          var v: ProtoSetDefaultOwnership?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .setDefaultOwnership(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .setDefaultOwnership(v)
-          }
-        }()
-        case 36: try {
-          var v: ProtoRaiseReplication?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .raiseReplication(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .raiseReplication(v)
-          }
-        }()
-        case 37: try {
-          var v: ProtoFinishReplication?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .finishReplication(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .finishReplication(v)
-          }
-        }()
-        case 38: try {
-          var v: ProtoSetErasureCoding?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .setErasureCoding(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .setErasureCoding(v)
-          }
-        }()
-        case 39: try {
-          var v: ProtoChangeIAM?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .changeIam(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .changeIam(v)
-          }
-        }()
-        case 40: try {
-          var v: ProtoSetAccountLimits?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .setAccountLimits(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .setAccountLimits(v)
-          }
-        }()
-        case 50: try {
-          var v: ProtoControlConversion?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .controlConversion(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .controlConversion(v)
-          }
-        }()
-        case 51: try {
-          var v: ProtoPutMigration?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .putMigration(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .putMigration(v)
-          }
-        }()
-        case 52: try {
-          var v: ProtoAcquireMigration?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .acquireMigration(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .acquireMigration(v)
-          }
-        }()
-        case 53: try {
-          var v: ProtoRecordMigration?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .recordMigration(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .recordMigration(v)
-          }
-        }()
-        case 54: try {
-          var v: ProtoMarkMigrationBucket?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .markMigrationBucket(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .markMigrationBucket(v)
-          }
-        }()
-        case 55: try {
-          var v: ProtoPutTarget?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .putTarget(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .putTarget(v)
-          }
-        }()
-        case 56: try {
-          var v: ProtoDeleteTargetByName?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .deleteTarget(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .deleteTarget(v)
-          }
-        }()
-        case 57: try {
-          var v: ProtoAcquireTarget?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .acquireTarget(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .acquireTarget(v)
-          }
-        }()
-        case 58: try {
-          var v: ProtoRenewTarget?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .renewTarget(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .renewTarget(v)
-          }
-        }()
-        case 60: try {
-          var v: ProtoChangeRestore?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .changeRestore(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .changeRestore(v)
+            if _storage._step != nil {try decoder.handleConflictingOneOf()}
+            _storage._step = .publish(v)
           }
         }()
         default: break
@@ -6629,200 +5966,33 @@ nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._
       // allocates stack space for every if/case branch local when no optimizations
       // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
       // https://github.com/apple/swift-protobuf/issues/1182
-      if !_storage._id.isEmpty {
-        try visitor.visitSingularBytesField(value: _storage._id, fieldNumber: 1)
+      if !_storage._backup.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._backup, fieldNumber: 1)
       }
-      if _storage._timeMs != 0 {
-        try visitor.visitSingularInt64Field(value: _storage._timeMs, fieldNumber: 2)
-      }
-      switch _storage._kind {
-      case .initialize?: try {
-        guard case .initialize(let v)? = _storage._kind else { preconditionFailure() }
+      switch _storage._step {
+      case .begin?: try {
+        guard case .begin(let v)? = _storage._step else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
+      }()
+      case .append?: try {
+        guard case .append(let v)? = _storage._step else { preconditionFailure() }
         try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
       }()
-      case .putNode?: try {
-        guard case .putNode(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
+      case .finish?: try {
+        guard case .finish(let v)? = _storage._step else { preconditionFailure() }
+        try visitor.visitSingularBoolField(value: v, fieldNumber: 4)
       }()
-      case .setMembership?: try {
-        guard case .setMembership(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
+      case .cancel?: try {
+        guard case .cancel(let v)? = _storage._step else { preconditionFailure() }
+        try visitor.visitSingularBoolField(value: v, fieldNumber: 5)
       }()
-      case .createBucket?: try {
-        guard case .createBucket(let v)? = _storage._kind else { preconditionFailure() }
+      case .reserve?: try {
+        guard case .reserve(let v)? = _storage._step else { preconditionFailure() }
         try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
       }()
-      case .deleteBucket?: try {
-        guard case .deleteBucket(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
-      }()
-      case .putAccessKey?: try {
-        guard case .putAccessKey(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
-      }()
-      case .setAccessKeyEnabled?: try {
-        guard case .setAccessKeyEnabled(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 9)
-      }()
-      case .deleteAccessKey?: try {
-        guard case .deleteAccessKey(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 10)
-      }()
-      case .changePartitions?: try {
-        guard case .changePartitions(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
-      }()
-      case .putJoinToken?: try {
-        guard case .putJoinToken(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 12)
-      }()
-      case .revokeJoinToken?: try {
-        guard case .revokeJoinToken(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
-      }()
-      case .raiseRules?: try {
-        guard case .raiseRules(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 14)
-      }()
-      case .setHold?: try {
-        guard case .setHold(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 15)
-      }()
-      case .releaseHold?: try {
-        guard case .releaseHold(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 16)
-      }()
-      case .beginTimeline?: try {
-        guard case .beginTimeline(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 17)
-      }()
-      case .beginBackup?: try {
-        guard case .beginBackup(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 18)
-      }()
-      case .changeBackup?: try {
-        guard case .changeBackup(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 19)
-      }()
-      case .endBackupSchedule?: try {
-        guard case .endBackupSchedule(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 20)
-      }()
-      case .requestCensus?: try {
-        guard case .requestCensus(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 21)
-      }()
-      case .setRepairDelay?: try {
-        guard case .setRepairDelay(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 22)
-      }()
-      case .raiseDiskMarks?: try {
-        guard case .raiseDiskMarks(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 24)
-      }()
-      case .digestSpan?: try {
-        guard case .digestSpan(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 25)
-      }()
-      case .putKeyRing?: try {
-        guard case .putKeyRing(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 26)
-      }()
-      case .setAccessKeyExpiry?: try {
-        guard case .setAccessKeyExpiry(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 27)
-      }()
-      case .recordAccessKeyUses?: try {
-        guard case .recordAccessKeyUses(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 28)
-      }()
-      case .createUser?: try {
-        guard case .createUser(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 29)
-      }()
-      case .setUserEnabled?: try {
-        guard case .setUserEnabled(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 30)
-      }()
-      case .deleteUser?: try {
-        guard case .deleteUser(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 31)
-      }()
-      case .createAccessKey?: try {
-        guard case .createAccessKey(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 32)
-      }()
-      case .changeBucketDocuments?: try {
-        guard case .changeBucketDocuments(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 33)
-      }()
-      case .setPublicAccessBlocked?: try {
-        guard case .setPublicAccessBlocked(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 34)
-      }()
-      case .setDefaultOwnership?: try {
-        guard case .setDefaultOwnership(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 35)
-      }()
-      case .raiseReplication?: try {
-        guard case .raiseReplication(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 36)
-      }()
-      case .finishReplication?: try {
-        guard case .finishReplication(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 37)
-      }()
-      case .setErasureCoding?: try {
-        guard case .setErasureCoding(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 38)
-      }()
-      case .changeIam?: try {
-        guard case .changeIam(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 39)
-      }()
-      case .setAccountLimits?: try {
-        guard case .setAccountLimits(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 40)
-      }()
-      case .controlConversion?: try {
-        guard case .controlConversion(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 50)
-      }()
-      case .putMigration?: try {
-        guard case .putMigration(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 51)
-      }()
-      case .acquireMigration?: try {
-        guard case .acquireMigration(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 52)
-      }()
-      case .recordMigration?: try {
-        guard case .recordMigration(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 53)
-      }()
-      case .markMigrationBucket?: try {
-        guard case .markMigrationBucket(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 54)
-      }()
-      case .putTarget?: try {
-        guard case .putTarget(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 55)
-      }()
-      case .deleteTarget?: try {
-        guard case .deleteTarget(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 56)
-      }()
-      case .acquireTarget?: try {
-        guard case .acquireTarget(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 57)
-      }()
-      case .renewTarget?: try {
-        guard case .renewTarget(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 58)
-      }()
-      case .changeRestore?: try {
-        guard case .changeRestore(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 60)
+      case .publish?: try {
+        guard case .publish(let v)? = _storage._step else { preconditionFailure() }
+        try visitor.visitSingularFixed64Field(value: v, fieldNumber: 7)
       }()
       case nil: break
       }
@@ -6830,18 +6000,859 @@ nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSystemCommand, rhs: ProtoSystemCommand) -> Bool {
+  package static func ==(lhs: ProtoChangeRestore, rhs: ProtoChangeRestore) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
         let rhs_storage = _args.1
-        if _storage._id != rhs_storage._id {return false}
-        if _storage._timeMs != rhs_storage._timeMs {return false}
-        if _storage._kind != rhs_storage._kind {return false}
+        if _storage._backup != rhs_storage._backup {return false}
+        if _storage._step != rhs_storage._step {return false}
         return true
       }
       if !storagesAreEqual {return false}
     }
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".SystemCommand"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{1}initialize\0\u{3}put_node\0\u{3}set_membership\0\u{3}create_bucket\0\u{3}delete_bucket\0\u{3}put_access_key\0\u{3}set_access_key_enabled\0\u{3}delete_access_key\0\u{3}change_partitions\0\u{3}put_join_token\0\u{3}revoke_join_token\0\u{3}raise_rules\0\u{3}set_hold\0\u{3}release_hold\0\u{3}begin_timeline\0\u{3}begin_backup\0\u{3}change_backup\0\u{3}end_backup_schedule\0\u{3}request_census\0\u{3}set_repair_delay\0\u{4}\u{2}raise_disk_marks\0\u{3}digest_span\0\u{3}put_key_ring\0\u{3}set_access_key_expiry\0\u{3}record_access_key_uses\0\u{3}create_user\0\u{3}set_user_enabled\0\u{3}delete_user\0\u{3}create_access_key\0\u{3}change_bucket_documents\0\u{3}set_public_access_blocked\0\u{3}set_default_ownership\0\u{3}raise_replication\0\u{3}finish_replication\0\u{3}set_erasure_coding\0\u{3}change_iam\0\u{3}set_account_limits\0\u{4}\u{a}control_conversion\0\u{3}put_migration\0\u{3}acquire_migration\0\u{3}record_migration\0\u{3}mark_migration_bucket\0\u{3}put_target\0\u{3}delete_target\0\u{3}acquire_target\0\u{3}renew_target\0\u{4}\u{2}change_restore\0\u{c}\u{17}\u{1}")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularBytesField(value: &self.id) }()
+      case 2: try { try decoder.decodeSingularInt64Field(value: &self.timeMs) }()
+      case 3: try {
+        var v: ProtoInitializeCluster?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .initialize(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .initialize(v)
+        }
+      }()
+      case 4: try {
+        var v: ProtoPutNode?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .putNode(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .putNode(v)
+        }
+      }()
+      case 5: try {
+        var v: ProtoSetMembership?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .setMembership(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .setMembership(v)
+        }
+      }()
+      case 6: try {
+        var v: ProtoCreateBucket?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .createBucket(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .createBucket(v)
+        }
+      }()
+      case 7: try {
+        var v: ProtoDeleteBucket?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .deleteBucket(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .deleteBucket(v)
+        }
+      }()
+      case 8: try {
+        var v: ProtoPutAccessKey?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .putAccessKey(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .putAccessKey(v)
+        }
+      }()
+      case 9: try {
+        var v: ProtoSetAccessKeyEnabled?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .setAccessKeyEnabled(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .setAccessKeyEnabled(v)
+        }
+      }()
+      case 10: try {
+        var v: ProtoDeleteAccessKey?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .deleteAccessKey(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .deleteAccessKey(v)
+        }
+      }()
+      case 11: try {
+        var v: ProtoChangePartitions?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .changePartitions(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .changePartitions(v)
+        }
+      }()
+      case 12: try {
+        var v: ProtoPutJoinToken?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .putJoinToken(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .putJoinToken(v)
+        }
+      }()
+      case 13: try {
+        var v: ProtoRevokeJoinToken?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .revokeJoinToken(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .revokeJoinToken(v)
+        }
+      }()
+      case 14: try {
+        var v: ProtoRaiseRules?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .raiseRules(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .raiseRules(v)
+        }
+      }()
+      case 15: try {
+        var v: ProtoSetHold?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .setHold(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .setHold(v)
+        }
+      }()
+      case 16: try {
+        var v: ProtoReleaseHold?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .releaseHold(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .releaseHold(v)
+        }
+      }()
+      case 17: try {
+        var v: ProtoBeginTimeline?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .beginTimeline(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .beginTimeline(v)
+        }
+      }()
+      case 18: try {
+        var v: ProtoBeginBackup?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .beginBackup(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .beginBackup(v)
+        }
+      }()
+      case 19: try {
+        var v: ProtoChangeBackup?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .changeBackup(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .changeBackup(v)
+        }
+      }()
+      case 20: try {
+        var v: ProtoEndBackupSchedule?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .endBackupSchedule(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .endBackupSchedule(v)
+        }
+      }()
+      case 21: try {
+        var v: ProtoRequestCensus?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .requestCensus(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .requestCensus(v)
+        }
+      }()
+      case 22: try {
+        var v: ProtoSetRepairDelay?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .setRepairDelay(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .setRepairDelay(v)
+        }
+      }()
+      case 24: try {
+        var v: ProtoRaiseDiskMarks?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .raiseDiskMarks(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .raiseDiskMarks(v)
+        }
+      }()
+      case 25: try {
+        var v: ProtoDigestSpan?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .digestSpan(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .digestSpan(v)
+        }
+      }()
+      case 26: try {
+        var v: ProtoKeyRing?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .putKeyRing(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .putKeyRing(v)
+        }
+      }()
+      case 27: try {
+        var v: ProtoSetAccessKeyExpiry?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .setAccessKeyExpiry(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .setAccessKeyExpiry(v)
+        }
+      }()
+      case 28: try {
+        var v: ProtoAccessKeyUses?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .recordAccessKeyUses(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .recordAccessKeyUses(v)
+        }
+      }()
+      case 29: try {
+        var v: ProtoCreateUser?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .createUser(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .createUser(v)
+        }
+      }()
+      case 30: try {
+        var v: ProtoSetUserEnabled?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .setUserEnabled(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .setUserEnabled(v)
+        }
+      }()
+      case 31: try {
+        var v: ProtoDeleteUser?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .deleteUser(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .deleteUser(v)
+        }
+      }()
+      case 32: try {
+        var v: ProtoCreateAccessKey?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .createAccessKey(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .createAccessKey(v)
+        }
+      }()
+      case 33: try {
+        var v: ProtoChangeBucketDocuments?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .changeBucketDocuments(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .changeBucketDocuments(v)
+        }
+      }()
+      case 34: try {
+        var v: ProtoSetPublicAccessBlocked?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .setPublicAccessBlocked(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .setPublicAccessBlocked(v)
+        }
+      }()
+      case 35: try {
+        var v: ProtoSetDefaultOwnership?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .setDefaultOwnership(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .setDefaultOwnership(v)
+        }
+      }()
+      case 36: try {
+        var v: ProtoRaiseReplication?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .raiseReplication(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .raiseReplication(v)
+        }
+      }()
+      case 37: try {
+        var v: ProtoFinishReplication?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .finishReplication(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .finishReplication(v)
+        }
+      }()
+      case 38: try {
+        var v: ProtoSetErasureCoding?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .setErasureCoding(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .setErasureCoding(v)
+        }
+      }()
+      case 39: try {
+        var v: ProtoChangeIAM?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .changeIam(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .changeIam(v)
+        }
+      }()
+      case 40: try {
+        var v: ProtoSetAccountLimits?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .setAccountLimits(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .setAccountLimits(v)
+        }
+      }()
+      case 50: try {
+        var v: ProtoControlConversion?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .controlConversion(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .controlConversion(v)
+        }
+      }()
+      case 51: try {
+        var v: ProtoPutMigration?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .putMigration(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .putMigration(v)
+        }
+      }()
+      case 52: try {
+        var v: ProtoAcquireMigration?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .acquireMigration(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .acquireMigration(v)
+        }
+      }()
+      case 53: try {
+        var v: ProtoRecordMigration?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .recordMigration(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .recordMigration(v)
+        }
+      }()
+      case 54: try {
+        var v: ProtoMarkMigrationBucket?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .markMigrationBucket(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .markMigrationBucket(v)
+        }
+      }()
+      case 55: try {
+        var v: ProtoPutTarget?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .putTarget(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .putTarget(v)
+        }
+      }()
+      case 56: try {
+        var v: ProtoDeleteTargetByName?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .deleteTarget(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .deleteTarget(v)
+        }
+      }()
+      case 57: try {
+        var v: ProtoAcquireTarget?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .acquireTarget(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .acquireTarget(v)
+        }
+      }()
+      case 58: try {
+        var v: ProtoRenewTarget?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .renewTarget(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .renewTarget(v)
+        }
+      }()
+      case 60: try {
+        var v: ProtoChangeRestore?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .changeRestore(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .changeRestore(v)
+        }
+      }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if !self.id.isEmpty {
+      try visitor.visitSingularBytesField(value: self.id, fieldNumber: 1)
+    }
+    if self.timeMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.timeMs, fieldNumber: 2)
+    }
+    switch self.kind {
+    case .initialize?: try {
+      guard case .initialize(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+    }()
+    case .putNode?: try {
+      guard case .putNode(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
+    }()
+    case .setMembership?: try {
+      guard case .setMembership(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
+    }()
+    case .createBucket?: try {
+      guard case .createBucket(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
+    }()
+    case .deleteBucket?: try {
+      guard case .deleteBucket(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
+    }()
+    case .putAccessKey?: try {
+      guard case .putAccessKey(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
+    }()
+    case .setAccessKeyEnabled?: try {
+      guard case .setAccessKeyEnabled(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 9)
+    }()
+    case .deleteAccessKey?: try {
+      guard case .deleteAccessKey(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 10)
+    }()
+    case .changePartitions?: try {
+      guard case .changePartitions(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
+    }()
+    case .putJoinToken?: try {
+      guard case .putJoinToken(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 12)
+    }()
+    case .revokeJoinToken?: try {
+      guard case .revokeJoinToken(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
+    }()
+    case .raiseRules?: try {
+      guard case .raiseRules(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 14)
+    }()
+    case .setHold?: try {
+      guard case .setHold(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 15)
+    }()
+    case .releaseHold?: try {
+      guard case .releaseHold(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 16)
+    }()
+    case .beginTimeline?: try {
+      guard case .beginTimeline(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 17)
+    }()
+    case .beginBackup?: try {
+      guard case .beginBackup(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 18)
+    }()
+    case .changeBackup?: try {
+      guard case .changeBackup(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 19)
+    }()
+    case .endBackupSchedule?: try {
+      guard case .endBackupSchedule(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 20)
+    }()
+    case .requestCensus?: try {
+      guard case .requestCensus(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 21)
+    }()
+    case .setRepairDelay?: try {
+      guard case .setRepairDelay(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 22)
+    }()
+    case .raiseDiskMarks?: try {
+      guard case .raiseDiskMarks(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 24)
+    }()
+    case .digestSpan?: try {
+      guard case .digestSpan(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 25)
+    }()
+    case .putKeyRing?: try {
+      guard case .putKeyRing(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 26)
+    }()
+    case .setAccessKeyExpiry?: try {
+      guard case .setAccessKeyExpiry(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 27)
+    }()
+    case .recordAccessKeyUses?: try {
+      guard case .recordAccessKeyUses(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 28)
+    }()
+    case .createUser?: try {
+      guard case .createUser(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 29)
+    }()
+    case .setUserEnabled?: try {
+      guard case .setUserEnabled(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 30)
+    }()
+    case .deleteUser?: try {
+      guard case .deleteUser(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 31)
+    }()
+    case .createAccessKey?: try {
+      guard case .createAccessKey(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 32)
+    }()
+    case .changeBucketDocuments?: try {
+      guard case .changeBucketDocuments(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 33)
+    }()
+    case .setPublicAccessBlocked?: try {
+      guard case .setPublicAccessBlocked(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 34)
+    }()
+    case .setDefaultOwnership?: try {
+      guard case .setDefaultOwnership(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 35)
+    }()
+    case .raiseReplication?: try {
+      guard case .raiseReplication(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 36)
+    }()
+    case .finishReplication?: try {
+      guard case .finishReplication(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 37)
+    }()
+    case .setErasureCoding?: try {
+      guard case .setErasureCoding(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 38)
+    }()
+    case .changeIam?: try {
+      guard case .changeIam(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 39)
+    }()
+    case .setAccountLimits?: try {
+      guard case .setAccountLimits(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 40)
+    }()
+    case .controlConversion?: try {
+      guard case .controlConversion(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 50)
+    }()
+    case .putMigration?: try {
+      guard case .putMigration(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 51)
+    }()
+    case .acquireMigration?: try {
+      guard case .acquireMigration(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 52)
+    }()
+    case .recordMigration?: try {
+      guard case .recordMigration(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 53)
+    }()
+    case .markMigrationBucket?: try {
+      guard case .markMigrationBucket(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 54)
+    }()
+    case .putTarget?: try {
+      guard case .putTarget(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 55)
+    }()
+    case .deleteTarget?: try {
+      guard case .deleteTarget(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 56)
+    }()
+    case .acquireTarget?: try {
+      guard case .acquireTarget(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 57)
+    }()
+    case .renewTarget?: try {
+      guard case .renewTarget(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 58)
+    }()
+    case .changeRestore?: try {
+      guard case .changeRestore(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 60)
+    }()
+    case nil: break
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoSystemCommand, rhs: ProtoSystemCommand) -> Bool {
+    if lhs.id != rhs.id {return false}
+    if lhs.timeMs != rhs.timeMs {return false}
+    if lhs.kind != rhs.kind {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

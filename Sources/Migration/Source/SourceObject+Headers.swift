@@ -28,10 +28,6 @@ struct ContentExtent {
 
 extension SourceObject {
     private static let metadataPrefix = "x-amz-meta-"
-    private static let storedHeaders: Set = [
-        "cache-control", "content-disposition", "content-encoding", "content-language",
-        "content-type", "expires", ObjectAttributes.websiteRedirectName,
-    ]
 
     /// From the response to a GET or HEAD. Headers, metadata and tags are sorted by name.
     init(_ headers: S3Headers, from product: SourceProduct?) throws(SourceError) {
@@ -91,7 +87,7 @@ extension SourceObject {
 
     private mutating func readAttributes(_ headers: S3Headers) {
         let kept = headers.filter {
-            $0.name.hasPrefix(Self.metadataPrefix) || Self.storedHeaders.contains($0.name)
+            $0.name.hasPrefix(Self.metadataPrefix) || ObjectAttributes.headerNames.contains($0.name)
         }
         let joined = Dictionary(kept.map { ($0.name, $0.value) }) { $0 + "," + $1 }
         for (name, value) in joined.sorted(by: { $0.key < $1.key }) {

@@ -71,6 +71,8 @@ extension ProtoCheckQuota {
         switch kind {
         case .putObject(let put): (bucket, key, size) = (put.bucket, put.key, put.head.size)
         case .importVersion(let put): (bucket, key, size) = (put.bucket, put.key, put.head.size)
+        case .storeReplica(let put):
+            (bucket, key, size) = (put.version.bucket, put.version.key, put.version.head.size)
         case .putPart(let put):
             (bucket, key, size) = (put.bucket, put.key, put.part.size)
             (upload, part) = (put.upload, put.part.number)

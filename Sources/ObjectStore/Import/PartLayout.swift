@@ -1,7 +1,7 @@
 import Core
 
 /// How an imported object is divided into parts. Pure.
-enum PartLayout {
+package enum PartLayout {
     /// The default part sizes of common clients, in MiB.
     private static let commonSizes = [8, 5, 16, 64, 15, 10, 32, 128, 100, 50, 256, 512, 1024]
     private static let guessesMax = 4
@@ -36,7 +36,7 @@ enum PartLayout {
     }
 
     /// For an object whose own parts, or whose whole body, cannot be stored as they are.
-    static func hidden(size: Int, partBytesMax: Int) -> [SourcePart] {
+    package static func hidden(size: Int, partBytesMax: Int) -> [SourcePart] {
         let wanted = min(ImportBounds.hiddenPartBytes, partBytesMax)
         return uniform(size: size, partBytes: max(wanted, divide(size, by: Limits.partCountMax)))
     }

@@ -95,6 +95,8 @@ extension S3Operation {
         case .uploadPart, .uploadPartCopy, .completeMultipartUpload: .init(.putObject, on: .upload)
         case .abortMultipartUpload: .init(.abortMultipartUpload, on: .upload)
         case .listParts: .init(.listMultipartUploadParts, on: .upload)
+        case .replicate(.marker), .replicate(.delete): .init(.replicateDelete, on: .key)
+        case .replicate: .init(.replicateObject, on: .key)
         case .preflight, .securityToken, .notImplemented, .methodNotAllowed: nil
         }
     }
@@ -164,6 +166,7 @@ extension S3Operation {
         switch self {
         case .putObject, .postObject, .copyObject, .completeMultipartUpload: true
         case .createMultipartUpload, .uploadPart, .uploadPartCopy: false
+        case .replicate(let action) where action.writesData: action != .open
         default: nil
         }
     }

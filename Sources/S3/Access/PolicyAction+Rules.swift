@@ -32,7 +32,8 @@ extension PolicyAction {
     var seesExistingTags: Bool {
         switch self {
         case .putObject, .deleteObject, .deleteObjectVersion, .abortMultipartUpload,
-            .listMultipartUploadParts, .bypassGovernanceRetention:
+            .listMultipartUploadParts, .bypassGovernanceRetention, .replicateObject,
+            .replicateDelete, .replicateTags:
             false
         default: scope == .object
         }

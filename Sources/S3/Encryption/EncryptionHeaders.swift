@@ -121,6 +121,7 @@ extension S3Operation {
         case .putObject, .postObject, .copyObject, .createMultipartUpload, .uploadPart,
             .uploadPartCopy, .completeMultipartUpload:
             .write
+        case .replicate(let action) where action.writesData: .write
         default: nil
         }
     }

@@ -35,6 +35,7 @@ package enum PolicyAction: UInt8, CaseIterable, Sendable {
     case getObjectVersionTagging, putObjectVersionTagging, deleteObjectVersionTagging
     case getObjectRetention, putObjectRetention, getObjectLegalHold, putObjectLegalHold
     case bypassGovernanceRetention
+    case replicateObject, replicateDelete, replicateTags
 
     /// The kind of resource that an action is performed on.
     package enum Scope: Sendable { case service, bucket, object }

@@ -35,6 +35,7 @@ struct WatchedCatalogue: CatalogueDoor {
         switch command.kind {
         case .putObject(let put): body = put.body
         case .importVersion(let version): body = version.body
+        case .storeReplica(let replica): body = replica.version.body
         case .putPart(let put): body = put.part.body
         case .swapChunk(let swap): return [ChunkID(bytes: swap.newChunk)].compactMap { $0 }
         default: return []

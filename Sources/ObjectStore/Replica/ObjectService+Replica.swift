@@ -1,0 +1,65 @@
+import Core
+import Messages
+
+// Changes that another site replicates to this one. Each can be repeated. Since feature version 4.
+extension ObjectService {
+    /// Stores a version that has no parts.
+    package func putReplica(_ request: ReplicaRequest, body: sending some ByteSource) async throws {
+        let (bucket, head) = (request.bucket, request.replica.head)
+        guard request.size <= Limits.partBytesMax else {
+            throw ObjectStoreError.entityTooLarge(bytesMax: Limits.partBytesMax)
+        }
+        guard head.partCount == 0, !head.checksum.isComposite else {
+            throw ObjectStoreError.invalidRequest("A replica with parts needs an upload.")
+        }
+        try await prepareBucket(for: request)
+        try await checkQuota(forBytes: request.size, request.key, in: bucket)
+        let encryption = try await RequestKeys(kms: request.kmsKeys)
+            .newEncryption(request.kms, at: request.address, random: random)
+        let reservation = try await reserveForWrite(of: request.size, in: bucket.id)
+        defer { withExtendedLifetime(reservation) {} }
+        let stored = try await writer.store(
+            body, length: request.size,
+            owner: BodyOwner(
+                bucket: bucket, key: request.key, headers: head.headers, encryption: encryption),
+            claims: BodyClaims(contentMD5: Array(request.replica.md5), declared: request.checksum))
+        var command = request.command(.put)
+        command.version.head = encryption.encrypt(command.version.head)
+        (command.version.body, command.version.missing) = (stored.body, stored.missing)
+        do {
+            _ = try await name(stored, in: bucket, by: .storeReplica(command))
+        } catch {
+            guard error == .versionChanged else { throw error }
+            try await updateReplica(request)
+        }
+    }
+
+    package func putReplicaMarker(_ request: ReplicaRequest) async throws(ObjectStoreError) {
+        try await prepareBucket(for: request)
+        do {
+            _ = try await commit(.storeReplica(request.command(.marker)), bucket: request.bucket.id)
+        } catch .versionChanged {
+            // An earlier attempt has stored it.
+        }
+    }
+
+    /// Merges tags and locks.
+    ///
+    /// - Throws: `noSuchVersion`.
+    package func updateReplica(_ request: ReplicaRequest) async throws(ObjectStoreError) {
+        _ = try await commit(.storeReplica(request.command(.update)), bucket: request.bucket.id)
+    }
+
+    package func deleteReplica(_ request: ReplicaRequest) async throws(ObjectStoreError) {
+        _ = try await commit(.storeReplica(request.command(.remove)), bucket: request.bucket.id)
+    }
+
+    /// Lets clients name the version, if its id comes from another kind of store.
+    func prepareBucket(for request: ReplicaRequest) async throws(ObjectStoreError) {
+        guard request.version.isForeign, !request.bucket.allowsForeignVersions else { return }
+        var command = ProtoChangeBucketDocuments()
+        (command.bucket, command.allowsForeignVersions) = (request.bucket.id.rawValue, true)
+        let result = try await commit(system: .changeBucketDocuments(command))
+        if let error = ObjectStoreError(result.failure, detail: result.detail) { throw error }
+    }
+}

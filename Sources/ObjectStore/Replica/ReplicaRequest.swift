@@ -1,0 +1,85 @@
+import Core
+import Foundation
+import Messages
+import S3
+
+/// A version or delete marker as another site describes it, validated. Pure.
+package struct ReplicaRequest: Sendable {
+    /// The year 9999.
+    private static let timeMax: Int64 = 253_402_300_799_999
+    private static let tagBytesMax = 4 * (TagSet.keyLengthMax + TagSet.valueLengthMax)
+
+    let bucket: BucketInfo
+    let key: ObjectKey
+    package let version: VersionID
+    package let replica: ProtoReplica
+    package var bypassesGovernance = false
+    /// The user who sends it.
+    package var initiator = ""
+    package var kms: KMSOptions?
+    package var kmsKeys: (any KMSKeySource)?
+
+    /// - Parameter description: A serialized ``ProtoReplica``.
+    package init(
+        _ description: [UInt8], key: ObjectKey, version: VersionID, in bucket: BucketInfo
+    ) throws(ObjectStoreError) {
+        guard var replica = ProtoReplica(knownFieldsOf: description) else {
+            throw .invalidRequest("The description of the replica cannot be decoded.")
+        }
+        replica.head = replica.head.replicated
+        replica.tags.tags.sort { $0.key.utf8.lexicographicallyPrecedes($1.key.utf8) }
+        if let flaw = Self.flaw(in: replica) ?? Self.flaw(in: replica.head) {
+            throw .invalidRequest("The replica cannot be stored: \(flaw).")
+        }
+        (self.bucket, self.key, self.version, self.replica) = (bucket, key, version, replica)
+    }
+
+    var address: ObjectAddress { ObjectAddress(bucket: bucket, key: key) }
+    var size: Int { Int(replica.head.size) }
+    var checksum: ObjectChecksum? { ObjectChecksum(replica.head.checksum) }
+
+    func command(_ action: ProtoImportVersion.Action) -> ProtoStoreReplica {
+        var command = ProtoStoreReplica()
+        (command.sequence, command.bypassesGovernance) = (replica.sequence, bypassesGovernance)
+        command.version = .with {
+            ($0.bucket, $0.key, $0.action) = (bucket.id.rawValue, key.data, action)
+            ($0.head, $0.tags) = (replica.head, replica.tags)
+            $0.head.version = version.data
+            if replica.isImported { $0.head.origin = ProtoOrigin() }
+        }
+        return command
+    }
+
+    private static func flaw(in replica: ProtoReplica) -> String? {
+        if replica.sequence >= VersionID.replicaSequenceEnd { return "its sequence is too high" }
+        let tags = replica.tags.tags
+        guard Set(tags.map { Array($0.key.utf8) }).count == tags.count,
+            tags.allSatisfy({ $0.key.utf8.count + $0.value.utf8.count <= tagBytesMax })
+        else { return "a tag is repeated or too long" }
+        var object = SourceObject(head: replica.head)
+        object.tags = tags
+        return ImportBounds.refusal(of: object)
+    }
+
+    private static func flaw(in head: ProtoObjectHead) -> String? {
+        if head.size > Limits.objectBytesMax { return "it is too large" }
+        let edits = head.replication
+        let times = [head.modifiedMs, edits.tagsMs, edits.retentionMs, edits.legalHoldMs]
+        guard (times + [head.retention.untilMs]).allSatisfy((0...timeMax).contains) else {
+            return "a time is out of range"
+        }
+        guard ProtoRetentionMode.allCases.contains(head.retention.mode),
+            ProtoLegalHold.allCases.contains(head.legalHold)
+        else { return "its kind of lock is unknown" }
+        if head.hasChecksum, ObjectChecksum(head.checksum)?.named(partCount: 1) == nil {
+            return "its checksum is invalid"
+        }
+        // All of these become response headers.
+        let texts = head.headers.map(\.value) + head.userMetadata.map(\.name) + [head.etag]
+        guard head.etag.utf8.count <= ObjectStoreLimits.etagBytesMax,
+            head.headers.allSatisfy({ ObjectAttributes.headerNames.contains($0.name) }),
+            texts.allSatisfy({ $0.utf8.allSatisfy { $0 >= 0x20 || $0 == 0x09 } })
+        else { return "its ETag or one of its headers is invalid" }
+        return nil
+    }
+}
