@@ -7,6 +7,8 @@ from botocore.exceptions import ClientError
 
 from cluster import wait_until
 from iam_case import aws_client
+from raw_s3 import RawS3
+from replica_requests import send
 
 BUCKET = {"Bucket": "version-4"}
 SETTING = ("settings", "set", "DEFAULT_OBJECT_OWNERSHIP", "none")
@@ -77,6 +79,8 @@ def provision_user(cluster):
 
 def back_up_data(cluster):
     return cluster.dstnode("backup", "create", "--with-data", "--to", str(cluster.directory / "version-4"), gateway=-1)
+def put_replica(cluster):
+    return send(RawS3(cluster.endpoints[-1], cluster.access_key, cluster.secret_key), "put", "version-4/k", "null").body
 
 
 def import_iam(cluster):
@@ -103,6 +107,7 @@ def assert_refused(case, cluster):
     case.assertIn("feature version 4", cluster.dstnode(*FACTOR, gateway=-1).stderr)
     for command in (*ERASURE, ("migrate", "pause"), LIMIT, TARGET):
         case.assertIn("feature version 4", cluster.dstnode(*command, gateway=-1).stderr)
+    case.assertIn(b"feature version 4", put_replica(cluster))
     assert_kms_needs(case, cluster, "feature version 4")
     case.assertRaisesRegex(ClientError, "feature version 4", notify, cluster, "arn:aws:sqs:::gate")
     case.assertEqual(notify(cluster), 0)
@@ -127,6 +132,7 @@ def assert_accepted(case, cluster):
     for command in ERASURE:
         case.assertIn("conversion: complete", cluster.dstnode(*command, gateway=-1).stdout)
     case.assertIn("No migration is running", cluster.dstnode("migrate", "pause", gateway=-1).stderr)
+    case.assertIn(b"only with versioning", put_replica(cluster))
     assert_kms_needs(case, cluster, "KMS_VAULT_URL")
     s3 = cluster.s3()
     case.assertIn("ChecksumSHA512", s3.head_object(**BUCKET, Key="summed", ChecksumMode="ENABLED"))
