@@ -101,7 +101,7 @@ package final class ReplicationHandler: ChangeHandler {
         try facts.check(source: source.consumer.address.bucketID, source.options)
         let bucket = StoreBucket(connection: connection, name: name)
         switch facts.store {
-        case .dstorage: throw ReplicationError.failed("this release cannot write to a dstorage")
+        case .dstorage: return PeerDestination(connection: connection, bucket: name)
         case .minIO: return MinIODestination(bucket: bucket, source: source)
         case .other: return PlainDestination(bucket: bucket, source: source)
         }

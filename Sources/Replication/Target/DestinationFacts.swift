@@ -26,8 +26,8 @@ struct DestinationFacts: Sendable {
         else {
             throw ReplicationError.notVersioned(bucket)
         }
-        identity = response.headers["x-dst-bucket-id"]
-        switch (response.headers["x-dst-replica"], connection.settings.dialect) {
+        identity = response.headers[ReplicaProtocol.bucketHeader]
+        switch (response.headers[ReplicaProtocol.versionHeader], connection.settings.dialect) {
         case ("0", _):
             throw ReplicationError.failed("the target is a dstorage whose upgrade has not finished")
         // Whatever the option says: it would send ordinary writes back to this site.
