@@ -79,6 +79,8 @@ def provision_user(cluster):
 
 def back_up_data(cluster):
     return cluster.dstnode("backup", "create", "--with-data", "--to", str(cluster.directory / "version-4"), gateway=-1)
+
+
 def put_replica(cluster):
     return send(RawS3(cluster.endpoints[-1], cluster.access_key, cluster.secret_key), "put", "version-4/k", "null").body
 
