@@ -61,6 +61,16 @@ struct SourceBucket: Sendable {
         return nil
     }
 
+    /// Whether a delete marker in the key's history has this id at the destination.
+    func hasMarker(of key: ObjectKey, storedAs id: String) async throws -> Bool {
+        for listed in try await history(of: key, olderThan: nil) where listed.isDeleteMarker {
+            if try await item(listed.version, of: key).map(state)?.remoteVersion == id {
+                return true
+            }
+        }
+        return false
+    }
+
     private func state(of item: ProtoReplicationItem) -> ProtoDestinationState {
         item.head.replication.destinations.first { $0.consumer == consumer.spec.id }
             ?? ProtoDestinationState()

@@ -41,10 +41,13 @@ def versioned(s3, bucket, lock=False):
     return bucket
 
 
-def portable(entries):
+def portable(entries, merges_markers):
     """A bucket's record with positions in place of ids, and without what only some stores keep."""
     positions, result = {}, []
     for entry in entries:
+        name = (entry["Key"], "DeleteMarker")
+        if merges_markers and [(each["Key"], each["Kind"]) for each in (*result[-1:], entry)] == [name, name]:
+            continue
         positions[entry["Key"]] = positions.get(entry["Key"], 0) + 1
         dropped = ("LastModified", "last-modified", "x-amz-checksum-", ORIGIN)
         result.append({name: value for name, value in entry.items() if not name.startswith(dropped)})
@@ -123,9 +126,11 @@ class ReplicationCase(ClusterCase):
 
     def assert_equal(self):
         self.drain()
-        expected = portable(record(self.s3, self.name))
-        for copy in self.copies.values():
-            self.assertEqual(differences(expected, portable(record(self.remote, copy))), [], copy)
+        expected = record(self.s3, self.name)
+        for target, copy in self.copies.items():
+            # A plain DELETE adds no delete marker on top of another in MinIO.
+            sides = (portable(side, merges_markers=target == "plain") for side in (expected, record(self.remote, copy)))
+            self.assertEqual(differences(*sides)[:20], [], copy)
 
     def assert_refused(self, code, text, *rules, s3=None):
         with self.assertRaisesRegex(ClientError, rf"\({code}\).*{text}"):

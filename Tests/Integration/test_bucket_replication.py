@@ -105,6 +105,15 @@ class Basics(ReplicationCase):
         for copy in self.copies.values():
             self.assertIn(odd["Key"], keys(self.remote, copy))
 
+    def test_mc_imports_and_exports_rules(self):
+        self.create(["minio"])
+        key = f"{self.cluster.access_key}:{self.cluster.secret_key}"
+        self.store.environment["MC_HOST_here"] = self.cluster.endpoint.replace("://", f"://{key}@")
+        sent = rule("minio", self.copies["minio"], ID="mc", Filter={"Prefix": "a"}, DeleteReplication=ON)
+        self.store.mc("replicate", "import", f"here/{self.name}", stdin=json.dumps({"Rules": [sent]}))
+        found = json.loads(self.store.mc("replicate", "export", f"here/{self.name}"))["Rules"][0]
+        self.assertEqual((found["DeleteReplication"], found["Filter"]["Prefix"]), (ON, "a"))
+
     def test_filters_and_defaults(self):
         self.create(["minio"])
         copy, old = self.copies["minio"], self.put("logs/old")

@@ -39,6 +39,9 @@ struct PlainDestination: ReplicationDestination {
             {
                 try await bucket.delete(entry.id, of: key)
             }
+        } else if let recorded, try await source.hasMarker(of: key, storedAs: recorded) {
+            // Some stores keep one delete marker for several in a row.
+            return
         }
         if let recorded { try await bucket.delete(recorded, of: key) }
         if record.isMarker { try await uncover(key) }
