@@ -22,8 +22,8 @@ enum UnsupportedSetting {
                 "Notification rules are not copied. Add their targets with `dstnode target add`, "
                 + "and put the rules again before clients switch."
         case .replication where root.child("Rule") != nil:
-            return "Bucket replication is not supported. Keep the other copy current with a tool "
-                + "such as rclone."
+            return "Replication rules are not copied. After the migration, add their targets with "
+                + "`dstnode target add`, and put the rules again."
         case .logging where !root.isBlank:
             return "Access logs are not written to a bucket. Use the audit log."
         case .requestPayment where root.child("Payer")?.trimmedText == "Requester":
