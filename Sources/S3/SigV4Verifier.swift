@@ -43,15 +43,23 @@ extension SigV4Claim {
     }
 
     private func matchesAsSent(_ head: S3RequestHead, key: SigningKey) -> Bool {
+        // minio-go does not sort the repeated parameter of ListenBucketNotification.
+        if (try? S3Query(head.query))?.has("events") == true,
+            matches(head, key: key, pathForm: .normalized, sortsValues: false)
+        {
+            return true
+        }
         guard head.path.utf8.contains(UInt8(ascii: "%")) else { return false }
         return matches(head, key: key, pathForm: .asSent)
     }
 
     private func matches(
-        _ head: S3RequestHead, key: SigningKey, pathForm: CanonicalRequest.PathForm
+        _ head: S3RequestHead, key: SigningKey, pathForm: CanonicalRequest.PathForm,
+        sortsValues: Bool = true
     ) -> Bool {
         let canonical = CanonicalRequest.bytes(
-            of: head, signedHeaders: signedHeaders, payloadHash: payloadText, pathForm: pathForm)
+            of: head, signedHeaders: signedHeaders, payloadHash: payloadText, pathForm: pathForm,
+            sortsValues: sortsValues)
         let text = SigningKey.stringToSign(
             timestamp: timestamp, scope: scope, canonicalRequest: canonical)
         return isEqualInConstantTime(Array(key.signature(of: text).utf8), Array(signature.utf8))

@@ -109,6 +109,7 @@ class Listen(ListenCase):
         mirror.mkdir()
         self.start_mc("watch", f"s/{self.name}", output=self.enterContext(log.open("w")))
         wait_until("mc watches", lambda: self.put("a/b c") or "\n" in log.read_text())
+        self.assertIn('"events"', log.read_text())
         event = json.loads(log.read_text().splitlines()[0])["events"]
         self.assertEqual(
             (event["type"], event["size"], event["path"]),

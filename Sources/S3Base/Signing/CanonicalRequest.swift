@@ -18,9 +18,10 @@ package enum CanonicalRequest {
     ///   - signedHeaders: Names in lower case, in the order the client lists them.
     ///   - payloadHash: The value of `x-amz-content-sha256`, or `UNSIGNED-PAYLOAD`.
     ///   - pathForm: See ``PathForm``.
+    ///   - sortsValues: `false` keeps the values of a repeated parameter in the order sent.
     package static func bytes(
         of head: S3RequestHead, signedHeaders: [String], payloadHash: String,
-        pathForm: PathForm = .normalized
+        pathForm: PathForm = .normalized, sortsValues: Bool = true
     ) -> [UInt8] {
         var output: [UInt8] = []
         output.reserveCapacity(512 + head.path.utf8.count + head.query.utf8.count)
@@ -32,7 +33,7 @@ package enum CanonicalRequest {
         }
         if head.path.isEmpty { output.append(UInt8(ascii: "/")) }
         output.append(newline)
-        head.query.withBytes { appendQuery($0, to: &output) }
+        head.query.withBytes { appendQuery($0, to: &output, sortsValues: sortsValues) }
         output.append(newline)
         for name in signedHeaders {
             output.append(contentsOf: name.utf8)
@@ -77,7 +78,8 @@ package enum CanonicalRequest {
     }
 
     /// Parameters sorted by name, then value, both encoded; the signature itself left out.
-    private static func appendQuery(_ query: TextBytes, to output: inout [UInt8]) {
+    private static func appendQuery(_ query: TextBytes, to output: inout [UInt8], sortsValues: Bool)
+    {
         guard !query.isEmpty else { return }
         var pairs: [(name: [UInt8], value: [UInt8])] = []
         query.forEachPart(separator: UInt8(ascii: "&")) { part in
@@ -94,7 +96,7 @@ package enum CanonicalRequest {
         }
         pairs.sort { left, right in
             if left.name == right.name {
-                return left.value.lexicographicallyPrecedes(right.value)
+                return sortsValues && left.value.lexicographicallyPrecedes(right.value)
             }
             return left.name.lexicographicallyPrecedes(right.name)
         }
