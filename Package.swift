@@ -357,6 +357,7 @@ let package = Package(
         tests("Notifications", ["Notifications", "EventSinks", "Messages", "S3"]),
         tests("OIDC", ["OIDC", "Cloud", "Core", crypto, logging]),
         tests("Vault", ["Vault", "Cloud", "Core", "S3Client"]),
+        tests("EventSinks", ["EventSinks", "Delivery", "Messages"]),
         tests("Discovery", ["Discovery", "Cloud", "Core", nioCore, nioPosix, logging]),
         tests("RaftLog", ["RaftLog", "Simulation"]),
         tests("ChunkStore", ["ChunkStore", "Simulation", grdb]),
@@ -453,6 +454,7 @@ for target in package.targets {
 // Simulations spend little time in these, so optimizing them for tests costs more than it saves.
 if isTested {
     let unoptimized: Set<String> = [
+        "EventSinks",
         "Access", "AdminServer", "Audit", "ClusterClient", "HTTPServer", "Jobs", "AdminAPI",
         "Backup", "Cloud", "Discovery", "Gateway", "NodeConfiguration", "ObjectStoreModel",
         "Notifications", "Provisioning", "S3", "S3Base", "S3Client", "S3Lifecycle", "Vault",

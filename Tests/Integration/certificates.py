@@ -67,10 +67,10 @@ class Authority:
 
     def issue(
         self, names: str = "IP:127.0.0.1,DNS:localhost", days: float = 30, starts: float = -10,
-        key_type: str = "ec",
+        key_type: str = "ec", usage: str = "serverAuth",
     ) -> Certificate:
-        """A server certificate that is valid from `starts` to `days` days from now."""
-        extensions = [f"subjectAltName={names}", "extendedKeyUsage=serverAuth"]
+        """A certificate that is valid from `starts` to `days` days from now."""
+        extensions = [f"subjectAltName={names}", f"extendedKeyUsage={usage}"]
         return self._create(self, extensions, starts, days, key_type)
 
     def context(self) -> ssl.SSLContext:
