@@ -146,7 +146,7 @@ struct DataTests {
         let failing = DataSource(even) {
             if $0 < 2_100 { true } else { throw BackupError.leaseEnded }
         }
-        #expect(await cause { try await fixture.copy(failing) } == "leaseEnded")
+        await #expect(throws: BackupError.leaseEnded) { try await fixture.copy(failing) }
         #expect(try await fixture.copy(DataSource(even)) == 1_100 - 1_024)
         #expect(try await fixture.copy(DataSource(even)) == 0)
         let last = DataSource((Array(even) + [3, 2_101, 9_000]).sorted())

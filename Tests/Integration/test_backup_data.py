@@ -2,6 +2,7 @@
 
 import json
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 from chunk_counts import wait_for_chunks
 from cluster import DSTNODE, wait_until
@@ -49,7 +50,6 @@ class CompleteBackupTests(DataCase):
         total = 3 * SIZE + 9 * MIB
         self.assertEqual(self.copied(target), total)
         before = packs(target)
-        rotate_encryption_key(self.cluster)
         self.assertEqual(self.copied(target), 0)
         self.assertEqual(packs(target), before)
         self.assertIn("MiB of data", self.verify(target))
@@ -110,6 +110,24 @@ class ScheduledDataTests(DataCase):
             s3.delete_object(Bucket=bucket, Key=key)
         wait_until("it is pruned", lambda: packs(self.target) == kept)
         self.assertEqual(json.loads(self.verify(self.target, "--id", manual, "--json"))["dataBytes"], SIZE)
+
+
+class ManyChunksTests(DataCase):
+    @classmethod
+    def make_cluster(cls):
+        return small_cluster("backup-data-many", coordinators=3, METADATA_RANGES=1)
+
+    def test_small_chunks_share_packs_which_outlast_a_key_rotation(self):
+        target, bucket, s3 = self.directory(), self.bucket(), self.cluster.s3()
+        with ThreadPoolExecutor(16) as pool:
+            list(pool.map(lambda key: s3.put_object(Bucket=bucket, Key=str(key), Body=bytes(9000)), range(2500)))
+        self.assertEqual(self.copied(target), 2500 * 9000)
+        self.assertEqual(len(packs(target)), 3)
+        self.assertEqual(list(self.cluster.directory.rglob("backup-chunks*")), [])
+        rotate_encryption_key(self.cluster)
+        self.put(bucket, "new")
+        self.assertEqual(self.copied(target), SIZE)
+        self.verify(target)
 
 
 class InterruptedBackupTests(DataCase):
