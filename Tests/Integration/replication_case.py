@@ -44,12 +44,12 @@ def versioned(s3, bucket, lock=False):
 def portable(entries, merges_markers):
     """A bucket's record with positions in place of ids, and without what only some stores keep."""
     positions, result = {}, []
-    for entry in entries:
-        name = (entry["Key"], "DeleteMarker")
-        if merges_markers and [(each["Key"], each["Kind"]) for each in (*result[-1:], entry)] == [name, name]:
+    for entry, older in zip(entries, [*entries[1:], {}]):
+        hides_version = (older.get("Key"), older.get("Kind")) == (entry["Key"], "Version")
+        if merges_markers and entry["Kind"] == "DeleteMarker" and not hides_version:
             continue
         positions[entry["Key"]] = positions.get(entry["Key"], 0) + 1
-        dropped = ("LastModified", "last-modified", "x-amz-checksum-", ORIGIN)
+        dropped = ("IsLatest", "LastModified", "last-modified", "x-amz-checksum-", ORIGIN)
         result.append({name: value for name, value in entry.items() if not name.startswith(dropped)})
         result[-1]["VersionId"] = positions[entry["Key"]]
     return result
@@ -128,7 +128,7 @@ class ReplicationCase(ClusterCase):
         self.drain()
         expected = record(self.s3, self.name)
         for target, copy in self.copies.items():
-            # A plain DELETE adds no delete marker on top of another in MinIO.
+            # In MinIO, a plain DELETE adds a delete marker only on top of a version.
             sides = (portable(side, merges_markers=target == "plain") for side in (expected, record(self.remote, copy)))
             self.assertEqual(differences(*sides)[:20], [], copy)
 

@@ -15,7 +15,7 @@ from cluster import s3_client, wait_until
 from content import MIB
 from migration_case import put_parts
 from replication_case import OFF, ON, ReplicationCase, configure, rule, versioned
-from source_stores import MinIO, SourceProxy
+from source_stores import MinIO, SeaweedFS, SourceProxy
 from vault_server import VaultServer, needs_vault
 
 GUIDE = Path(__file__).parents[2] / "docs/objects/replication.md"
@@ -72,6 +72,7 @@ class Basics(ReplicationCase):
         self.put("existing")
         self.replicate(deletes=True)
         self.put("empty", b"")
+        self.s3.delete_object(Bucket=self.name, Key="never-written")
         odd = self.put("a b+c/ü%2F?&=#", ContentType="text/plain", CacheControl="no-cache", Metadata={"a": "b  c"})
         first, second = self.put("key", os.urandom(MIB + 1), Tagging="a=b"), self.put("key")
         held = self.put(
@@ -285,6 +286,29 @@ class Faults(ReplicationCase):
         self.s3.put_object_tagging(**version, Tagging=TAGS)
         self.s3.put_object_retention(**version, Retention=governance(1))
         self.assert_equal()
+
+
+class OtherStore(ReplicationCase):
+    @classmethod
+    def make_store(cls):
+        return SeaweedFS()
+
+    def test_seaweedfs(self):
+        self.add_target("seaweed")
+        self.create(["seaweed"])
+        self.replicate(deletes=True)
+        first, second = self.put("a b+c", os.urandom(MIB), ContentType="text/plain"), self.put("a b+c")
+        put_parts(self.s3, self.name, "parts", [os.urandom(5 * MIB), b"end"])
+        marker = self.s3.delete_object(Bucket=self.name, Key="parts")["VersionId"]
+        self.drain()
+        self.command("replication", "resync", self.name)
+        self.drain()
+        self.s3.put_object_tagging(**first, Tagging=TAGS)
+        self.s3.delete_object(**second)
+        self.s3.delete_object(Bucket=self.name, Key="parts", VersionId=marker)
+        self.drain()
+        sides = record(self.s3, self.name), record(self.remote, self.copies["seaweed"])
+        self.assertEqual(*([(each["Key"], each["bytes"], each.get("tags")) for each in side] for side in sides))
 
 
 @needs_vault

@@ -35,6 +35,8 @@ struct MinIODestination: ReplicationDestination {
         } else {
             var request = bucket.request("DELETE", version.key, version: id)
             request.headers = stamp + [("x-minio-source-deletemarker", "true")]
+            // Without it, MinIO adds no marker to a key that has no version.
+            request.headers.append(("x-minio-source-replication-request", "true"))
             let response = try await bucket.connection.send(request)
                 .checked(needing: "s3:DeleteObject and s3:ReplicateDelete")
             created = try bucket.createdID(in: response, key: version.key)

@@ -31,7 +31,8 @@ struct PlainDestination: ReplicationDestination {
     }
 
     func delete(_ version: VersionID, of key: ObjectKey, record: ProtoChangeRecord) async throws {
-        let recorded = record.remoteVersion.isEmpty ? nil : record.remoteVersion
+        // The null version there may be the replica of a newer version by now.
+        let recorded = ["", "null"].contains(record.remoteVersion) ? nil : record.remoteVersion
         if !record.isMarker {
             let origin = Self.origin(version, etag: record.etag)
             for entry in try await search(
@@ -52,8 +53,10 @@ struct PlainDestination: ReplicationDestination {
     private func create(_ version: OutgoingVersion) async throws -> String {
         guard let content = version.content else {
             let response = try await bucket.connection.send(bucket.request("DELETE", version.key))
-            return try bucket.createdID(
-                in: response.checked(needing: "s3:DeleteObject"), key: version.key)
+            try response.checked(needing: "s3:DeleteObject")
+            // Some stores add no marker to a key that has no version.
+            guard response.headers.has("x-amz-version-id") else { return "" }
+            return try bucket.createdID(in: response, key: version.key)
         }
         var headers = version.creationHeaders.filter { $0.0 != Self.originHeader }
         headers.append((Self.originHeader, Self.origin(of: version)))
