@@ -24,7 +24,7 @@ package struct DataCheck: Sendable {
     /// - Parameter reader: Without it, only checksums are compared.
     package init(_ backup: StoredBackup, reader: BackupReader?) throws {
         self.backup = backup
-        secrets = try reader?.secrets()
+        secrets = backup.manifest.data == nil ? nil : try reader?.secrets()
     }
 
     package func run(progress: StoredBackup.Progress) async throws -> Findings {
