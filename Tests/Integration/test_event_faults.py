@@ -7,8 +7,9 @@ import threading
 from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor
 
-from all_in_one import AllInOneCluster
 from botocore.exceptions import BotoCoreError, ClientError
+
+from all_in_one import AllInOneCluster
 from cluster import Cluster, wait_until
 from event_case import EventCase, key_of
 from event_receivers import Kafka, Nats, Redis, Webhook

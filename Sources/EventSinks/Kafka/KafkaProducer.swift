@@ -69,7 +69,7 @@ final class KafkaProducer {
     /// - Returns: Why the topic cannot be used.
     func checkTopic() -> String? {
         // Even a refused connection takes the whole time.
-        let code = dst_kafka_check_topic(handle, configuration.timeoutMs / 2)
+        let code = dst_kafka_check_topic(handle, min(configuration.timeoutMs, 5000))
         return code == 0 ? nil : reason(code)
     }
 
