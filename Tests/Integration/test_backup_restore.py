@@ -21,7 +21,7 @@ from erasure_case import CUSTOMER_KEY
 from event_receivers import Webhook
 from fragments import inspect, wait_for_coded_writes
 from iam_case import aws_client, create_user
-from targets import add_target, run, wait_drained
+from targets import add_target, delivery_status, run, wait_drained
 from vault_server import VaultServer, needs_vault
 
 SETTINGS = {"SSE_C_ALLOW_HTTP": "true", "METADATA_RANGES": 2, "GARBAGE_GRACE": "1s"}
@@ -148,12 +148,15 @@ class WholeCluster(RestoreCase):
             s3.put_object(Bucket="secret", Key=str(size), Body=content("secret", size), **CUSTOMER_KEY)
         run(old, "bucket", "quota", "secret", "--size", "1KiB")
         self.create_identities(old)
-        self.locked = fill_locked(s3_client(old.endpoint, *self.alice), "hers")
+        self.locked = fill_locked(self.owner(old, "hers"), "hers")
         self.assertTrue(inspect(old).fragments())
-        self.expected = {name: record(s3, name) for name in ("plain", "hers")}
+        self.expected = {name: record(self.owner(old, name), name) for name in ("plain", "hers")}
         self.described = self.describe(old)
         self.back_up(old)
         old.close()
+
+    def owner(self, cluster, bucket):
+        return s3_client(cluster.endpoint, *self.alice) if bucket == "hers" else cluster.s3()
 
     def create_identities(self, old):
         for command in (("create", "alice"), ("create", "gone"), ("delete", "gone"), ("limit", "alice", "--size", "1GiB")):
@@ -169,7 +172,7 @@ class WholeCluster(RestoreCase):
         return {
             "buckets": s3.list_buckets()["Buckets"],
             "usage": report(cluster, "bucket", "list"),
-            "settings": settings_of(s3, "hers"),
+            "settings": settings_of(self.owner(cluster, "hers"), "hers"),
             "uploads": s3.list_multipart_uploads(Bucket="plain")["Uploads"],
             "users": report(cluster, "user", "list"),
             "keys": [{**key, "lastUsedMilliseconds": 0} for key in report(cluster, "key", "list")["keys"]],
@@ -187,7 +190,7 @@ class WholeCluster(RestoreCase):
         self.assertEqual([entry["VersionId"] for entry in version_listing(alice, "hers")], [newest, *ids])
         self.assertEqual(restricted.list_objects_v2(Bucket="secret")["KeyCount"], 2)
         self.assert_denied(restricted.list_objects_v2, Bucket="plain")
-        self.assertRaisesRegex(ClientError, "InvalidAccessKeyId", disabled.list_buckets)
+        self.assertRaisesRegex(ClientError, "is disabled", disabled.list_buckets)
         reader.head_object(Bucket="plain", Key="large")
         self.assert_denied(reader.put_object, Bucket="plain", Key="large")
         self.assertIn("--reuse-name", run(new, "user", "create", "gone", code=1).stderr)
@@ -199,7 +202,7 @@ class WholeCluster(RestoreCase):
         self.assertEqual(self.describe(new), self.described)
         s3 = new.s3()
         for name, expected in self.expected.items():
-            self.assert_bucket(s3, name, expected)
+            self.assert_bucket(self.owner(new, name), name, expected)
         for size in (10, MIB):
             body = s3.get_object(Bucket="secret", Key=str(size), **CUSTOMER_KEY)["Body"].read()
             self.assertTrue(body == content("secret", size))
@@ -229,7 +232,7 @@ class WholeCluster(RestoreCase):
         self.assertTrue(inspect(new).fragments())
         for name in ("s1", "s2"):
             new.node(name).kill()
-        self.assertTrue(new.s3().get_object(**self.locked)["Body"].read() == content("locked", MIB + 1))
+        self.assertTrue(self.owner(new, "hers").get_object(**self.locked)["Body"].read() == content("locked", MIB + 1))
 
 
 class OneBucket(RestoreCase):
@@ -266,11 +269,14 @@ class OneBucket(RestoreCase):
     def test_refusals_change_nothing(self):
         old = self.single(**self.key)
         old.s3().create_bucket(Bucket="one")
+        deny = {"Effect": "Deny", "Principal": "*", "Action": "s3:PutObject", "Resource": "arn:aws:s3:::on*"}
+        old.s3().put_bucket_policy(Bucket="one", Policy=policy(deny))
         run(old, "backup", "create", "--to", self.target)
         self.assertIn("holds only the catalogue", self.restore(old, code=1))
         backup = ("--id", self.back_up(old))
         self.assertIn("the cluster has buckets", self.restore(old, *backup, code=1))
         self.assertIn("Its buckets: one", self.restore(old, *backup, "--bucket", "two", code=1))
+        self.assertIn("--without policy", self.restore(old, *backup, "--bucket", "one", "--as", "two", code=1))
         self.assertIn("set ENCRYPTION_KEY", self.restore(old, *backup, key={}, code=1))
         self.assertIn("wrong key", self.restore(old, *backup, key={"ENCRYPTION_KEY": secrets.token_hex(32)}, code=1))
         self.assertIn("--work-dir", self.restore(old, *backup, "--work-dir", self.target / "none", code=1))
@@ -367,6 +373,21 @@ class Interruptions(RestoreCase):
         self.assertTrue(report(new, "fsck", "--deep")["isClean"])
 
 
+class Batches(RestoreCase):
+    def test_more_records_and_small_chunks_than_one_request_takes(self):
+        old, new = self.single(**self.key), self.single()
+        s3 = old.s3()
+        before, after = (aws_client("iam", c.endpoint, (c.access_key, c.secret_key)) for c in (old, new))
+        s3.create_bucket(Bucket="data")
+        for number in range(110):
+            before.create_user(UserName=f"user-{number}")
+            s3.put_object(Bucket="data", Key=str(number), Body=content(str(number), 9 * KIB + number))
+        self.back_up(old)
+        self.restore(new)
+        self.assertEqual(after.list_users(MaxItems=200)["Users"], before.list_users(MaxItems=200)["Users"])
+        self.assert_bucket(new.s3(), "data", record(s3, "data"))
+
+
 class Targets(RestoreCase):
     def test_they_come_back_paused_and_then_get_what_was_pending(self):
         old, site, hook = self.single(**self.key), self.single(), self.enterContext(Webhook())
@@ -385,9 +406,9 @@ class Targets(RestoreCase):
 
         new = self.single()
         self.restore(new)
-        self.assertEqual([target["isPaused"] for target in report(new, "target", "list")["targets"]], [True, True])
         new.s3().put_object(Bucket="data", Key="later")
         for name, kind in (("site", "replication"), ("hook", "notification")):
+            self.assertEqual([target["state"] for target in delivery_status(new, kind)["targets"] if target["name"] == name], ["paused"])
             run(new, "target", "resume", name)
             wait_drained(new, kind)
         self.assertEqual({event["Key"] for event in hook.events()}, {"data/later"})
