@@ -1,10 +1,11 @@
 """Which gateway delivers to a target, and what it does when it cannot."""
 
 import itertools
+import json
 import shutil
 import unittest
 
-from cluster import Cluster, wait_until
+from cluster import Cluster, s3_client, wait_until
 from event_receivers import Webhook
 from targets import add_target, delivery_status, run, subscribe, wait_drained
 from test_recovery import offline
@@ -21,9 +22,9 @@ class Delivery(unittest.TestCase):
         self.cluster.start(180)
         self.hook = self.enterContext(Webhook())
         self.use_gateway(0)
-        arn = add_target(self.cluster, "hook", "webhook", self.hook.url)["arn"]
+        self.arn = add_target(self.cluster, "hook", "webhook", self.hook.url)["arn"]
         self.s3.create_bucket(Bucket="photos")
-        subscribe(self.s3, "photos", arn)
+        subscribe(self.s3, "photos", self.arn)
 
     def use_gateway(self, number):
         self.gateway, self.s3 = number, self.cluster.s3(number)
@@ -120,3 +121,18 @@ class Delivery(unittest.TestCase):
         self.wait_for_event("after")
         self.hook.status = 200
         self.wait_for_event("queued")
+
+    def test_changes_wait_while_their_account_may_not_use_the_target(self):
+        run(self.cluster, "user", "create", "shop")
+        key = json.loads(run(self.cluster, "key", "create", "--user", "shop", "--json").stdout)
+        shop = s3_client(self.cluster.endpoint, key["id"], key["secret"])
+        run(self.cluster, "target", "update", "hook", "--account", "shop")
+        shop.create_bucket(Bucket="orders")
+        subscribe(shop, "orders", self.arn)
+        run(self.cluster, "target", "update", "hook", "--account", "dstorage")
+        shop.put_object(Bucket="orders", Key="order", Body=b"x")
+        self.wait_for("the reason is reported", lambda target: "shop may no longer" in target.get("failure", ""))
+        self.put("photo")
+        self.assertEqual(list(map(key_of, self.hook.wait_for(1))), ["photo"])
+        run(self.cluster, "target", "update", "hook", "--account", "shop")
+        self.wait_for_event("order")
