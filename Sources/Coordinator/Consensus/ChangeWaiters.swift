@@ -10,6 +10,7 @@ final class ChangeWaiters: Sendable {
 
     private struct State {
         var revision: UInt64
+        var isClosed = false
         var lastID: UInt64 = 0
         var waiters: [UInt64: Waiter] = [:]
     }
@@ -27,7 +28,8 @@ final class ChangeWaiters: Sendable {
         resume: @escaping @Sendable () -> Void
     ) {
         let isWaiting = state.withLock { state in
-            guard state.revision == since, state.waiters.count < Self.countMax else { return false }
+            guard !state.isClosed, state.revision == since, state.waiters.count < Self.countMax
+            else { return false }
             state.lastID += 1
             let timer = loop.scheduleTask(deadline: deadline) { [id = state.lastID] in
                 self.expire(id)
@@ -44,7 +46,20 @@ final class ChangeWaiters: Sendable {
             defer { (state.revision, state.waiters) = (revision, [:]) }
             return state.waiters.sorted { $0.key < $1.key }.map(\.value)
         }
-        for waiter in woken {
+        wake(woken)
+    }
+
+    /// Ends all polls, now and later, so that they go to the next leader and do not delay a stop.
+    func close() {
+        let woken: [Waiter] = state.withLock { state in
+            defer { (state.isClosed, state.waiters) = (true, [:]) }
+            return state.waiters.sorted { $0.key < $1.key }.map(\.value)
+        }
+        wake(woken)
+    }
+
+    private func wake(_ waiters: [Waiter]) {
+        for waiter in waiters {
             waiter.timer.cancel()
             waiter.resume()
         }

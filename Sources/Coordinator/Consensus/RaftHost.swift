@@ -167,6 +167,7 @@ package final class RaftHost: Sendable {
             loop.value?.end()
             loop.value = nil
         }.get()
+        for range in ranges { handles[range]?.lane.changeWaiters.close() }
         await log.end()
         for range in ranges { await handles[range]?.lane.end(isClosing: isClosing) }
         readers.stop()
