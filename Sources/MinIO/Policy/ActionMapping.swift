@@ -46,7 +46,7 @@ extension PolicyAction {
             .putObject, .deleteObject, .getObjectAttributes, .abortMultipartUpload,
             .listMultipartUploadParts, .getObjectTagging, .putObjectTagging, .deleteObjectTagging,
             .getObjectRetention, .putObjectRetention, .getObjectLegalHold, .putObjectLegalHold,
-            .bypassGovernanceRetention:
+            .bypassGovernanceRetention, .replicateObject, .replicateDelete, .replicateTags:
             .all([name])
         }
     }
