@@ -224,29 +224,6 @@ let package = Package(
                 "ObjectStore", "Access", "MinIO", "Placement", nioCore, nioSSL,
             ]),
 
-        module(
-            "Delivery",
-            [
-                "Core", "Messages", "ClusterView", "ObjectStore", "ClusterClient", collections,
-                logging,
-            ]),
-        module(
-            "EventSinks",
-            [
-                "CKafka", "Core", "Messages", "Delivery", "Cloud", "S3Base", "S3Client",
-                asyncHTTPClient, crypto, nioCore, nioHTTP1, nioPosix, nioSSL,
-            ]),
-
-        module(
-            "Replication",
-            [
-                "Core", "Messages", "S3", "Cloud", "S3Client", "ObjectStore", "Access", "Delivery",
-                "HTTPServer", asyncHTTPClient, nioCore, nioHTTP1, nioSSL, protobuf,
-            ]),
-
-        module(
-            "Notifications", ["Core", "Messages", "S3", "ObjectStore", "Delivery", "EventSinks"]),
-
         // 4: the parts of a gateway. Each may use those before it.
         module(
             "ClusterClient",
@@ -269,6 +246,26 @@ let package = Package(
         module(
             "Audit",
             ["Core", "Messages", "IAM", "AdminAPI", "S3", "Access", "HTTPServer", nioCore, logging]),
+        module(
+            "Delivery",
+            [
+                "Core", "Messages", "ClusterView", "ObjectStore", "ClusterClient", collections,
+                logging,
+            ]),
+        module(
+            "EventSinks",
+            [
+                "CKafka", "Core", "Messages", "Delivery", "Cloud", "S3Base", "S3Client",
+                asyncHTTPClient, crypto, nioCore, nioHTTP1, nioPosix, nioSSL,
+            ]),
+        module(
+            "Replication",
+            [
+                "Core", "Messages", "S3", "Cloud", "S3Client", "ObjectStore", "Access", "Delivery",
+                "HTTPServer", asyncHTTPClient, nioCore, nioHTTP1, nioSSL, protobuf,
+            ]),
+        module(
+            "Notifications", ["Core", "Messages", "S3", "ObjectStore", "Delivery", "EventSinks"]),
         module(
             "Jobs",
             [
