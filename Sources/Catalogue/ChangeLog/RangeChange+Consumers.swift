@@ -48,7 +48,7 @@ extension RangeChange {
             guard settings.migration == 0 else {
                 return RangeResult(
                     .invalidBucketState,
-                    "The bucket cannot be replicated until its migration or restore has ended.")
+                    "The bucket cannot be replicated until its migration has ended.")
             }
         }
         if command.consumers.contains(where: { spec in all.contains { $0.conflicts(with: spec) } })
