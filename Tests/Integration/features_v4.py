@@ -85,6 +85,10 @@ def put_replica(cluster):
     return send(RawS3(cluster.endpoints[-1], cluster.access_key, cluster.secret_key), "put", "version-4/k", "null").body
 
 
+def replicate(cluster):
+    cluster.s3(gateway=-1).put_bucket_replication(**BUCKET, ReplicationConfiguration={"Role": "", "Rules": []})
+
+
 def import_iam(cluster):
     return cluster.dstnode("migrate", "import-iam", __file__, gateway=-1)
 
@@ -110,6 +114,8 @@ def assert_refused(case, cluster):
     for command in (*ERASURE, ("migrate", "pause"), LIMIT, TARGET):
         case.assertIn("feature version 4", cluster.dstnode(*command, gateway=-1).stderr)
     case.assertIn(b"feature version 4", put_replica(cluster))
+    case.assertRaisesRegex(ClientError, "feature version 4", replicate, cluster)
+    case.assertRaisesRegex(ClientError, "NotFound", cluster.s3(gateway=-1).get_bucket_replication, **BUCKET)
     assert_kms_needs(case, cluster, "feature version 4")
     case.assertRaisesRegex(ClientError, "feature version 4", notify, cluster, "arn:aws:sqs:::gate")
     case.assertEqual(notify(cluster), 0)
@@ -135,6 +141,7 @@ def assert_accepted(case, cluster):
         case.assertIn("conversion: complete", cluster.dstnode(*command, gateway=-1).stdout)
     case.assertIn("No migration is running", cluster.dstnode("migrate", "pause", gateway=-1).stderr)
     case.assertIn(b"only with versioning", put_replica(cluster))
+    case.assertRaisesRegex(ClientError, "MalformedXML", replicate, cluster)
     assert_kms_needs(case, cluster, "KMS_VAULT_URL")
     s3 = cluster.s3()
     case.assertIn("ChecksumSHA512", s3.head_object(**BUCKET, Key="summed", ChecksumMode="ENABLED"))

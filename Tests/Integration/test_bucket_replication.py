@@ -114,6 +114,12 @@ class Basics(ReplicationCase):
         self.store.mc("replicate", "import", f"here/{self.name}", stdin=json.dumps({"Rules": [sent]}))
         found = json.loads(self.store.mc("replicate", "export", f"here/{self.name}"))["Rules"][0]
         self.assertEqual((found["DeleteReplication"], found["Filter"]["Prefix"]), (ON, "a"))
+        # mc copies the headers of a response, which now include the replication status.
+        self.put("a")
+        self.store.environment["MC_HOST_there"] = self.store.environment["MC_HOST_here"]
+        for alias in ("here", "there"):
+            self.store.mc("cp", "--preserve", f"here/{self.name}/a", f"{alias}/{self.name}/a-{alias}")
+        self.assert_equal()
 
     def test_filters_and_defaults(self):
         self.create(["minio"])
