@@ -227,6 +227,20 @@ class Failover(SitesCase):
             run(site, "fsck")
 
 
+class Interrupted(SitesCase):
+    def test_an_upload_resumes_after_a_crash(self):
+        self.link_both()
+        run(self.east, "target", "update", self.name, "--bandwidth", "256KiB")
+        self.upload(self.east, "k", {1: 16 << 20, 2: 10})
+        s3 = self.west.s3()
+        (upload,) = wait_until("an upload", lambda: s3.list_multipart_uploads(Bucket=self.name).get("Uploads"))
+        wait_until("the short part", lambda: s3.list_parts(**self.where, UploadId=upload["UploadId"]).get("Parts"))
+        self.east.kill_all()
+        run(self.east.start(), "target", "update", self.name, "--bandwidth", "1GiB")
+        self.assert_converged(1)
+        self.assertNotIn("Uploads", s3.list_multipart_uploads(Bucket=self.name))
+
+
 @needs_vault
 class Encrypted(SitesCase):
     @classmethod
