@@ -199,6 +199,14 @@ class Faults(ReplicationCase):
         self.assertEqual({fault.hits for fault in faults}, {1})
         self.assertEqual(len(self.proxy.matching(f"{self.name}/parts.*partNumber=1")), 2)
 
+    def test_a_hung_request_times_out(self):
+        self.create()
+        self.replicate()
+        fault = self.proxy.stall(f"^PUT .*{self.name}/hung", times=2)
+        self.put("hung", os.urandom(MIB))
+        self.assert_equal()
+        self.assertEqual(fault.hits, 2)
+
     def test_deletion_before_the_acknowledgement(self):
         self.create()
         self.replicate(deletes=True)
