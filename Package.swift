@@ -176,8 +176,12 @@ let package = Package(
         module("Core", ["CCore", "CLibCrypto"]),
 
         // 1: pure rules, and the doors to the network.
+        // Without the flags of test builds, so that those reuse it from the release build.
         .target(
-            name: "Messages", dependencies: ["Core", protobuf], exclude: ["Protos"],
+            name: "MessageTypes", dependencies: [protobuf],
+            swiftSettings: isFuzzed ? settings : []),
+        .target(
+            name: "Messages", dependencies: ["Core", "MessageTypes", protobuf], exclude: ["Protos"],
             swiftSettings: settings),
         module("AdminAPI", []),
         module("Raft", ["Core", collections]),
@@ -440,12 +444,13 @@ if isFuzzed {
             exclude: ["README.md", "CFuzzer", "Program"], swiftSettings: testSettings))
 }
 
-// S3 re-exports S3Base, but SwiftPM rebuilds a target only when a direct dependency changes.
+// Two modules are re-exported, but SwiftPM rebuilds a target only when a direct dependency changes.
 for target in package.targets {
     let names = target.dependencies.compactMap { dependency -> String? in
         if case .byNameItem(let name, _) = dependency { name } else { nil }
     }
     if names.contains("S3"), !names.contains("S3Base") { target.dependencies.append("S3Base") }
+    if names.contains("Messages") { target.dependencies.append("MessageTypes") }
 }
 
 // Simulations spend little time in these, so optimizing them for tests costs more than it saves.

@@ -152,7 +152,7 @@ class Manual(unittest.TestCase):
 
     def test_messages(self):
         """every message quoted under troubleshooting is in the source"""
-        sources = files("Sources/*.swift", ":!Sources/Simulation", ":!Sources/Messages/Generated")
+        sources = files("Sources/*.swift", ":!Sources/Simulation", ":!Sources/MessageTypes/Generated")
         messages = [text for path in sources for text in literals(read(path))]
         for page in TROUBLESHOOTING:
             with self.subTest(page.name):
