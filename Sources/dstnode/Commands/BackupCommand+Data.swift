@@ -11,6 +11,7 @@ extension BackupCommand {
 
     struct Prune: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "prune",
             abstract: "Delete the data in a target that none of its backups needs.",
             discussion: """
                 `delete` and each complete backup do this themselves. Run it to discard what an \

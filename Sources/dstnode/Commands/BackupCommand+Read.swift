@@ -25,6 +25,7 @@ extension BackupCommand {
 
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "List the backups at a location, or the cluster's records of its backups.")
 
         @OptionGroup var place: LocationOptions
@@ -124,6 +125,7 @@ extension BackupCommand {
 
     struct Verify: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "verify",
             abstract: "Read a backup and check that it is intact.",
             discussion: """
                 Always compares sizes and checksums. With ENCRYPTION_KEY or the Vault settings, \

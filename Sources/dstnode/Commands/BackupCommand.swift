@@ -52,6 +52,7 @@ struct BackupCommand: AsyncParsableCommand {
 
     struct Create: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "create",
             abstract: "Back up a running cluster: its catalogue, or everything.")
         private static let packsAtOnce = 4
 
@@ -171,6 +172,7 @@ struct BackupCommand: AsyncParsableCommand {
 
     struct Start: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "start",
             abstract: "Have the gateway write a backup to its BACKUP_TARGET now.",
             discussion: "Unlike `create`, it needs no administrator, and does not wait.")
 
@@ -196,6 +198,7 @@ struct BackupCommand: AsyncParsableCommand {
 
     struct Cancel: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "cancel",
             abstract: "End the backup that is in progress, and release its pin.",
             discussion: """
                 Another backup can begin at once. The writer stops when it next renews its lease, \
@@ -228,6 +231,7 @@ struct BackupCommand: AsyncParsableCommand {
 
     struct Delete: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "delete",
             abstract: "Delete a backup's files and its record, and release its pin.",
             discussion: "Also deletes the chunks in the target that no other backup needs.")
 
@@ -320,6 +324,7 @@ struct BackupCommand: AsyncParsableCommand {
 
     struct EndSchedule: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "end-schedule",
             abstract: "Stop reporting scheduled backups as failed or overdue.",
             discussion: """
                 Run it after removing BACKUP_TARGET from all gateways. A gateway that still has \

@@ -10,6 +10,7 @@ struct BucketCommand: AsyncParsableCommand {
 
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "List the buckets of all users with owner, objects, bytes and quota.")
 
         @Option(help: "Only the buckets of this user.")
@@ -35,6 +36,7 @@ struct BucketCommand: AsyncParsableCommand {
 
     struct Quota: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "quota",
             abstract: "Show or change the quota of a bucket.",
             discussion: """
                 A write that would exceed the quota fails with QuotaExceeded. Nothing is deleted \

@@ -10,6 +10,7 @@ struct ConfigCommand: AsyncParsableCommand {
 
     struct Check: ParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "check",
             abstract: "Validate the settings and print each effective value with its source.")
 
         @OptionGroup var flags: SettingFlags

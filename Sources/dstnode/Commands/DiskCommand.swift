@@ -17,6 +17,7 @@ struct DiskCommand: AsyncParsableCommand {
 
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "List the disks with their state, usage and problems.",
             discussion: "Exits with code 0 even if disks are down; `dstnode status` checks health.")
 

@@ -13,6 +13,7 @@ struct EncryptionCommand: AsyncParsableCommand {
 
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "status",
             abstract: "Show which values decrypt the key ring, and which can be removed.",
             discussion: "Exits with code 2 if the gateway refuses requests because of its key.")
 
@@ -29,6 +30,7 @@ struct EncryptionCommand: AsyncParsableCommand {
 
     struct Export: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "export",
             abstract: "Write the wrapped key ring to a file.",
             discussion: """
                 With this file and the current ENCRYPTION_KEY, `dstnode restore --key-ring` reads \
@@ -57,6 +59,7 @@ struct EncryptionCommand: AsyncParsableCommand {
 
     struct Adopt: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "adopt",
             abstract: "Make the gateway's first key the cluster's.",
             discussion: """
                 For a cluster whose key is lost, or whose first gateway had a mistyped key. \

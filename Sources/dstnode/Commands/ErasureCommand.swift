@@ -29,6 +29,7 @@ struct ErasureCommand: AsyncParsableCommand {
 
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "status",
             abstract: "Show the profiles, what they survive, and the progress of conversion.",
             discussion: """
                 With --wait, exits with code 0 once every object has its bucket's layout, and with \
@@ -100,6 +101,7 @@ struct ErasureCommand: AsyncParsableCommand {
 
     struct Pause: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "pause",
             abstract: "Pause conversion. New objects still use their bucket's profile.")
 
         @OptionGroup var options: Options
@@ -109,6 +111,7 @@ struct ErasureCommand: AsyncParsableCommand {
 
     struct Resume: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "resume",
             abstract: "Resume conversion, and retry skipped objects now.")
 
         @OptionGroup var options: Options
@@ -118,6 +121,7 @@ struct ErasureCommand: AsyncParsableCommand {
 
     struct Rate: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "rate",
             abstract: "Limit the object bytes that the cluster converts per second.")
 
         @Argument(help: "A size, such as 200MiB, or unlimited. A new cluster has 64MiB.")

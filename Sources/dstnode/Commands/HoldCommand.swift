@@ -15,6 +15,7 @@ struct HoldCommand: AsyncParsableCommand {
 
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "status",
             abstract: "Show whether the cluster is on hold, and why.",
             discussion: "Exits with code 0 even on hold; `dstnode status` checks health.")
 
@@ -64,6 +65,7 @@ struct HoldCommand: AsyncParsableCommand {
 
     struct Release: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "release",
             abstract: "Release the hold and the sweep brake: deletion resumes.",
             discussion: """
                 The sweep then permanently deletes chunks that the catalogue does not reference. \

@@ -15,6 +15,7 @@ struct KeyCommand: AsyncParsableCommand {
 
     struct Create: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "create",
             abstract: "Create an access key; its secret is shown only once.")
 
         @Option(help: ArgumentHelp("Its account. Default: the built-in one.", valueName: "name"))
@@ -93,6 +94,7 @@ struct KeyCommand: AsyncParsableCommand {
 
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "List the access keys.",
             discussion: "USER is the account, or ACCOUNT/NAME for the key of an IAM user.")
 
@@ -131,6 +133,7 @@ struct KeyCommand: AsyncParsableCommand {
 
     struct Expire: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "expire",
             abstract: "Set, change or remove the time at which a key stops working.")
 
         @Argument(help: "The access key.") var id: String
@@ -170,6 +173,7 @@ struct KeyCommand: AsyncParsableCommand {
 
     struct Disable: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "disable",
             abstract: "Disable a key: its requests are refused.")
 
         @Argument(help: "The access key.") var id: String
@@ -181,7 +185,8 @@ struct KeyCommand: AsyncParsableCommand {
     }
 
     struct Enable: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Enable a disabled key.")
+        static let configuration = CommandConfiguration(
+            commandName: "enable", abstract: "Enable a disabled key.")
 
         @Argument(help: "The access key.") var id: String
         @OptionGroup var options: ClientOptions
@@ -192,7 +197,8 @@ struct KeyCommand: AsyncParsableCommand {
     }
 
     struct Delete: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Delete a key permanently.")
+        static let configuration = CommandConfiguration(
+            commandName: "delete", abstract: "Delete a key permanently.")
 
         @Argument(help: "The access key.") var id: String
         @OptionGroup var options: ClientOptions
@@ -204,6 +210,7 @@ struct KeyCommand: AsyncParsableCommand {
 
     struct Reseal: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "reseal",
             abstract:
                 "Re-encrypt all keys with the new CLUSTER_SECRET, so that the old one can be removed.",
             discussion: """

@@ -18,6 +18,7 @@ struct NodeCommand: AsyncParsableCommand {
 
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "List the nodes with their state, usage and version.",
             discussion: "Exits with code 0 even if nodes are down; `dstnode status` checks health.")
 
@@ -37,6 +38,7 @@ struct NodeCommand: AsyncParsableCommand {
 
     struct Undrain: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "undrain",
             abstract: "Cancel a drain: the node accepts new chunks again.")
 
         @Argument(help: NodeCommand.nameHelp) var name: String
@@ -49,6 +51,7 @@ struct NodeCommand: AsyncParsableCommand {
 
     struct Remove: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "remove",
             abstract: "Remove a node permanently and reject its certificate.",
             discussion: """
                 Its machine can rejoin only with an empty data directory, as a new node. \

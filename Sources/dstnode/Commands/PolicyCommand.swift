@@ -10,6 +10,7 @@ struct PolicyCommand: AsyncParsableCommand {
 
     struct Explain: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "explain",
             abstract: "Show why an action is allowed or denied, without performing it.",
             discussion: """
                 The request is taken to come over HTTP, with no source address, parameters or \

@@ -12,6 +12,7 @@ struct RepairCommand: AsyncParsableCommand {
 
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "status",
             abstract: "Show the chunks and bytes left to copy, the rate and the estimated time.",
             discussion: """
                 Figures marked ~ are estimates. Only known damage is counted: `dstnode fsck` looks \

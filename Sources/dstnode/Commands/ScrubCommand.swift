@@ -15,6 +15,7 @@ struct ScrubCommand: AsyncParsableCommand {
 
     struct Start: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "start",
             abstract: "Start a full scrub now, at SCRUB_RATE.",
             discussion: """
                 Returns at once. A node on which a requested scrub is running continues it. \
@@ -40,6 +41,7 @@ struct ScrubCommand: AsyncParsableCommand {
 
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "status",
             abstract: "Show each storage node's progress and its last complete scrub.",
             discussion: "Exits with code 0 even if nodes are down; `dstnode status` checks health.")
 

@@ -12,6 +12,7 @@ struct SecretCommand: AsyncParsableCommand {
 
     struct Fetch: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "fetch",
             abstract: "Fetch a secret into a file, using this machine's cloud identity.",
             discussion: """
                 REFERENCE is aws:arn:aws:secretsmanager:REGION:ACCOUNT:secret:NAME, \

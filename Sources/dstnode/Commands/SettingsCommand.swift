@@ -11,6 +11,7 @@ struct SettingsCommand: AsyncParsableCommand {
 
     struct Show: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "show",
             abstract: "Show the settings that apply to the whole cluster.")
 
         @Flag(help: "Print JSON.")

@@ -24,6 +24,7 @@ struct SimulateCommand: AsyncParsableCommand {
 
     struct Raft: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "raft",
             abstract:
                 "Simulate Raft groups with lost messages, network partitions, crashes and torn writes.",
             discussion: CoreOptions.discussion)
@@ -35,6 +36,7 @@ struct SimulateCommand: AsyncParsableCommand {
 
     struct Formation: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "formation",
             abstract: "Simulate cluster formation on an unreliable network.",
             discussion: CoreOptions.discussion)
 
@@ -45,6 +47,7 @@ struct SimulateCommand: AsyncParsableCommand {
 
     struct Wire: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "wire",
             abstract: "Simulate RPCs between nodes while connections break and processes crash.",
             discussion: CoreOptions.discussion)
 

@@ -23,6 +23,7 @@ struct TokenCommand: AsyncParsableCommand {
 
     struct Create: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "create",
             abstract: "Create a join token; it is shown only once.")
 
         @Option(help: "storage or gateway.")
@@ -57,6 +58,7 @@ struct TokenCommand: AsyncParsableCommand {
 
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "list",
             abstract: "List the join tokens; tokens are deleted a month after they expire.")
 
         @Flag(help: "Print JSON.")
@@ -81,6 +83,7 @@ struct TokenCommand: AsyncParsableCommand {
 
     struct Revoke: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "revoke",
             abstract: "Revoke a join token.",
             discussion: "Nodes that have already joined with it stay in the cluster.")
 

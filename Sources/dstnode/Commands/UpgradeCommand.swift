@@ -14,6 +14,7 @@ struct UpgradeCommand: AsyncParsableCommand {
 
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "status",
             abstract: "Show the active feature version and the binary that each node runs.")
 
         @Flag(help: "Print JSON.")
@@ -30,6 +31,7 @@ struct UpgradeCommand: AsyncParsableCommand {
 
     struct Finalize: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "finalize",
             abstract: "Activate the new feature version now. This cannot be undone.",
             discussion: """
                 Refused while a node runs the previous release. Does nothing if no upgrade is \

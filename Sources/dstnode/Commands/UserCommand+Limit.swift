@@ -7,6 +7,7 @@ import Provisioning
 extension UserCommand {
     struct Limit: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "limit",
             abstract: "Show or change an account's limits on stored bytes, requests and bandwidth.",
             discussion: """
                 The limits hold for the whole cluster, and all keys, IAM users and sessions of \

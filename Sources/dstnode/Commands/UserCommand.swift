@@ -13,7 +13,8 @@ struct UserCommand: AsyncParsableCommand {
         subcommands: [Create.self, List.self, Limit.self, Disable.self, Enable.self, Delete.self])
 
     struct Create: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Create a user.")
+        static let configuration = CommandConfiguration(
+            commandName: "create", abstract: "Create a user.")
 
         @Argument(help: "\(UserName.rule).") var name: String
         @Option(help: ArgumentHelp("Lets ACL grants name the user.", valueName: "address"))
@@ -35,7 +36,8 @@ struct UserCommand: AsyncParsableCommand {
     }
 
     struct List: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "List the users.")
+        static let configuration = CommandConfiguration(
+            commandName: "list", abstract: "List the users.")
 
         @Flag(help: "Print JSON.")
         var json = false
@@ -63,6 +65,7 @@ struct UserCommand: AsyncParsableCommand {
 
     struct Disable: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "disable",
             abstract: "Disable a user: the requests of all its keys are refused.")
 
         @Argument(help: "The user.") var name: String
@@ -76,7 +79,8 @@ struct UserCommand: AsyncParsableCommand {
     }
 
     struct Enable: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Enable a disabled user.")
+        static let configuration = CommandConfiguration(
+            commandName: "enable", abstract: "Enable a disabled user.")
 
         @Argument(help: "The user.") var name: String
         @OptionGroup var options: ClientOptions
@@ -90,6 +94,7 @@ struct UserCommand: AsyncParsableCommand {
 
     struct Delete: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "delete",
             abstract: "Delete a user that owns no buckets, with all its keys.")
 
         @Argument(help: "The user.") var name: String

@@ -37,6 +37,7 @@ struct IAMCommand: AsyncParsableCommand {
 
     struct Whoami: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "whoami",
             abstract: "Print the ARN that the credentials belong to.")
 
         @OptionGroup var options: ClientOptions

@@ -87,7 +87,8 @@ struct IAMPolicyCommand: IAMKindCommand {
     }
 
     struct Create: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Create a policy.")
+        static let configuration = CommandConfiguration(
+            commandName: "create", abstract: "Create a policy.")
 
         @Argument(help: "Its name.") var name: String
         @Argument(help: "The JSON document, or - for standard input.") var file: String
@@ -104,6 +105,7 @@ struct IAMPolicyCommand: IAMKindCommand {
 
     struct Update: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "update",
             abstract: "Replace a policy's document.",
             discussion: "It adds a default version, and deletes the oldest one at the limit.")
 

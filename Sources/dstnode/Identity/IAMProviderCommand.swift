@@ -53,7 +53,8 @@ struct IAMProviderCommand: IAMKindCommand {
     }
 
     struct Create: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Create a provider.")
+        static let configuration = CommandConfiguration(
+            commandName: "create", abstract: "Create a provider.")
 
         @Argument(help: "The issuer, exactly as in its tokens.") var url: String
         @OptionGroup var flags: ProviderFlags
@@ -84,6 +85,7 @@ struct IAMProviderCommand: IAMKindCommand {
 
     struct Update: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "update",
             abstract: "Change a provider's settings.",
             discussion: "A flag replaces its setting or list, and an empty value removes it.")
 
@@ -111,6 +113,7 @@ struct IAMProviderCommand: IAMKindCommand {
 
     struct Attach: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "attach",
             abstract: "Give policies or groups to the tokens that have a claim.")
 
         @Argument(help: "Its name.") var name: String
@@ -130,6 +133,7 @@ struct IAMProviderCommand: IAMKindCommand {
 
     struct Detach: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "detach",
             abstract: "Remove policies or groups from a claim's mapping; by default all.")
 
         @Argument(help: "Its name.") var name: String

@@ -31,7 +31,8 @@ struct IAMRoleCommand: IAMHolderCommand {
     }
 
     struct Create: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Create a role; needs --trust.")
+        static let configuration = CommandConfiguration(
+            commandName: "create", abstract: "Create a role; needs --trust.")
 
         @Argument(help: "Its name.") var name: String
         @OptionGroup var settings: Settings
@@ -47,7 +48,8 @@ struct IAMRoleCommand: IAMHolderCommand {
     }
 
     struct Update: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Change a role's settings.")
+        static let configuration = CommandConfiguration(
+            commandName: "update", abstract: "Change a role's settings.")
 
         @Argument(help: "Its name.") var name: String
         @OptionGroup var settings: Settings

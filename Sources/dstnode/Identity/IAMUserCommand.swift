@@ -22,7 +22,8 @@ struct IAMUserCommand: IAMHolderCommand {
     }
 
     struct Create: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Create a user.")
+        static let configuration = CommandConfiguration(
+            commandName: "create", abstract: "Create a user.")
 
         @Argument(help: "Its name.") var name: String
         @OptionGroup var rights: Rights
@@ -33,6 +34,7 @@ struct IAMUserCommand: IAMHolderCommand {
 
     struct CreateKey: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "create-key",
             abstract: "Create an access key; its secret is shown only once.",
             discussion: "For a label or an expiry, an administrator uses `dstnode key create`.")
 
@@ -50,7 +52,8 @@ struct IAMUserCommand: IAMHolderCommand {
     }
 
     struct DeleteKey: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Delete an access key.")
+        static let configuration = CommandConfiguration(
+            commandName: "delete-key", abstract: "Delete an access key.")
 
         @Argument(help: "The user.") var name: String
         @Argument(help: "The access key.") var id: String
@@ -81,7 +84,8 @@ struct IAMGroupCommand: IAMHolderCommand {
     }
 
     struct Create: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Create a group.")
+        static let configuration = CommandConfiguration(
+            commandName: "create", abstract: "Create a group.")
 
         @Argument(help: "Its name.") var name: String
         @OptionGroup var rights: Rights

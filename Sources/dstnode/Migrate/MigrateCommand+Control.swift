@@ -4,6 +4,7 @@ import ArgumentParser
 extension MigrateCommand {
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "status",
             abstract: "Show the progress of the running or last migration, and the next step.",
             discussion: """
                 Exits with code 0 in any state. With --wait, exits with code 0 on success, \
@@ -34,6 +35,7 @@ extension MigrateCommand {
 
     struct Failures: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "failures",
             abstract: "List the versions and buckets that could not be copied, with the reasons.",
             discussion: "Each pass retries them. Exits with code 0 even if there are some.")
 
@@ -49,6 +51,7 @@ extension MigrateCommand {
 
     struct Pause: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "pause",
             abstract: "Pause copying. Gateways still read from the source for clients.")
 
         @OptionGroup var options: Options
@@ -58,6 +61,7 @@ extension MigrateCommand {
 
     struct Resume: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "resume",
             abstract: "Resume copying, or change the limits of a running migration.")
 
         @OptionGroup var limits: Limits
@@ -73,6 +77,7 @@ extension MigrateCommand {
 
     struct Finish: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "finish",
             abstract: "Copy the last changes and stop using the source. This cannot be undone.",
             discussion: """
                 Stop all writes to the source first. If the last pass copies everything, lifecycle \
@@ -100,6 +105,7 @@ extension MigrateCommand {
             you must first empty it.
             """
         static let configuration = CommandConfiguration(
+            commandName: "cancel",
             abstract: "End the migration without a last pass. This cannot be undone.",
             discussion: consequence)
 

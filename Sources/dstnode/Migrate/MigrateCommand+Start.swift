@@ -5,6 +5,7 @@ import Core
 extension MigrateCommand {
     struct Start: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "start",
             abstract: "Start copying buckets, with all their versions and settings.",
             discussion: """
                 \(SourceOptions.keyHelp)

@@ -16,6 +16,7 @@ extension MigrateCommand {
         }
 
         static let configuration = CommandConfiguration(
+            commandName: "verify",
             abstract: "Compare what is stored here with the source, and name each difference.",
             discussion: """
                 Compares bucket settings, and each version's id, order, time, size, ETag, parts, \

@@ -11,6 +11,7 @@ import S3
 extension BackupCommand {
     struct Restore: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "restore",
             abstract: "Restore a backup with data into a new cluster, or one bucket into any.",
             discussion: """
                 Needs a running cluster of any size, an administrator, and in ENCRYPTION_KEY or \
@@ -142,6 +143,7 @@ extension BackupCommand {
 
     struct CancelRestore: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "cancel-restore",
             abstract: "End unfinished restores, and delete their incomplete buckets.",
             discussion: "Buckets that are complete stay, as do restored users, keys and targets.")
 

@@ -31,6 +31,7 @@ struct BucketReplicationCommand: QueueCommand {
 
     struct Resync: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "resync",
             abstract:
                 "Replicate all versions that the rules select, as after a loss at the target.",
             discussion: "Give a bucket, --target, or both.")

@@ -50,6 +50,7 @@ struct TargetCommand: AsyncParsableCommand {
 
     struct Add: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "add",
             abstract: "Test and add a target, and print the ARN by which buckets name it.",
             discussion: """
                 A webhook gets a generated signing-secret unless you give one. It is shown once.
@@ -73,6 +74,7 @@ struct TargetCommand: AsyncParsableCommand {
 
     struct Update: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "update",
             abstract: "Change a target. Its queues, and whatever is not given, stay.",
             discussion: """
                 --account replaces the list of accounts; `--account dstorage` leaves only the \
@@ -114,7 +116,8 @@ struct TargetCommand: AsyncParsableCommand {
     }
 
     struct List: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "List the targets.")
+        static let configuration = CommandConfiguration(
+            commandName: "list", abstract: "List the targets.")
 
         @OptionGroup var options: Options
 
@@ -125,6 +128,7 @@ struct TargetCommand: AsyncParsableCommand {
 
     struct Show: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "show",
             abstract: "Show a target's definition and state, without its secrets.")
 
         @OptionGroup var target: Named
@@ -136,6 +140,7 @@ struct TargetCommand: AsyncParsableCommand {
 
     struct Test: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "test",
             abstract: "Connect to a target from the gateway that gets this request.",
             discussion: "A webhook receives a test event. Exits with code 2 if the test fails.")
 
@@ -146,6 +151,7 @@ struct TargetCommand: AsyncParsableCommand {
 
     struct Pause: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "pause",
             abstract: "Stop delivering to a target. Changes are queued, up to its queue limit.")
 
         @OptionGroup var target: Named
@@ -155,6 +161,7 @@ struct TargetCommand: AsyncParsableCommand {
 
     struct Resume: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "resume",
             abstract: "Deliver to a paused target again.")
 
         @OptionGroup var target: Named
@@ -164,6 +171,7 @@ struct TargetCommand: AsyncParsableCommand {
 
     struct Remove: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
+            commandName: "remove",
             abstract: "Remove a target that no bucket's configuration names.")
 
         @Flag(help: "Discard the changes of deleted buckets that still wait for it.")
