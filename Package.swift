@@ -456,11 +456,10 @@ for target in package.targets {
 // Simulations spend little time in these, so optimizing them for tests costs more than it saves.
 if isTested {
     let unoptimized: Set<String> = [
-        "EventSinks",
         "Access", "AdminServer", "Audit", "ClusterClient", "HTTPServer", "Jobs", "AdminAPI",
         "Backup", "Cloud", "Discovery", "Gateway", "NodeConfiguration", "ObjectStoreModel",
         "Notifications", "Provisioning", "S3", "S3Base", "S3Client", "S3Lifecycle", "Vault",
-        "dstnode", "Delivery",
+        "dstnode", "Delivery", "ObjectStore", "EventSinks",
         "IAM", "IAMAPI", "OIDC", "MinIO", "Migration", "Replication",
     ]
     for target in package.targets where unoptimized.contains(target.name) {
