@@ -38,6 +38,9 @@ struct SourceTree {
     static func modules() throws -> [String] {
         let folders = try FileManager.default.contentsOfDirectory(
             atPath: root.appendingPathComponent("Sources").path)
-        return try folders.sorted().filter { try !files(in: "Sources/\($0)").isEmpty }
+        return try folders.sorted().filter {
+            try FileManager.default.subpathsOfDirectory(atPath: "\(root.path)/Sources/\($0)")
+                .contains { $0.hasSuffix(".swift") }
+        }
     }
 }
