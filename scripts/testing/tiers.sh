@@ -73,16 +73,19 @@ at_idle_priority() (
 # The steps of both tiers. Builds and the tests that wait for real time often leave a core idle, which goes
 # to the steps that have no timeouts.
 both_tiers() {
-    local spare
+    local previous seeds
     beside_release_build "lint; set_up proof ${MORE_SUITES[*]}; release_suite cpu"
-    at_idle_priority "previous_build; core_seeds; cluster_seeds 0 $MORE_SEEDS" &
-    spare=$!
+    at_idle_priority previous_build &
+    previous=$!
     together build_and_simulate 'integration_suite cpu; cloud_suite cpu'
 
     together socket_tests 'proof_suite quick'
+    at_idle_priority "together core_seeds 'cluster_seeds 0 $MORE_SEEDS'" &
+    seeds=$!
     integration_suite quick slow
-    wait "$spare"
+    wait "$previous"
     deployment_suites
+    wait "$seeds"
 }
 
 # After the other two, which have built and installed the rest.
