@@ -8,8 +8,6 @@ import Core
     import Darwin
 #endif
 
-import Synchronization
-
 /// The few file operations around SQLite's own.
 package enum FileSync {
     package enum Operation: Equatable, Sendable {
@@ -21,10 +19,10 @@ package enum FileSync {
 
     /// Told of each operation, before it is done and after. For tests that simulate the disk below
     /// SQLite, which does not see these.
-    package static let observer = Mutex<(@Sendable (Operation, _ isDone: Bool) -> Void)?>(nil)
+    package static let observer = Hook<(Operation, isDone: Bool)>()
 
     private static func announce(_ operation: Operation, isDone: Bool) {
-        observer.withLock { $0 }?(operation, isDone)
+        observer.callback?((operation, isDone))
     }
 
     /// Makes the file's content durable; `false` where there is no such file.

@@ -6,8 +6,6 @@
     import Darwin
 #endif
 
-import Synchronization
-
 /// Small files that are replaced as a whole: after a crash there is the old content or the new.
 package enum DurableFile {
     package enum Step: Equatable, Sendable {
@@ -22,9 +20,9 @@ package enum DurableFile {
     }
 
     /// Told of each step. For simulations of a power cut, which lose what no sync covers.
-    package static let observer = Mutex<(@Sendable (Step) -> Void)?>(nil)
+    package static let observer = Hook<Step>()
 
-    private static func announce(_ step: Step) { observer.withLock { $0 }?(step) }
+    private static func announce(_ step: Step) { observer.callback?(step) }
 
     /// Writes beside, syncs, renames, syncs the directory. When it returns, the bytes are on stable
     /// storage under `path`. Blocks.

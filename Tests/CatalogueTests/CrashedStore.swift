@@ -76,11 +76,9 @@ final class CrashedDirectory: Sendable {
             if change.kind == .delete { remember(change.path, source: nil) }
         }
         Self.directories.withLock { $0[ObjectIdentifier(self)] = self }
-        FileSync.observer.withLock { observer in
-            observer = { operation, isDone in
-                for one in Self.directories.withLock({ Array($0.values) }) {
-                    one.saw(operation, isDone)
-                }
+        FileSync.observer.set { operation, isDone in
+            for one in Self.directories.withLock({ Array($0.values) }) {
+                one.saw(operation, isDone)
             }
         }
     }

@@ -47,7 +47,7 @@ final class CrashJournal: Sendable {
             state.disk = disk
             state.folder = folder
         }
-        disk.observer.withLock { $0 = { [weak self] in self?.add($0, $1, isIndex: false) } }
+        disk.observer.set { [weak self] in self?.add($0, $1, isIndex: false) }
         SimulatedFiles.observe(under: folder) { [weak self] change in
             let name = change.path.split(separator: "/").last.map(String.init) ?? ""
             self?.add(disk.with { $0 }, "\(change.kind) \(name)", isIndex: true)
@@ -58,7 +58,7 @@ final class CrashJournal: Sendable {
     func end() {
         let (disk, folder) = state.withLock { ($0.disk, $0.folder) }
         guard let disk else { return }
-        disk.observer.withLock { $0 = nil }
+        disk.observer.set(nil)
         SimulatedFiles.observe(under: folder, nil)
         add(disk.with { $0 }, "the end", isIndex: false)
     }

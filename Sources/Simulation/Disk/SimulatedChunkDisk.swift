@@ -77,7 +77,7 @@ package final class SimulatedChunkDisk: ChunkDisk {
     package let state: Mutex<State>
 
     /// Sees the disk in front of each change.
-    package let observer = Mutex<(@Sendable (State, String) -> Void)?>(nil)
+    package let observer = Hook<(State, String)>()
 
     package init() { state = Mutex(State()) }
 
@@ -154,9 +154,9 @@ package final class SimulatedChunkDisk: ChunkDisk {
     package func change<Value: Sendable>(
         _ what: @autoclosure () -> String, _ body: (inout State) throws(DiskError) -> Value
     ) throws(DiskError) -> Value {
-        let observer = observer.withLock { $0 }
+        let observer = observer.callback
         return try state.withLock { state throws(DiskError) in
-            observer?(state, what())
+            observer?((state, what()))
             let isLast = state.operationsLeft == 0
             if isLast {
                 guard state.appliesLast else { throw Self.dead }

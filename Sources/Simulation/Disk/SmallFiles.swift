@@ -28,7 +28,7 @@ package enum SmallFiles {
 
     /// From now on all that the process replaces is watched.
     package static func install() {
-        DurableFile.observer.withLock { $0 = { saw($0) } }
+        DurableFile.observer.set { saw($0) }
     }
 
     private static func saw(_ step: DurableFile.Step) {

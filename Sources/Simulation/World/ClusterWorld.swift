@@ -90,10 +90,8 @@ package final class ClusterWorld: @unchecked Sendable {
     ) {
         SimulatedFiles.install()
         SmallFiles.install()
-        FileSync.observer.withLock {
-            $0 = { operation, isDone in
-                if isDone, case .sync(let path) = operation { SimulatedFiles.synced(path: path) }
-            }
+        FileSync.observer.set { operation, isDone in
+            if isDone, case .sync(let path) = operation { SimulatedFiles.synced(path: path) }
         }
         SimulatedFiles.seed(seed)
         self.seed = seed
