@@ -15,11 +15,13 @@ enum MisspelledVariables {
 
     static func warnings(in environment: [String: String]) -> [ConfigurationProblem] {
         let names = Setting.variableNames
+        let candidates = names.map { (name: $0, essence: Array(essence(of: $0).utf8)) }
         return environment.keys.sorted().compactMap { name in
             guard !names.contains(name), name.utf8.count <= nameBytesMax else { return nil }
             let written = essence(of: name)
             let synonym = synonyms[written].flatMap { environment[$0.name] == nil ? $0.name : nil }
-            guard let meant = nearest(to: written, among: names) ?? synonym else { return nil }
+            guard let meant = nearest(to: Array(written.utf8), among: candidates) ?? synonym
+            else { return nil }
             return ConfigurationProblem(
                 place: "environment \(name)", name: "", text: "is not a setting and is ignored",
                 advice: "did you mean \(meant)?")
@@ -31,11 +33,14 @@ enum MisspelledVariables {
         name.uppercased().filter { $0.isLetter || $0.isNumber }
     }
 
-    private static func nearest(to written: String, among names: [String]) -> String? {
-        let matches = names.compactMap { name -> (name: String, edits: Int)? in
-            let meant = essence(of: name)
-            if prefixes.contains(where: { written == $0 + meant }) { return (name, 0) }
-            return edits(from: Array(written.utf8), to: Array(meant.utf8)).map { (name, $0) }
+    private static func nearest(
+        to written: [UInt8], among candidates: [(name: String, essence: [UInt8])]
+    ) -> String? {
+        let unprefixed = prefixes.filter { written.starts(with: $0.utf8) }
+            .map { Array(written.dropFirst($0.utf8.count)) }
+        let matches = candidates.compactMap { name, meant -> (name: String, edits: Int)? in
+            if unprefixed.contains(meant) { return (name, 0) }
+            return edits(from: written, to: meant).map { (name, $0) }
         }
         return matches.min { $0.edits < $1.edits }?.name
     }

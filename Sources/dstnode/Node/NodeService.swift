@@ -47,7 +47,8 @@ struct NodeService: Service {
 
     static func run(services: [any Service], logger: Logger) async throws {
         var configuration = ServiceGroupConfiguration(
-            services: services.map { .init(service: $0) },
+            // The default name reflects the whole service, with all of its settings.
+            services: services.map { .init(service: $0, serviceName: "\(type(of: $0))") },
             gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
         configuration.maximumGracefulShutdownDuration = gracefulStopMax
         try await ServiceGroup(configuration: configuration).run()
