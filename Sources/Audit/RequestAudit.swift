@@ -45,7 +45,21 @@ package final class RequestAudit {
     /// The client disconnected before the operation ended.
     private var isCancelled = false
     private var reservedBytes = 0
-    private lazy var record = makeRecord()
+    private var storedRecord: AuditRecord?
+
+    /// Created on first use. Each change of a `lazy` property would copy the record and its keys.
+    private var record: AuditRecord {
+        get {
+            let record = storedRecord ?? makeRecord()
+            if storedRecord == nil { storedRecord = record }
+            return record
+        }
+        _modify {
+            var record = storedRecord.take() ?? makeRecord()
+            defer { storedRecord = record }
+            yield &record
+        }
+    }
 
     package init(
         log: AuditLog, exchange: Exchange, domain: String, keys: AccessKeys, access: AccessStore,

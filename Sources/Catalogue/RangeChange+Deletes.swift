@@ -49,7 +49,10 @@ extension RangeChange {
         if let refusal = change.clockRefusal { return refusal }
         var result = ProtoRangeResult()
         result.versioning = change.settings.versioning
-        for item in items { result.outcomes.append(try apply(&change, item)) }
+        // An append to the message's field would copy the array each time.
+        var outcomes: [ProtoDeleteOutcome] = []
+        for item in items { outcomes.append(try apply(&change, item)) }
+        result.outcomes = outcomes
         try change.finish()
         return RangeResult(result)
     }
