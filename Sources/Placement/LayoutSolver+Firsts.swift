@@ -53,7 +53,9 @@ extension LayoutSolver {
 
         mutating func perform(_ chain: [LayoutMove]) {
             for move in chain {
-                partitions[move.giver].removeAll { $0 == move.partition }
+                if let index = partitions[move.giver].firstIndex(of: move.partition) {
+                    partitions[move.giver].remove(at: index)
+                }
                 partitions[move.taker].append(move.partition)
             }
         }
