@@ -52,8 +52,11 @@ let language: [SwiftSetting] =
 
 let settings: [SwiftSetting] = language + instruments
 
+/// Without optimization, the driver would start a second compiler for the module file.
+let noOptimization = SwiftSetting.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"])
+
 /// Tests themselves run once: to optimize them takes longer than it saves.
-let testSettings: [SwiftSetting] = language + (isTested ? [.unsafeFlags(["-Onone"])] : [])
+let testSettings: [SwiftSetting] = language + (isTested ? [noOptimization] : [])
 
 func product(_ name: String, _ package: String) -> Target.Dependency {
     .product(name: name, package: package)
@@ -459,11 +462,11 @@ if isTested {
         "Access", "AdminServer", "Audit", "ClusterClient", "HTTPServer", "Jobs", "AdminAPI",
         "Backup", "Cloud", "Discovery", "Gateway", "NodeConfiguration", "ObjectStoreModel",
         "Notifications", "Provisioning", "S3", "S3Base", "S3Client", "S3Lifecycle", "Vault",
-        "dstnode", "Delivery", "ObjectStore", "EventSinks",
+        "dstnode", "Delivery", "ObjectStore", "EventSinks", "Catalogue", "StorageNode",
         "IAM", "IAMAPI", "OIDC", "MinIO", "Migration", "Replication",
     ]
     for target in package.targets where unoptimized.contains(target.name) {
-        target.swiftSettings?.append(.unsafeFlags(["-Onone"]))
+        target.swiftSettings?.append(noOptimization)
     }
 }
 

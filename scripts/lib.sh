@@ -17,7 +17,10 @@ export DST_COMMIT
 # The compiler is faster with its heap in transparent huge pages.
 BUILD=(env SWIFT_DETERMINISTIC_HASHING=1 GLIBC_TUNABLES=glibc.malloc.hugetlb=1
     swift build -debug-info-format "${DST_DEBUG_INFO:-none}")
-RELEASE=("${BUILD[@]}" -c release --product dstnode)
+# These two need precompile_headers.
+PREFIX_HEADER=$ROOT/.build/precompiled/prefix.h
+OPTIMIZED=("${BUILD[@]}" -c release -Xcxx -include -Xcxx "$PREFIX_HEADER")
+RELEASE=("${OPTIMIZED[@]}" --product dstnode)
 
 say() { printf '\033[1m== [%3ds] %s\033[0m\n' $((SECONDS - STARTED)) "$*"; }
 
@@ -147,31 +150,50 @@ install_python_clients() {
     "$ROOT/.build/test-clients/bin/pip" install --quiet boto3
 }
 
-# Stock clients, in an environment of their own unless the machine has them.
+# Stock clients. Those in Python get an environment of their own, on the distribution's interpreter: one
+# built without profile-guided optimization, as pyenv does by default, takes half as long again.
 install_clients() {
     install_packages python3 python3-venv rclone restic s3cmd curl openssl
-    CLIENTS=$ROOT/.build/test-clients
-    if command -v aws >/dev/null && python3 -c 'import boto3' 2>/dev/null; then
-        PYTHON=python3
-    else
-        if [ ! -x "$CLIENTS/bin/aws" ]; then
-            say "installing awscli and boto3"
-            python3 -m venv "$CLIENTS"
-            "$CLIENTS/bin/pip" install --quiet awscli boto3
-        fi
-        PYTHON=$CLIENTS/bin/python3
-        export PATH=$CLIENTS/bin:$PATH
+    local clients=$ROOT/.build/test-clients requirements=$ROOT/Tests/Integration/requirements.txt
+    if ! cmp -s "$requirements" "$clients/requirements.txt"; then
+        say "installing awscli and boto3"
+        PATH=/usr/bin:$PATH python3 -m venv --clear "$clients"
+        "$clients/bin/pip" install --quiet --requirement "$requirements"
+        cp "$requirements" "$clients/requirements.txt"
     fi
+    PYTHON=$clients/bin/python3
+    export PATH=$clients/bin:$PATH
     # AWS CLI 2 is not on PyPI. Without micromamba its tests skip, or fail where CI=true.
     local cli=$ROOT/.build/aws-cli-2 mc=$ROOT/.build/minio-client
     if install_conda_packages "$cli" 'awscli>=2'; then export AWS_CLI_2=$cli/bin/aws; fi
     if install_conda_packages "$mc" minio-client; then export MINIO_CLIENT=$mc/bin/mc; fi
 }
 
+# The 500 files of the two copies of BoringSSL spend half of their compile time in the same standard headers.
+# Clang loads prefix.h.pch in place of prefix.h, and the object files are the same. It fails if the flags
+# below differ from SwiftPM's, so other toolchains get an empty header.
+precompile_headers() {
+    local info clang
+    mkdir -p "${PREFIX_HEADER%/*}"
+    info=$(swift -print-target-info)
+    clang=("$(sed -n 's|.*"runtimeResourcePath": "\(.*\)/lib/swift".*|\1|p' <<<"$info")/bin/clang"
+        -target "$(sed -n 's|.*"triple": "\(.*\)".*|\1|p' <<<"$info")" -O2 -fblocks -fPIC -std=c++17)
+    if [[ $info != *'Swift version 6.3'*-linux-gnu* || -n ${CC:-} || ! -x ${clang[0]} ]]; then
+        rm -f "$PREFIX_HEADER.pch"
+        cmp -s /dev/null "$PREFIX_HEADER" || : >"$PREFIX_HEADER"
+    elif ! "${clang[@]}" -include-pch "$PREFIX_HEADER.pch" -fsyntax-only -x c++ /dev/null 2>/dev/null; then
+        # It is missing, or the compiler or a header has changed.
+        printf '#include <%s>\n' algorithm array atomic bitset functional limits memory optional string_view \
+            type_traits utility variant >"$PREFIX_HEADER"
+        "${clang[@]}" -fpch-instantiate-templates -x c++-header "$PREFIX_HEADER" -o "$PREFIX_HEADER.pch"
+    fi
+}
+
 # The release program; its path in DSTNODE.
 build_release() {
     install_build_packages
     say "building dstnode (release); the first time takes 12 to 25 minutes on two cores"
+    precompile_headers
     (cd "$ROOT" && "${RELEASE[@]}")
     DSTNODE=$(cd "$ROOT" && "${RELEASE[@]}" --show-bin-path)/dstnode
 }
@@ -179,7 +201,7 @@ build_release() {
 # copy_release_build DIRECTORY: for another build to start from.
 copy_release_build() {
     mkdir -p "$1" && (cd "$ROOT/.build" && cp -a --parents --reflink=auto build.db checkouts release release.yaml \
-        repositories workspace-state.json "$(readlink release)" "$1")
+        precompiled repositories workspace-state.json "$(readlink release)" "$1")
 }
 
 # The dev cluster's process id, if it runs.

@@ -138,6 +138,7 @@ extension ObjectService {
 
     /// Runs `body` with the bucket; once more if it is not pinned and its name now means another.
     /// During a migration, also again if the source replaces an object before it is opened.
+    @inline(never)  // Each caller would get three copies of `body`.
     func withBucket<Value>(
         _ reference: BucketReference,
         _ body: (BucketInfo) async throws(ObjectStoreError) -> Value

@@ -3,7 +3,9 @@
 
 export DSTNODE=$ROOT/.build/release/dstnode TEST_BUILD=$ROOT/.build/tests/release
 
-release_build() { step build-release "${RELEASE[@]}"; }
+release_build() { step build-release compile_release; }
+
+compile_release() { precompile_headers && "${RELEASE[@]}"; }
 
 # test_build [OPTION...]: the Swift tests and a dstnode with mutations, or what the options name.
 test_build() { step build-tests compile_tests "${@:---build-tests}"; }
@@ -12,7 +14,8 @@ test_build() { step build-tests compile_tests "${@:---build-tests}"; }
 # starts as a copy of the release build, mounted in its place. Without mount namespaces, the dependencies
 # are compiled again.
 compile_tests() {
-    local command=(env DST_TESTS=1 "${BUILD[@]}" -c release "$@") namespace=(unshare --mount)
+    local command=(env DST_TESTS=1 "${OPTIMIZED[@]}" "$@") namespace=(unshare --mount)
+    precompile_headers || return
     [ "$(id -u)" = 0 ] || namespace=(unshare --user --map-root-user --mount)
     if ! "${namespace[@]}" true 2>/dev/null; then
         "${command[@]}" --scratch-path .build/tests
@@ -23,6 +26,8 @@ compile_tests() {
             mv .build/tests.part .build/tests || return
     fi
     mkdir -p .build/tests/locks
+    diff -rq .build/precompiled .build/tests/precompiled >/dev/null 2>&1 ||
+        { rm -rf .build/tests/precompiled && cp -a .build/precompiled .build/tests; } || return
     # SwiftPM's locks go by the path, and would block builds of the release binary.
     # shellcheck disable=SC2016
     "${namespace[@]}" bash -c 'mount --bind .build/tests .build && TMPDIR=$PWD/.build/locks exec "$@"' \
