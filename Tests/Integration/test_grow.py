@@ -71,7 +71,8 @@ class GrowthCase(ClusterCase):
                 else:
                     self.put(f"{name}-{number}", SIZES[number % len(SIZES)])
                 self.read(f"{name}-{number // 2}")
-                if stop.wait(0.05):
+                # Every object is copied and read back twice, so a steady pace would give a slower machine more work.
+                if stop.wait(max(0.05, number / 500)):
                     return number
 
         with ThreadPoolExecutor() as pool:
