@@ -17,7 +17,7 @@ import Testing
 
     /// Goes by the usual names of variables. Asking for a partition's epoch is allowed.
     private func takesPartitionOfChunk(_ code: String) -> Bool {
-        code.contains(".partition")
+        code.has(".partition")
             && code.range(
                 of: #"(?<!epoch\(of: )\b(chunk|id)\.partition\b|\[(Int\()?\$0\.partition\b"#,
                 options: .regularExpression) != nil

@@ -1,4 +1,5 @@
 import Foundation
+import Synchronization
 
 /// The repository as the tests see it: text files, line by line.
 struct SourceTree {
@@ -8,8 +9,15 @@ struct SourceTree {
         let text: String
 
         /// Without a `//` comment; good enough where no string holds two slashes after a space.
-        var code: String {
-            guard let comment = text.range(of: "//") else { return text }
+        let code: String
+
+        init(file: String, number: Int, text: String) {
+            (self.file, self.number, self.text) = (file, number, text)
+            code = Self.withoutComment(text)
+        }
+
+        private static func withoutComment(_ text: String) -> String {
+            guard text.has("//"), let comment = text.range(of: "//") else { return text }
             let isInString = text[..<comment.lowerBound].count { $0 == "\"" } % 2 == 1
             return isInString ? text : String(text[..<comment.lowerBound])
         }
@@ -27,7 +35,17 @@ struct SourceTree {
             .sorted().map { "\(folder)/\($0)" }
     }
 
+    /// Most tests read every file.
+    private static let cache = Mutex<[String: [Line]]>([:])
+
     static func lines(of file: String) throws -> [Line] {
+        if let lines = cache.withLock({ $0[file] }) { return lines }
+        let lines = try read(file)
+        cache.withLock { $0[file] = lines }
+        return lines
+    }
+
+    private static func read(_ file: String) throws -> [Line] {
         let text = try String(contentsOf: root.appendingPathComponent(file), encoding: .utf8)
         return text.split(separator: "\n", omittingEmptySubsequences: false).enumerated().map {
             Line(file: file, number: $0.offset + 1, text: String($0.element))
@@ -43,4 +61,9 @@ struct SourceTree {
                 .contains { $0.hasSuffix(".swift") }
         }
     }
+}
+
+extension String {
+    /// Compares bytes, which is many times faster than `contains`.
+    func has(_ part: String) -> Bool { strstr(self, part) != nil }
 }

@@ -35,8 +35,8 @@ import Testing
     @Test func `lines fit the screen`() throws {
         try check(["Sources", "Tests"], "a long line") { line in
             // swift-format leaves long string literals and URLs alone; so do we.
-            line.text.count <= Self.lineLengthMax || line.text.contains("\"")
-                || line.text.contains("https://")
+            line.text.count <= Self.lineLengthMax || line.text.has("\"")
+                || line.text.has("https://")
         }
     }
 
@@ -63,7 +63,7 @@ import Testing
         // Split, so that this file passes its own test.
         let words = ["FIX" + "ME", "TO" + "DO", "XX" + "X"]
         try check(["Sources", "Tests"], "left for later") { line in
-            !words.contains { line.text.contains($0) }
+            !words.contains { line.text.has($0) }
         }
     }
 
@@ -72,11 +72,11 @@ import Testing
             let lines = try SourceTree.lines(of: file)
             for (index, line) in lines.enumerated() {
                 let makes =
-                    line.code.contains("AsyncStream.makeStream")
-                    || line.code.contains("AsyncStream(") || line.code.contains("AsyncStream<")
-                    || line.code.contains("AsyncThrowingStream(")
-                    || line.code.contains("AsyncThrowingStream.makeStream")
-                let isType = line.code.contains(": AsyncStream<") || line.code.contains("-> Async")
+                    line.code.has("AsyncStream.makeStream")
+                    || line.code.has("AsyncStream(") || line.code.has("AsyncStream<")
+                    || line.code.has("AsyncThrowingStream(")
+                    || line.code.has("AsyncThrowingStream.makeStream")
+                let isType = line.code.has(": AsyncStream<") || line.code.has("-> Async")
                 guard makes, !isType else { continue }
                 let call = lines[index..<min(index + 5, lines.count)].map(\.code).joined()
                 #expect(call.contains("bufferingPolicy"), "\(line.place): \(line.text)")
@@ -95,11 +95,11 @@ import Testing
         ]
         try check(folders.filter { try !SourceTree.files(in: $0).isEmpty }, "own time") { line in
             let code = line.code
-            if words.contains(where: { code.contains($0) }) { return false }
+            if words.contains(where: { code.has($0) }) { return false }
             let draws =
-                code.contains(".random(in:") || code.contains(".randomElement()")
-                || code.contains(".shuffled()") || code.contains(".shuffle()")
-            return !draws || code.contains("using:")
+                code.has(".random(in:") || code.has(".randomElement()")
+                || code.has(".shuffled()") || code.has(".shuffle()")
+            return !draws || code.has("using:")
         }
     }
 
@@ -108,21 +108,21 @@ import Testing
     @Test func `what worlds play does not go by addresses in memory`() throws {
         let unplayed = ["Sources/HTTPServer/", "Sources/Wire/PortListener", "Sources/dstnode/"]
         try check(["Sources"], "name it by an id or a number") { line in
-            !line.code.contains("ObjectIdentifier") || unplayed.contains(where: line.place.contains)
+            !line.code.has("ObjectIdentifier") || unplayed.contains(where: line.place.contains)
         }
     }
 
     @Test func `bad input, media and peers never stop the process`() throws {
         try check(["Sources"], "stops the process") { line in
-            !line.code.contains("fatalError(") && !line.code.contains("try!")
-                && !line.code.contains(" as! ")
+            !line.code.has("fatalError(") && !line.code.has("try!")
+                && !line.code.has(" as! ")
         }
     }
 
     @Test func `options of TCP are set on TCP`() throws {
         // On the socket's own level TCP_NODELAY is SO_DEBUG, which root alone may set.
         try check(["Sources", "Tests"], "use .tcpOption") { line in
-            !line.code.contains("socketOption(." + "tcp_")
+            !line.code.has("socketOption(." + "tcp_")
         }
     }
 
@@ -156,7 +156,7 @@ import Testing
         for file in try SourceTree.files(in: "Sources") {
             for line in try SourceTree.lines(of: file) {
                 #expect(
-                    !line.code.contains(", .success(try await"),
+                    !line.code.has(", .success(try await"),
                     "\(line.place): await the value first, and then build the tuple")
             }
         }
@@ -165,8 +165,7 @@ import Testing
     @Test func `unchecked sendability names its lock`() throws {
         for file in try SourceTree.files(in: "Sources") {
             let lines = try SourceTree.lines(of: file)
-            for (index, line) in lines.enumerated() where line.code.contains("@unchecked Sendable")
-            {
+            for (index, line) in lines.enumerated() where line.code.has("@unchecked Sendable") {
                 let above = lines[max(0, index - 6)..<index].map(\.text)
                 #expect(
                     above.contains { $0.contains("//") },

@@ -3,6 +3,8 @@
 From 0.2.0, its features work at every step. From 0.1.0, they are refused until finalization.
 """
 
+import base64
+import hashlib
 import json
 import os
 import re
@@ -18,6 +20,7 @@ import features_v4
 from cluster import DSTNODE, Cluster, http_get, wait_until
 from first_release import FirstReleaseChecks
 from key_rotation import rotate_encryption_key
+from raw_s3 import RawS3
 from writers import Writers, verify
 
 NEW = DSTNODE
@@ -28,7 +31,10 @@ FROM_FIRST_RELEASE = OLD_RELEASE == "0.1.0"
 RANGES = {"system", "range-1"}
 FINALIZE_AFTER = 3600
 OLD_OBJECT, OLD_BODY = {"Bucket": "versions", "Key": "old"}, bytes(range(256)) * 100
-ABSENT_KEYS = [{"Key": f"{number:01000}"} for number in range(1000)]
+# Serialized once: boto3 would take longer over each request than the cluster does.
+ABSENT_KEYS = "".join(f"<Object><Key>{number:01000}</Key></Object>" for number in range(1000))
+DELETE_BODY = f"<Delete><Quiet>true</Quiet>{ABSENT_KEYS}</Delete>".encode()
+DELETE_HEADERS = {"Content-MD5": base64.b64encode(hashlib.md5(DELETE_BODY).digest()).decode()}
 
 
 class UpgradeCase(FirstReleaseChecks, unittest.TestCase):
@@ -231,6 +237,7 @@ class RollingUpgrade(UpgradeCase):
         follower.terminate()
         # The upgraded gateway: the previous release is built unoptimized, and parses large XML slowly.
         s3 = self.cluster.s3(gateway=-1)
+        raw = RawS3(self.cluster.endpoints[-1], self.cluster.access_key, self.cluster.secret_key)
         # An entry that the follower lacks in the system range, too.
         s3.create_bucket(Bucket=bucket)
         newest = [max((node.data / "raft-log").glob("*[0-9]*")) for node in others]
@@ -238,7 +245,8 @@ class RollingUpgrade(UpgradeCase):
 
         def is_compacted():
             # A megabyte of log that stores nothing.
-            s3.delete_objects(Bucket=bucket, Delete={"Objects": ABSENT_KEYS, "Quiet": True})
+            response = raw.request("POST", f"/{bucket}?delete", DELETE_HEADERS, DELETE_BODY)
+            self.assertEqual(response.status, 200, response.body)
             return not any(segment.exists() for segment in newest)
 
         def is_sent():

@@ -79,10 +79,11 @@ both_tiers() {
     previous=$!
     together build_and_simulate 'integration_suite cpu; cloud_suite cpu'
 
-    together socket_tests 'proof_suite quick'
-    at_idle_priority "together core_seeds 'cluster_seeds 0 $MORE_SEEDS'" &
+    at_idle_priority "core_seeds; together 'cluster_seeds 0 $QUICK_SEEDS' 'cluster_seeds $QUICK_SEEDS $MORE_SEEDS'" &
     seeds=$!
-    integration_suite quick slow
+    together socket_tests 'proof_suite quick'
+    # Fewer clusters at once use less CPU time in all, and the seeds take what they leave.
+    JOBS=$((JOBS - 1)) integration_suite quick slow
     wait "$previous"
     deployment_suites
     wait "$seeds"
