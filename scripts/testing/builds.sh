@@ -3,12 +3,21 @@
 
 export DSTNODE=$ROOT/.build/release/dstnode TEST_BUILD=$ROOT/.build/tests/release
 
-release_build() { step build-release compile_release; }
+# with_jemalloc COMMAND...: the compiler is about 3 % faster with it.
+with_jemalloc() {
+    if [ -z "$(LD_PRELOAD=libjemalloc.so.2 env true 2>&1)" ]; then
+        LD_PRELOAD=libjemalloc.so.2 MALLOC_CONF=thp:always "$@"
+    else
+        "$@"
+    fi
+}
+
+release_build() { step build-release with_jemalloc compile_release; }
 
 compile_release() { precompile_headers && "${RELEASE[@]}"; }
 
 # test_build [OPTION...]: the Swift tests and a dstnode with mutations, or what the options name.
-test_build() { step build-tests compile_tests "${@:---build-tests}"; }
+test_build() { step build-tests with_jemalloc compile_tests "${@:---build-tests}"; }
 
 # Dependencies are most of a build, and SwiftPM reuses them only at the same paths. So the test build
 # starts as a copy of the release build, mounted in its place. Without mount namespaces, the dependencies
@@ -35,7 +44,7 @@ compile_tests() {
 }
 
 # previous_build [RELEASE]: records the binary's path for upgrade_suite.
-previous_build() { step "build-${1:-previous}" compile_previous "$@"; }
+previous_build() { step "build-${1:-previous}" with_jemalloc compile_previous "$@"; }
 
 compile_previous() {
     local record=$LOGS/${1:-previous}.path code=0

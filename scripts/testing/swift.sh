@@ -15,6 +15,8 @@ FUZZ='^FuzzTests\.'
 SWIFT_TESTS=(timeout --foreground --verbose --kill-after 10 "${DST_SUITE_SECONDS:-1800}"
     env NO_COLOR=1 "$TEST_BUILD/dstoragePackageTests.xctest" --testing-library swift-testing)
 STEP_PREFIX=''
+# Simulations are about 4 % faster with these settings of malloc.
+SIMULATION_MALLOC=glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=4096:glibc.malloc.mxfast=0
 
 unit_tests() {
     # If all start at once, a test spends its time limit waiting for a thread. Needs Swift 6.3.
@@ -28,7 +30,7 @@ socket_tests() { step "${STEP_PREFIX}socket-tests" "${SWIFT_TESTS[@]}" --no-para
 fuzz_tests() { SWIFT_DETERMINISTIC_HASHING=1 step fuzz-tests "${SWIFT_TESTS[@]}" --filter "$FUZZ"; }
 
 simulation_tests() {
-    SWIFT_DETERMINISTIC_HASHING=1 step "${STEP_PREFIX}simulation-tests" \
+    SWIFT_DETERMINISTIC_HASHING=1 GLIBC_TUNABLES=$SIMULATION_MALLOC step "${STEP_PREFIX}simulation-tests" \
         "${SWIFT_TESTS[@]}" --no-parallel --filter "$SIMULATIONS" "$@"
 }
 
@@ -40,7 +42,7 @@ core_seeds() {
 
 # cluster_seeds FIRST END: the seeds from FIRST to before END.
 cluster_seeds() {
-    [ "$1" -ge "$2" ] || step "cluster-seeds-$1-$(($2 - 1))" \
+    [ "$1" -ge "$2" ] || GLIBC_TUNABLES=$SIMULATION_MALLOC step "cluster-seeds-$1-$(($2 - 1))" \
         "$DSTNODE" simulate cluster --replay-every 10 --seed "$1" --seeds $(($2 - $1))
 }
 

@@ -70,23 +70,35 @@ at_idle_priority() (
     eval "$1"
 )
 
+# In beside_release_build: returns when only the program is left to compile, on one core, or the build has ended.
+wait_for_libraries() {
+    while kill -0 "$build" 2>/dev/null && [ ! -e .build/release/Modules/Gateway.swiftmodule ]; do sleep 2; done
+}
+
+seeds_and_containers() {
+    at_idle_priority "core_seeds; together 'cluster_seeds 0 $QUICK_SEEDS' 'cluster_seeds $QUICK_SEEDS $MORE_SEEDS'"
+    helm_suite quick
+    compose_suite quick slow
+    monitoring_suite quick slow
+}
+
 # The steps of both tiers. Builds and the tests that wait for real time often leave a core idle, which goes
 # to the steps that have no timeouts.
 both_tiers() {
-    local previous seeds
-    beside_release_build "lint; set_up proof ${MORE_SUITES[*]}; release_suite cpu"
+    local previous containers
+    beside_release_build "lint; set_up proof ${MORE_SUITES[*]}; wait_for_libraries; release_suite cpu"
     at_idle_priority previous_build &
     previous=$!
     together build_and_simulate 'integration_suite cpu; cloud_suite cpu'
 
-    at_idle_priority "core_seeds; together 'cluster_seeds 0 $QUICK_SEEDS' 'cluster_seeds $QUICK_SEEDS $MORE_SEEDS'" &
-    seeds=$!
+    seeds_and_containers &
+    containers=$!
     together socket_tests 'proof_suite quick'
-    # Fewer clusters at once use less CPU time in all, and the seeds take what they leave.
+    # Fewer clusters at once use less CPU time in all, and the steps above take the spare slot.
     JOBS=$((JOBS - 1)) integration_suite quick slow
     wait "$previous"
-    deployment_suites
-    wait "$seeds"
+    together upgrade_suite 'JOBS=2 cloud_suite quick slow'
+    wait "$containers"
 }
 
 # After the other two, which have built and installed the rest.
