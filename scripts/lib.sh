@@ -192,7 +192,7 @@ precompile_headers() {
 # The release program; its path in DSTNODE.
 build_release() {
     install_build_packages
-    say "building dstnode (release); the first time takes 12 to 25 minutes on two cores"
+    say "building dstnode (release); the first time takes 18 to 35 minutes on two cores"
     precompile_headers
     (cd "$ROOT" && "${RELEASE[@]}")
     DSTNODE=$(cd "$ROOT" && "${RELEASE[@]}" --show-bin-path)/dstnode
