@@ -37,6 +37,23 @@ DELETE_BODY = f"<Delete><Quiet>true</Quiet>{ABSENT_KEYS}</Delete>".encode()
 DELETE_HEADERS = {"Content-MD5": base64.b64encode(hashlib.md5(DELETE_BODY).digest()).decode()}
 
 
+def delete_absent_keys(raw, bucket):
+    """A megabyte of log that stores nothing. Retries as boto3 does, and raises what wait_until does not catch."""
+    for pause in (0, 0.5, 1, 2, 4):
+        time.sleep(pause)
+        try:
+            response = raw.request("POST", f"/{bucket}?delete", DELETE_HEADERS, DELETE_BODY)
+        except OSError as error:
+            failure = error
+            continue
+        if response.status == 200:
+            return
+        failure = response.body
+        if response.status < 500:
+            break
+    raise RuntimeError(f"DeleteObjects failed: {failure}")
+
+
 class UpgradeCase(FirstReleaseChecks, unittest.TestCase):
     def start(self, name, **settings):
         """A cluster of the previous release, with one data range."""
@@ -244,9 +261,7 @@ class RollingUpgrade(UpgradeCase):
         offsets = [node.log.stat().st_size for node in others]
 
         def is_compacted():
-            # A megabyte of log that stores nothing.
-            response = raw.request("POST", f"/{bucket}?delete", DELETE_HEADERS, DELETE_BODY)
-            self.assertEqual(response.status, 200, response.body)
+            delete_absent_keys(raw, bucket)
             return not any(segment.exists() for segment in newest)
 
         def is_sent():
