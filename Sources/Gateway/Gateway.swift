@@ -142,8 +142,7 @@ package final class Gateway: Service {
             values: configuration.encryptionKeys, vault: configuration.vault, follower: follower,
             catalogue: catalogue, logger: base.logger)
         let (keyCheck, ring) = (keyRing.check, keyRing.check.ring)
-        let cluster = ClusterByWatch(
-            zone: configuration.node.zone, inlineBytesMax: configuration.inlineBytesMax)
+        let cluster = Self.clusterView(configuration)
         let keys = AccessKeys(root: configuration.rootKey, sealKeys: configuration.sealKeys)
         let access = AccessStore(follower: follower, catalogue: catalogue, logger: base.logger)
         let startup = StartupProvisioning(configuration.provisioning, directory: base.directory)
@@ -197,6 +196,12 @@ package final class Gateway: Service {
         service = HTTPService(
             endpoints: Self.endpoints(status, base), application: application,
             options: configuration.http, logger: base.logger, clocks: base.clocks)
+    }
+
+    private static func clusterView(_ configuration: Configuration) -> ClusterByWatch {
+        ClusterByWatch(
+            zone: configuration.node.zone, address: configuration.node.address,
+            inlineBytesMax: configuration.inlineBytesMax)
     }
 
     private static func follower(on base: Foundation) -> ClusterFollower {

@@ -50,6 +50,8 @@ package struct ClusterSnapshot: PartitionMap, Sendable {
         /// Takes new chunks: a member, not draining, stopping, read-only or full.
         package var acceptsWrites: Bool
         package var isSameZone: Bool
+        /// Runs in this gateway's process.
+        package var isLocal = false
         /// Was removed from the cluster: whatever it had does not come back.
         package var hasLeft: Bool
         /// Would accept writes if it had free space.

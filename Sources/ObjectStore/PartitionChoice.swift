@@ -123,7 +123,7 @@ enum ReadOrder {
     /// Nodes whose round trips differ by less share the load, as those of one region should.
     private static let distanceStepMilliseconds = 5
 
-    /// All nodes that may hold a copy: healthy ones first, then same zone, then nearest, then
+    /// All nodes that may hold a copy: healthy ones first, then local, same zone, nearest, and
     /// spread by `spread`; those that failed a moment ago, or that are down, last.
     ///
     /// - Parameter roundTrips: In milliseconds. A node without one counts as near, so that it is
@@ -137,11 +137,11 @@ enum ReadOrder {
         let turn = Int(spread % UInt64(nodes.count))
         let turned = nodes[turn...] + nodes[..<turn]
         func rank(_ node: NodeID) -> Int {
-            guard let health = snapshot.health[node] else { return 8 }
+            guard let health = snapshot.health[node] else { return 16 }
             // Nodes that partition is moving to may not have it yet.
             let arrives = entry.nodes.contains(node) ? 0 : 1
-            return health.state.rawValue * 8 + (avoiding.contains(node) ? 4 : 0) + arrives * 2
-                + (health.isSameZone ? 0 : 1)
+            return health.state.rawValue * 16 + (avoiding.contains(node) ? 8 : 0) + arrives * 4
+                + (health.isLocal ? 0 : health.isSameZone ? 1 : 2)
         }
         let nearest = nodes.lazy.map { roundTrips[$0] ?? 0 }.min() ?? 0
         return turned.enumerated().map { offset, node in

@@ -14,6 +14,8 @@ struct FrameDecoder {
 
     /// Longest payload taken, except of DATA.
     var lengthMax = WireLimits.helloBytesMax
+    /// The input's memory is not reused, so no DATA payload is copied.
+    var ownsInput = false
     private var expectsPreface = true
     /// The unread rest of what was fed.
     private var input = ByteBuffer()
@@ -80,7 +82,8 @@ struct FrameDecoder {
         header.length -= count
         data = header.length == 0 ? nil : header
         return .data(
-            stream: header.stream, lends(header.stream) ? bytes : ByteBuffer(buffer: bytes),
+            stream: header.stream,
+            ownsInput || lends(header.stream) ? bytes : ByteBuffer(buffer: bytes),
             isEnd: header.isEnd && header.length == 0)
     }
 

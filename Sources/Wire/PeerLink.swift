@@ -230,7 +230,10 @@ extension PeerLink {
             failed(.unreachable("no address is known for node \(targetText)"))
             return
         }
-        guard let place = pool.shortcuts[address] ?? HostPort(address) else {
+        if let local = pool.localNodes, local.address == address {
+            return connectInProcess(to: local.server(expected), expected)
+        }
+        guard let place = HostPort(address) else {
             failed(.unreachable("'\(address)' is not a valid host:port"))
             return
         }
@@ -245,6 +248,20 @@ extension PeerLink {
                 }
             }
         }
+    }
+
+    private func connectInProcess(to server: WireServer?, _ expected: NodeID?) {
+        guard let server else { return failed(.unreachable("node \(targetText) is not running")) }
+        let (near, far) = InProcessChannel.pair(on: inbox.eventLoop)
+        do {
+            // As over TCP, a node that has not been issued a certificate takes no part.
+            _ = try (pool.certificates.contexts(), server.certificates.contexts())
+            try server.accept(far, from: pool.certificates.identity)
+        } catch {
+            near.close(promise: nil)
+            return failed(.unreachable("\(error)"))
+        }
+        begin(near, CertificateCheck(identity: server.certificates.identity), expected)
     }
 
     private func dial(_ place: HostPort, _ address: String, _ expected: NodeID?) {

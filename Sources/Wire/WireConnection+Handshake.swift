@@ -84,7 +84,7 @@ extension WireConnection {
         handshakeTimer?.cancel()
         handshakeTimer = nil
         state = .ready
-        startTicking()
+        if !isInProcess { startTicking() }
         guard case .client(let client) = side else { return }
         if client.roundTrips.isEnabled { ping(at: eventLoop.now) }
         client.onReady(self)

@@ -30,6 +30,7 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
     let side: Side
     var state = State.shakingHands
     var context: ChannelHandlerContext?
+    private(set) var isInProcess = false
 
     // Handshake.
     /// From the peer's certificate, set by the TLS handler's verification.
@@ -108,6 +109,8 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
 
     func handlerAdded(context: ChannelHandlerContext) {
         self.context = context
+        isInProcess = context.channel is InProcessChannel
+        decoder.ownsInput = isInProcess
         handshakeTimer = eventLoop.assumeIsolated().scheduleTask(in: settings.handshakeTimeout) {
             self.close(.refused("no handshake within \(self.settings.handshakeTimeout)"))
         }

@@ -10,3 +10,17 @@ package enum WireDialer: Sendable {
     case simulated(
         @Sendable (HostPort, any EventLoop) -> EventLoopFuture<(any Channel, PeerIdentity)>)
 }
+
+/// The nodes that run in this process, which are reached without a socket or TLS.
+package struct LocalNodes: Sendable {
+    let address: String
+    let server: @Sendable (NodeID?) -> WireServer?
+
+    /// - Parameters:
+    ///   - address: The one that they advertise. It need not resolve or route here.
+    ///   - server: Of a node, or for a call by address; `nil` while that node is not running.
+    package init(address: String, server: @escaping @Sendable (NodeID?) -> WireServer?) {
+        self.address = address
+        self.server = server
+    }
+}

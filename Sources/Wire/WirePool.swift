@@ -19,8 +19,7 @@ package final class WirePool: Sendable {
         /// To each peer; the second is made when the first is busy.
         package var bulkConnections = 2
         package var settings = WireSettings()
-        /// Addresses that are dialled elsewhere: this process's own, over loopback.
-        package var shortcuts: [String: HostPort] = [:]
+        package var localNodes: LocalNodes?
         package var dialer = WireDialer.tcp
         let incarnation = Incarnation()
         let roundTrips = RoundTrips()

@@ -119,7 +119,7 @@ package final class WireServer: Sendable {
         try channel.pipeline.syncOperations.addHandlers([tls, connection])
     }
 
-    /// The server's end of a channel of ``WireDialer/simulated(_:)``, on its loop.
+    /// The server's end of an in-process or simulated channel, on its loop.
     package func accept(_ channel: any Channel, from peer: PeerIdentity) throws {
         let connection = WireConnection(
             eventLoop: channel.eventLoop, inbox: LoopInbox(eventLoop: channel.eventLoop),

@@ -16,13 +16,17 @@ package final class ClusterByWatch: CatalogueLoadDoor {
     }
 
     private let zone: String
+    private let address: String?
     private let inlineLimit: Int
     private let state: Mutex<State>
 
     /// - Parameters:
     ///   - zone: Of this gateway: copies in it are read first.
+    ///   - address: Of this gateway: storage nodes that share it are read before those.
     ///   - inlineBytesMax: INLINE_LIMIT.
-    package init(zone: String, inlineBytesMax: Int = Limits.inlineBytesMax) {
+    package init(zone: String, address: String? = nil, inlineBytesMax: Int = Limits.inlineBytesMax)
+    {
+        self.address = address
         self.zone = zone
         inlineLimit = min(inlineBytesMax, Limits.inlineBytesMax)
         state = Mutex(
@@ -99,6 +103,7 @@ package final class ClusterByWatch: CatalogueLoadDoor {
                 isSameZone: !zone.isEmpty && node.zone == zone, hasLeft: node.membership == .left,
                 isFull: node.isMember && !takesWrites
                     && liveness?.freeBytes ?? .max < PlacementLimits.refusalBytes)
+            health[node.id]?.isLocal = node.address == address
         }
         return health
     }

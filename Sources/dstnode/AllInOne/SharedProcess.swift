@@ -25,8 +25,6 @@ final class SharedProcess: Sendable {
     private static let joinPauseMax: Duration = .milliseconds(250)
 
     let directories: [NodeRole: DataDirectory]
-    /// The roles reach each other even if the advertised address does not resolve or route here.
-    let shortcuts: [String: HostPort]
     private let advertised: String
     private let roles: [NodeID: NodeRole]
     private let state: Mutex<State> = Mutex(State())
@@ -34,10 +32,6 @@ final class SharedProcess: Sendable {
     init(_ configuration: NodeConfiguration, directories: [NodeRole: DataDirectory]) {
         self.directories = directories
         advertised = configuration.advertiseAddress.description
-        let listen = configuration.listenAddress
-        shortcuts = [
-            advertised: listen.isWildcard ? HostPort(host: "127.0.0.1", port: listen.port) : listen
-        ]
         roles = directories.reduce(into: [:]) { $0[$1.value.identity.node] = $1.key }
     }
 
@@ -67,6 +61,8 @@ final class SharedProcess: Sendable {
     private func member(_ role: NodeRole) -> Member? { state.withLock { $0.members[role] } }
 
     // MARK: Connections
+
+    var localNodes: LocalNodes { LocalNodes(address: advertised) { self.server(for: $0) } }
 
     /// The catalogue may still have the address of an earlier container.
     func address(of node: NodeID) -> String? {

@@ -76,7 +76,7 @@ struct NodeBase: Sendable {
         var dialling = WirePool.Configuration(
             certificates: certificates, group: group, logger: logger, cluster: cluster,
             addressOf: { shared?.address(of: $0) ?? addresses.address(of: $0) })
-        dialling.shortcuts = shared?.shortcuts ?? [:]
+        dialling.localNodes = shared?.localNodes
         pool = WirePool(dialling)
         server = WireServer(certificates: certificates, logger: logger, cluster: cluster)
         certificateKeeper =
