@@ -68,21 +68,25 @@ extension ChunkStore {
     ///   - payload: Sealed blocks, 1...``ChunkStoreLimits/smallBytesMax`` bytes; copied.
     ///   - owner: At most ``Limits/ownerRecordBytesMax`` bytes, opaque.
     ///   - replacing: Writes although the chunk is here: for a copy that is corrupt.
+    ///   - checksum: The CRC-32C that the payload must have.
     package func write(
         _ chunk: ChunkID, owner: [UInt8], payload: UnsafeRawBufferPointer,
-        replacing: Bool = false, done: @escaping ChunkWriteDone
+        replacing: Bool = false, checksum: UInt32? = nil, done: @escaping ChunkWriteDone
     ) {
         do throws(ChunkStoreError) {
             guard payload.count <= ChunkStoreLimits.smallBytesMax else {
                 throw .invalid(chunk, "too long for a small write")
             }
             let headerBytes = try check(chunk, bytes: payload.count, owner: owner)
+            var checksums = BlockChecksums()
+            checksums.update(payload)
+            if let checksum, checksum != checksums.whole { throw .checksumMismatch(chunk) }
             let extentBytes = Extent.bytes(
                 headerBytes: headerBytes, payloadBytes: payload.count)
             try begin(chunk, extentBytes: extentBytes, imageBytes: extentBytes)
             let header = ExtentHeader(
                 chunk: chunk, segment: StorageIdentity(high: 0, low: 0), offset: 0,
-                payloadBytes: payload.count, checksums: Self.checksums(of: payload),
+                payloadBytes: payload.count, checksums: checksums.blocks,
                 owner: owner)
             let pending = PendingCommit(
                 chunk: chunk, headerBytes: headerBytes, payloadBytes: payload.count,
@@ -115,11 +119,14 @@ extension ChunkStore {
         return try result.get()
     }
 
-    private static func checksums(of payload: UnsafeRawBufferPointer) -> [UInt32] {
-        stride(from: 0, to: payload.count, by: Limits.sealedBlockBytes).map { start in
-            CRC32C.of(
-                payload.part(start..<min(start + Limits.sealedBlockBytes, payload.count)))
-        }
+    /// Memory that receives a large write's bytes, even before it has its extent. Does not block.
+    package func makePages(for chunk: ChunkID, bytes: Int, owner: [UInt8], fragment: FragmentInfo?)
+        throws(ChunkStoreError) -> ExtentPages
+    {
+        ExtentPages(
+            of: chunk,
+            headerBytes: try check(chunk, bytes: bytes, owner: owner, fragment: fragment),
+            payloadBytes: bytes, pool: pageMemory)
     }
 
     /// Begins a write whose bytes come in pieces: looks the chunk up and takes an extent. Blocks.
@@ -128,10 +135,11 @@ extension ChunkStore {
     ///   - fragment: Required if the id names an erasure profile. Fragments of any size are
     ///     written this way.
     ///   - replacing: Also replaces a fragment of another slot.
+    ///   - pages: From ``makePages(for:bytes:owner:fragment:)`` with the same arguments.
     /// - Returns: `nil` if the chunk is here already, whole, with this length and slot.
     package func beginWrite(
         _ chunk: ChunkID, bytes: Int, owner: [UInt8], fragment: FragmentInfo? = nil,
-        replacing: Bool = false
+        replacing: Bool = false, pages: ExtentPages? = nil
     ) throws(ChunkStoreError) -> ChunkWrite? {
         let headerBytes = try check(chunk, bytes: bytes, owner: owner, fragment: fragment)
         let extentBytes = Extent.bytes(headerBytes: headerBytes, payloadBytes: bytes)
@@ -175,8 +183,13 @@ extension ChunkStore {
         let header = ExtentHeader(
             chunk: chunk, segment: segment, offset: extent.offset, payloadBytes: bytes,
             checksums: [], owner: owner, fragment: fragment)
+        let pages =
+            pages
+            ?? ExtentPages(
+                of: chunk, headerBytes: headerBytes, payloadBytes: bytes, pool: pageMemory)
         return ChunkWrite(
-            store: self, header: header, extent: extent, file: file, replaces: replacing)
+            store: self, header: header, extent: extent, file: file, pages: pages,
+            replaces: replacing)
     }
 
     // MARK: Shared by both

@@ -27,7 +27,7 @@ package enum ChunkStoreLimits {
     static var piecesPerWriteMax: Int { ProcessDoors.limit(64, tight: 1) }
     /// A large write goes to the disk in pieces of this size.
     static var writeWindowBytes: Int { ProcessDoors.limit(1 << 20, tight: 16 * alignment) }
-    /// Large writes under way, with a window each; more are refused, and the writer goes elsewhere.
+    /// Large writes under way, with two windows each; more are refused, and go elsewhere.
     static let writeWindowsMax = 256
     /// Windows of ended writes whose memory is kept for the next.
     static let writeWindowsKeptMax = 8

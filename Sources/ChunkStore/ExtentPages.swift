@@ -11,58 +11,86 @@ import Synchronization
 ///
 /// Chunks are written once and mostly not read soon: kept in the page cache they would cost a copy
 /// each into memory that the kernel must find first, which was most of a large write's time.
-struct ExtentPages: ~Copyable {
-    private let file: any ChunkFile
-    /// Of the extent in the file.
-    private let offset: Int
-    private let memory: PageMemory
-    private let pool: PageMemoryPool
-    /// Bytes of the extent that came before the window: the first page, and what was written.
-    private var windowStart = PageMemory.pageBytes
-    /// Where the next byte of the extent goes.
-    private var position: Int
-
-    init(file: any ChunkFile, extent: Extent, headerBytes: Int, pool: PageMemoryPool) {
-        precondition(headerBytes <= PageMemory.pageBytes, "the header is in the first page")
-        self.file = file
-        self.pool = pool
-        offset = extent.offset
-        memory = pool.take()
-        position = headerBytes
+///
+/// An event loop may fill one window while a disk thread writes the one before.
+package final class ExtentPages: Sendable {
+    private struct State {
+        /// The first page and the window that is being filled; `nil` once released.
+        var memory: PageMemory?
+        /// Bytes of `memory` that are in use.
+        var used: Int
+        /// The window's offset in the extent.
+        var windowStart = PageMemory.pageBytes
+        var full: [(memory: PageMemory, start: Int)] = []
+        var checksums = BlockChecksums()
     }
 
-    deinit { pool.give(memory) }
+    private let chunk: ChunkID
+    private let payloadBytes: Int
+    private let pool: PageMemoryPool
+    private let state: Mutex<State>
 
-    /// Copies the bytes, and writes what fills the window. Blocks.
-    mutating func append(_ bytes: UnsafeRawBufferPointer) throws(DiskError) {
-        var rest = bytes
-        while !rest.isEmpty {
-            // The first page is followed by the window both here and, at first, in the extent.
-            let place = placeInMemory
-            let end = place < PageMemory.pageBytes ? PageMemory.pageBytes : memory.bytes.count
-            let count = min(rest.count, end - place)
-            memory.bytes.part(place..<place + count).copyMemory(from: rest.part(0..<count))
-            rest = rest.part(count..<rest.count)
-            position += count
-            if placeInMemory == memory.bytes.count { try writeWindow() }
+    init(of chunk: ChunkID, headerBytes: Int, payloadBytes: Int, pool: PageMemoryPool) {
+        precondition(headerBytes <= PageMemory.pageBytes, "the header is in the first page")
+        self.chunk = chunk
+        self.payloadBytes = payloadBytes
+        self.pool = pool
+        pool.writeCount.add(1, ordering: .relaxed)
+        state = Mutex(State(memory: pool.take(), used: headerBytes))
+    }
+
+    deinit { release() }
+
+    var checksums: BlockChecksums { state.withLock { $0.checksums } }
+
+    /// Copies and checksums the bytes, unless the write has ended. Does not block.
+    ///
+    /// - Returns: Whether a window was filled, and waits for ``ChunkWrite/flush()``.
+    package func append(_ bytes: UnsafeRawBufferPointer) throws(ChunkStoreError) -> Bool {
+        try state.withLock { state throws(ChunkStoreError) in
+            guard state.checksums.byteCount + bytes.count <= payloadBytes else {
+                throw .invalid(chunk, "more bytes than announced")
+            }
+            let before = state.full.count
+            var rest = bytes
+            while !rest.isEmpty, let memory = state.memory {
+                let count = min(rest.count, memory.bytes.count - state.used)
+                let place = memory.bytes.part(state.used..<state.used + count)
+                place.copyMemory(from: rest.part(0..<count))
+                state.checksums.update(UnsafeRawBufferPointer(place))
+                state.used += count
+                rest = rest.part(count..<rest.count)
+                if state.used == memory.bytes.count { beginWindow(after: memory, &state) }
+            }
+            return state.full.count > before
         }
     }
 
-    private var placeInMemory: Int {
-        position < PageMemory.pageBytes
-            ? position : PageMemory.pageBytes + position - windowStart
+    private func beginWindow(after memory: PageMemory, _ state: inout State) {
+        let next = pool.take()
+        next.bytes.copyMemory(from: memory.pages(0..<PageMemory.pageBytes))
+        state.full.append((memory, state.windowStart))
+        state.windowStart += state.used - PageMemory.pageBytes
+        (state.memory, state.used) = (next, PageMemory.pageBytes)
     }
 
-    private mutating func writeWindow() throws(DiskError) {
-        try file.writePages(
-            memory.pages(PageMemory.pageBytes..<memory.bytes.count), at: offset + windowStart)
-        windowStart = position
+    /// Writes the full windows. Blocks.
+    ///
+    /// - Parameter offset: Of the extent in the file.
+    func flush(to file: any ChunkFile, at offset: Int) throws(DiskError) {
+        for (memory, start) in state.withLock({ exchange(&$0.full, with: []) }) {
+            defer { pool.give(memory) }
+            try file.writePages(
+                memory.pages(PageMemory.pageBytes..<memory.bytes.count), at: offset + start)
+        }
     }
 
-    /// Writes what is left, and the header with the first page last. Blocks.
-    mutating func finish(header: [UInt8]) throws(DiskError) {
+    /// Writes what is left of a complete payload, and the header with the first page last. Blocks.
+    func finish(header: [UInt8], to file: any ChunkFile, at offset: Int) throws(DiskError) {
+        try flush(to: file, at: offset)
+        let (memory, used, windowStart) = state.withLock { ($0.memory, $0.used, $0.windowStart) }
+        guard let memory else { preconditionFailure("a write ends once") }
         memory.bytes.copyBytes(from: header)
-        let used = placeInMemory
         let page = PageMemory.pageBytes
         let end = (used + page - 1) / page * page
         memory.bytes.part(used..<end).initializeMemory(as: UInt8.self, repeating: 0)
@@ -74,6 +102,16 @@ struct ExtentPages: ~Copyable {
             }
             try file.writePages(memory.pages(0..<page), at: offset)
         }
+    }
+
+    func release() {
+        let memory = state.withLock { state in
+            state.full = []
+            return state.memory.take()
+        }
+        guard let memory else { return }
+        pool.give(memory)
+        pool.writeCount.subtract(1, ordering: .relaxed)
     }
 }
 
@@ -100,24 +138,20 @@ final class PageMemory: Sendable {
 /// Keeps some memory of writes that have ended: fresh memory costs a page fault every 4 KiB.
 final class PageMemoryPool: Sendable {
     private let kept = Mutex<[PageMemory]>([])
-    private let lentCount = Atomic(0)
+    let writeCount = Atomic(0)
     /// Divides the store's limits on write buffers.
     let divisor = Atomic(1)
 
     /// Whether there are as many writes under way as a node has memory for.
     var isExhausted: Bool {
-        lentCount.load(ordering: .relaxed) >= share(of: ChunkStoreLimits.writeWindowsMax)
+        writeCount.load(ordering: .relaxed) >= share(of: ChunkStoreLimits.writeWindowsMax)
     }
 
     func share(of limit: Int) -> Int { limit / divisor.load(ordering: .relaxed) }
 
-    func take() -> PageMemory {
-        lentCount.add(1, ordering: .relaxed)
-        return kept.withLock { $0.popLast() } ?? PageMemory()
-    }
+    func take() -> PageMemory { kept.withLock { $0.popLast() } ?? PageMemory() }
 
     func give(_ memory: PageMemory) {
-        lentCount.subtract(1, ordering: .relaxed)
         kept.withLock { kept in
             if kept.count < share(of: ChunkStoreLimits.writeWindowsKeptMax) { kept.append(memory) }
         }

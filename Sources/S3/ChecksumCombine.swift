@@ -33,45 +33,14 @@ package enum ChecksumCombine {
     }
 }
 
-/// Polynomials over GF(2) modulo a CRC's own, bit-reflected as the CRCs are: the highest bit is
-/// the coefficient of x⁰. After Mark Adler's `crc32_combine` in zlib.
-private struct PolynomialField {
-    private let width: Int
-    private let polynomial: UInt64
-
-    init?(_ algorithm: ChecksumAlgorithm) {
+extension PolynomialField {
+    fileprivate init?(_ algorithm: ChecksumAlgorithm) {
         switch algorithm {
-        case .crc32: (width, polynomial) = (32, 0xEDB8_8320)
-        case .crc32c: (width, polynomial) = (32, 0x82F6_3B78)
-        case .crc64nvme: (width, polynomial) = (64, 0x9A6C_9329_AC4B_C9B5)
+        case .crc32: self = .crc32
+        case .crc32c: self = .crc32c
+        case .crc64nvme: self = .crc64nvme
         case .sha1, .sha256, .sha512, .md5, .xxhash64, .xxhash3, .xxhash128: return nil
         }
-    }
-
-    func multiply(_ left: UInt64, _ right: UInt64) -> UInt64 {
-        var product: UInt64 = 0
-        var factor = right
-        var bit = UInt64(1) << UInt64(width - 1)
-        while bit != 0 {
-            if left & bit != 0 { product ^= factor }
-            factor = factor & 1 == 1 ? factor >> 1 ^ polynomial : factor >> 1
-            bit >>= 1
-        }
-        return product
-    }
-
-    /// x to the power of `8 * bytes`: what appending that many bytes multiplies by.
-    func power(bytes: Int) -> UInt64 {
-        var result = UInt64(1) << UInt64(width - 1)
-        var square = UInt64(1) << UInt64(width - 2)
-        for _ in 0..<3 { square = multiply(square, square) }
-        var rest = bytes
-        while rest > 0 {
-            if rest & 1 == 1 { result = multiply(result, square) }
-            square = multiply(square, square)
-            rest >>= 1
-        }
-        return result
     }
 }
 

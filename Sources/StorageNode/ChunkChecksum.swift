@@ -1,12 +1,11 @@
+import ChunkStore
 import Core
 import NIOCore
 
-/// Separates a chunk's bytes from the CRC-32C that a gateway sends after them, and compares the
-/// two. Pure.
+/// Separates a chunk's bytes from the CRC-32C that a gateway sends after them. Pure.
 struct ChunkChecksum {
     private let isExpected: Bool
     private var bytesLeft: Int
-    private var crc = CRC32C()
     /// What came after the chunk; one byte more than a checksum is enough to refuse it.
     private var trailer: [UInt8] = []
 
@@ -22,14 +21,16 @@ struct ChunkChecksum {
         var rest = bytes
         let payload = rest.readSlice(length: min(bytesLeft, rest.readableBytes)) ?? ByteBuffer()
         bytesLeft -= payload.readableBytes
-        payload.withUnsafeReadableBytes { crc.update($0) }
-        trailer += rest.readableBytesView.prefix(5 - trailer.count)
+        if rest.readableBytes > 0 { trailer += rest.readableBytesView.prefix(5 - trailer.count) }
         return payload
     }
 
     /// Valid after the last bytes.
-    var matches: Bool {
-        !isExpected
-            || trailer.count == 4 && trailer.reduce(0) { $0 << 8 | UInt32($1) } == crc.value
+    ///
+    /// - Returns: `nil` if the gateway sends none.
+    func value(for chunk: ChunkID) throws(ChunkStoreError) -> UInt32? {
+        guard isExpected else { return nil }
+        guard trailer.count == 4 else { throw .checksumMismatch(chunk) }
+        return trailer.reduce(0) { $0 << 8 | UInt32($1) }
     }
 }

@@ -37,14 +37,13 @@ enum ChunkReceiver {
 
         var checksum: ChunkChecksum { ChunkChecksum(chunkBytes: bytes, isExpected: isChecksummed) }
 
-        func verify(_ checksum: ChunkChecksum) throws(ChunkStoreError) {
-            guard !checksum.matches else { return }
+        func logIfMismatch(_ error: ChunkStoreError) {
+            guard error == .checksumMismatch(chunk) else { return }
             logger.error(
                 """
                 chunk refused: it does not match the gateway's checksum. If this recurs, check the \
                 memory of both nodes
                 """, metadata: ["chunk": "\(chunk)"])
-            throw .invalid(chunk, "it does not match the gateway's checksum")
         }
     }
 
@@ -80,11 +79,15 @@ enum ChunkReceiver {
     private static func take(
         _ announced: Announcement, _ call: ServerCall, _ store: ChunkStore, _ gate: WriteGate
     ) {
-        let answer = WriteAnswer(call: call, gate: gate, partition: announced.chunk.partition)
+        let answer = WriteAnswer(call: call, gate: gate, announced: announced)
         if announced.bytes <= ChunkStoreLimits.smallBytesMax, announced.fragment == nil {
             SmallWrite(announced, store: store, answer: answer).start()
-        } else {
-            LargeWrite(announced, store: store, answer: answer).start()
+            return
+        }
+        do {
+            try LargeWrite(announced, store: store, answer: answer).start()
+        } catch {
+            answer.give(.failure(error))
         }
     }
 }
@@ -93,17 +96,18 @@ enum ChunkReceiver {
 final class WriteAnswer: Sendable {
     let call: ServerCall
     private let gate: WriteGate
-    private let partition: PartitionID
+    private let announced: ChunkReceiver.Announcement
     private let isGiven = Atomic(false)
 
-    init(call: ServerCall, gate: WriteGate, partition: PartitionID) {
+    init(call: ServerCall, gate: WriteGate, announced: ChunkReceiver.Announcement) {
         self.call = call
         self.gate = gate
-        self.partition = partition
+        self.announced = announced
     }
 
     func give(_ result: Result<ChunkWriteOutcome, ChunkStoreError>) {
         guard end() else { return }
+        if case .failure(let error) = result { announced.logIfMismatch(error) }
         let epoch = gate.epoch.rawValue
         call.reply(
             ProtoWriteChunkReply.with {
@@ -123,7 +127,7 @@ final class WriteAnswer: Sendable {
 
     private func end() -> Bool {
         guard !isGiven.exchange(true, ordering: .relaxed) else { return false }
-        gate.end(partition)
+        gate.end(announced.chunk.partition)
         return true
     }
 }
@@ -145,7 +149,7 @@ private final class SmallWrite: Sendable {
         checksum = Mutex(announced.checksum)
     }
 
-    func start() { answer.call.readBody { [self] event in receive(event) } }
+    func start() { answer.call.readBody(lendsBytes: true) { [self] event in receive(event) } }
 
     private func receive(_ event: BodyEvent) {
         switch event {
@@ -153,10 +157,11 @@ private final class SmallWrite: Sendable {
             answer.call.consumed(received.readableBytes)
             var bytes = checksum.withLock { $0.payload(of: received) }
             let count = buffer.withLock { buffer in
-                // Mostly all comes at once.
-                if buffer.readableBytes == 0 {
+                // Mostly all comes at once, and the end before the lent buffer is used again.
+                if buffer.readableBytes == 0, bytes.readableBytes == announced.bytes {
                     buffer = bytes
-                } else {
+                } else if bytes.readableBytes > 0 {
+                    buffer.reserveCapacity(announced.bytes)
                     buffer.writeBuffer(&bytes)
                 }
                 return buffer.readableBytes
@@ -165,19 +170,20 @@ private final class SmallWrite: Sendable {
                 answer.give(.failure(.invalid(announced.chunk, "more bytes than announced")))
             }
         case .end:
-            let bytes = buffer.withLock { $0 }
+            let bytes = buffer.withLock { exchange(&$0, with: ByteBuffer()) }
             guard bytes.readableBytes == announced.bytes else {
                 return answer.give(
                     .failure(.invalid(announced.chunk, "fewer bytes than announced")))
             }
+            let sent: UInt32?
             do {
-                try announced.verify(checksum.withLock { $0 })
+                sent = try checksum.withLock { $0 }.value(for: announced.chunk)
             } catch {
                 return answer.give(.failure(error))
             }
             let answer = self.answer
             bytes.withUnsafeReadableBytes { raw in
-                store.write(announced.chunk, owner: announced.owner, payload: raw) {
+                store.write(announced.chunk, owner: announced.owner, payload: raw, checksum: sent) {
                     answer.give($0)
                 }
             }
@@ -186,7 +192,7 @@ private final class SmallWrite: Sendable {
     }
 }
 
-/// A large chunk or a fragment, written as it comes, on the store's thread for it.
+/// A large chunk or a fragment, copied into pages on the event loop and written on a disk thread.
 private final class LargeWrite: Sendable {
     private let announced: ChunkReceiver.Announcement
     private let store: ChunkStore
@@ -194,44 +200,44 @@ private final class LargeWrite: Sendable {
     /// Set by the first job, used by the others: all on one thread, in order.
     private let write = Mutex<ChunkWrite?>(nil)
     private let checksum: Mutex<ChunkChecksum>
-    private let buffer: Mutex<WriteBuffer>
+    private let pages: ExtentPages
+    private let credit = Mutex(WriteCredit())
 
     init(
         _ announced: ChunkReceiver.Announcement, store: ChunkStore, answer: WriteAnswer
-    ) {
+    ) throws(ChunkStoreError) {
+        guard store.takesLargeWrites else { throw .overloaded }
+        pages = try store.makePages(
+            for: announced.chunk, bytes: announced.bytes, owner: announced.owner,
+            fragment: announced.fragment)
         self.announced = announced
         self.store = store
         self.answer = answer
         checksum = Mutex(announced.checksum)
-        buffer = Mutex(WriteBuffer(chunkBytes: announced.bytes))
     }
 
     func start() {
         job { [self] () throws(ChunkStoreError) in
-            guard store.takesLargeWrites else { throw .overloaded }
             let begun = try store.beginWrite(
                 announced.chunk, bytes: announced.bytes, owner: announced.owner,
-                fragment: announced.fragment)
+                fragment: announced.fragment, pages: pages)
             guard let begun else { return answer.give(.success(.known)) }
             write.withLock { $0 = begun }
-            buffer.withLock { $0.isAdmitted = true }
+            // Only now, so that the sender still has its bytes if the write is refused.
+            returnCredit { $0.flushed() }
         }
-        answer.call.readBody { [self] event in receive(event) }
+        answer.call.readBody(lendsBytes: true) { [self] event in receive(event) }
     }
 
     private func receive(_ event: BodyEvent) {
         switch event {
-        case .bytes(let bytes):
-            let (credit, batch) = buffer.withLock { $0.add(bytes) }
-            if let batch { job { [self] () throws(ChunkStoreError) in try append(batch) } }
-            if credit > 0 { answer.call.consumed(credit) }
+        case .bytes(let bytes): append(bytes)
         case .end:
-            // Only a chunk that is too short has bytes left in the buffer, and it is refused.
             job { [self] () throws(ChunkStoreError) in
-                guard write.withLock({ $0 != nil }) else { return }
-                try announced.verify(checksum.withLock { $0 })
-                guard let write = taken() else { return }
-                write.commit { [answer] in answer.give($0) }
+                guard let actual = write.withLock({ $0?.checksum }) else { return }
+                let sent = try checksum.withLock { $0 }.value(for: announced.chunk)
+                guard sent ?? actual == actual else { throw .checksumMismatch(announced.chunk) }
+                taken()?.commit { [answer] in answer.give($0) }
             }
         case .failed:
             _ = store.onWriteThread(for: announced.chunk) { [self] in taken()?.abort() }
@@ -239,19 +245,23 @@ private final class LargeWrite: Sendable {
         }
     }
 
-    private func append(_ batch: WriteBuffer.Batch) throws(ChunkStoreError) {
-        defer {
-            buffer.withLock { $0.written(batch) }
-            if batch.owedBytes > 0 { answer.call.consumed(batch.owedBytes) }
+    private func append(_ bytes: ByteBuffer) {
+        let result = checksum.withLock { $0.payload(of: bytes) }.withUnsafeReadableBytes { raw in
+            Result { () throws(ChunkStoreError) in try pages.append(raw) }
         }
-        guard let write = write.withLock({ $0 }) else { return }
-        for piece in batch.pieces {
-            let payload = checksum.withLock { $0.payload(of: piece) }
-            let result = payload.withUnsafeReadableBytes { raw in
-                Result { () throws(ChunkStoreError) in try write.append(raw) }
-            }
-            try result.get()
+        let needsJob = result != .success(false)
+        returnCredit { $0.received(bytes.readableBytes, startsFlush: needsJob) }
+        guard needsJob else { return }
+        job { [self] () throws(ChunkStoreError) in
+            _ = try result.get()
+            try write.withLock { $0 }?.flush()
+            returnCredit { $0.flushed() }
         }
+    }
+
+    private func returnCredit(_ change: (inout WriteCredit) -> Int) {
+        let bytes = credit.withLock { change(&$0) }
+        if bytes > 0 { answer.call.consumed(bytes) }
     }
 
     private func taken() -> ChunkWrite? {

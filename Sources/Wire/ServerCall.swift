@@ -76,8 +76,14 @@ package final class ServerCall: Sendable {
     /// Delivers the request's body on the loop: the events of ``BodyEvent`` in order. Call
     /// ``consumed(_:)`` for bytes done with, which lets the peer send more. To be called at most
     /// once: until then at most a window of bytes is kept.
-    package func readBody(_ receive: @escaping @Sendable (BodyEvent) -> Void) {
+    ///
+    /// - Parameter lendsBytes: They come as slices of the connection's receive buffer. A slice
+    ///   that outlives the read from the socket costs a copy of that whole buffer.
+    package func readBody(
+        lendsBytes: Bool = false, _ receive: @escaping @Sendable (BodyEvent) -> Void
+    ) {
         stream.inbox.perform { [stream] in
+            stream.lendsBytes = lendsBytes
             stream.attach(
                 .events { event in
                     switch event {

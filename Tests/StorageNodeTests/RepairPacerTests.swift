@@ -89,7 +89,8 @@ import Testing
             let parts = [bytes.prefix(cut), bytes.dropFirst(cut)].flatMap {
                 checksum.payload(of: ByteBuffer(bytes: $0)).readableBytesView
             }
-            return (parts, checksum.matches)
+            let sent = try? checksum.value(for: ChunkID(high: 0, low: 1))
+            return (parts, sent == CRC32C.of(parts))
         }
         var bytes = Array(stream.readableBytesView)
         #expect(feed(bytes) == (payload, true))
