@@ -142,6 +142,11 @@ package final class ChunkStore: Sendable {
         writeThreads[Int(chunk.low % UInt64(writeThreads.count))].offer(job)
     }
 
+    /// ``DiskThread/progress`` of the threads that clients wait for.
+    package var threadProgress: [UInt64?] {
+        (readThreads + writeThreads + committers.values.map(\.thread)).map(\.progress)
+    }
+
     // MARK: State
 
     /// As last measured, whatever the capacity and the reserve.

@@ -11,7 +11,7 @@ final class CommitQueue<Item: Sendable>: Sendable {
         var commit: (@Sendable ([Item]) -> Void)?
     }
 
-    private let thread: DiskThread
+    let thread: DiskThread
     private let state = Mutex(State())
 
     init(name: String) { thread = DiskThread(name: name, jobCountMax: 4) }
@@ -49,6 +49,7 @@ final class CommitQueue<Item: Sendable>: Sendable {
             }
             if group.isEmpty { return }
             commit?(group)
+            thread.noteProgress()
         }
     }
 

@@ -150,7 +150,6 @@ package final class Gateway: Service {
         let refusals = RefusalReporter(
             follower: follower, keyCheck: keyCheck, keys: keys, access: access,
             audit: configuration.audit, provisioning: startup, identityProviders: providers)
-        heartbeats = Self.heartbeats(configuration.node, base, follower, ring, keyRing, refusals)
         follower.observe { state in
             cluster.update(state)
             access.update(state)
@@ -161,6 +160,7 @@ package final class Gateway: Service {
             cluster: cluster, catalogue: catalogue, chunks: chunks,
             keys: ring, clocks: base.clocks, memoryBytesMax: configuration.memoryBytesMax)
         self.objects = objects
+        heartbeats = Self.heartbeats(configuration.node, base, follower, objects, keyRing, refusals)
         limiter = AccountLimiter(configuration, base, follower: follower, objects: objects)
         status = GatewayStatus(
             follower: follower, heartbeats: heartbeats, keyCheck: keyCheck, provisioning: startup)
@@ -247,13 +247,25 @@ package final class Gateway: Service {
     }
 
     private static func heartbeats(
-        _ node: ProtoNode, _ base: Foundation, _ follower: ClusterFollower, _ ring: KeyRing,
+        _ node: ProtoNode, _ base: Foundation, _ follower: ClusterFollower,
+        _ objects: ObjectService,
         _ keyRing: KeyRingController, _ refusals: RefusalReporter
     ) -> Heartbeats {
         Heartbeats(
             node: node, pool: base.pool, follower: follower, logger: base.logger,
-            report: { report(base, ring, keyRing, refusals) },
+            report: {
+                var report = report(base, keyRing.check.ring, keyRing, refusals)
+                report.notes += notes(onSlow: objects.slowNodes, in: follower.state)
+                return report
+            },
             heard: { _ in refusals.heartbeatWasAccepted() }, answered: { keyRing.note($0, $1) })
+    }
+
+    private static func notes(onSlow nodes: Set<NodeID>, in state: ClusterState) -> [String] {
+        nodes.filter { state.liveness[$0]?.state == .up }.compactMap { state.nodes[$0]?.label }
+            .sorted().prefix(GatewayLimits.slowNodesNamedMax).map {
+                "storage node \($0) is slow, so requests avoid it: check its disk, CPU and network"
+            }
     }
 
     private static func report(

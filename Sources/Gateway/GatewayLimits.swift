@@ -18,6 +18,8 @@ package enum GatewayLimits {
     static let listingAttemptsMax = 3
     /// The longest PUT that is hashed and encrypted on its connection's event loop.
     static let eventLoopBodyBytesMax = 32 << 10
+    /// Slow storage nodes that one heartbeat names.
+    static let slowNodesNamedMax = 4
     /// Who waits for a copy hears something at least as often: many clients give up after a minute.
     /// What fails sooner is answered with its own status.
     static let silenceMax = Duration.seconds(15)

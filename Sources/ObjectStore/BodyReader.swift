@@ -127,9 +127,26 @@ final class BodyReader {
     private func start(_ step: ReadStep) -> Transfer? {
         guard case .blocks(let span) = step else { return nil }
         if span.chunk.profile != nil { return try? .fragments(startFragments(span)) }
-        guard let node = candidates(span.chunk).first, let decryptor = try? makeDecryptor(span)
+        let nodes = candidates(span.chunk)
+        guard let node = nodes.first, let decryptor = try? makeDecryptor(span) else { return nil }
+        return .copy(
+            fetch(span.chunk, span.blocks, from: node, into: decryptor, hedge: hedge(nodes)),
+            decryptor)
+    }
+
+    /// Only a span's first fetch is hedged, and only if the next node is healthy. So a slow node
+    /// with the last good copy gets its full timeout, and an overloaded cluster gets no more load.
+    private func hedge(_ nodes: [NodeID]) -> PendingFetch.Hedge? {
+        guard nodes.count > 1, reading.cluster.snapshot.health[nodes[1]]?.state == .up,
+            !reading.avoidedNodes.contains(nodes[1])
         else { return nil }
-        return .copy(fetch(span.chunk, span.blocks, from: node, into: decryptor), decryptor)
+        return PendingFetch.Hedge(
+            watch: reading.stragglers, clocks: reading.clocks,
+            began: reading.clocks.monotonic.milliseconds
+        ) { [chunks = reading.chunks] in
+            let times = chunks.roundTripMilliseconds
+            return UInt64(max(times[nodes[0]] ?? 0, times[nodes[1]] ?? 0))
+        }
     }
 
     private func startFragments(
@@ -148,22 +165,22 @@ final class BodyReader {
     }
 
     private func fetch(
-        _ chunk: ChunkID, _ blocks: Range<Int>, from node: NodeID, into decryptor: BlockDecryptor
+        _ chunk: ChunkID, _ blocks: Range<Int>, from node: NodeID, into decryptor: BlockDecryptor,
+        hedge: PendingFetch.Hedge? = nil
     ) -> PendingFetch {
         let deadline = MonotonicTime(
             milliseconds: reading.clocks.monotonic.milliseconds + ObjectStoreLimits.fetch)
         let request = ChunkFetchRequest(chunk: chunk, blocks: blocks, deadline: deadline) {
             decryptor.receive($0)
         }
-        return PendingFetch(request, from: node, door: reading.chunks)
+        return PendingFetch(request, from: node, door: reading.chunks, hedge: hedge)
     }
 
     private func candidates(_ chunk: ChunkID, isFirstRound: Bool = true) -> [NodeID] {
         if let stray, stray.chunk == chunk { return [stray.node] }
-        let now = reading.clocks.monotonic
         let snapshot = reading.cluster.snapshot
         var all = ReadOrder.candidates(
-            snapshot, snapshot.place(of: chunk), avoiding: reading.avoided.current(now: now),
+            snapshot, snapshot.place(of: chunk), avoiding: reading.avoidedNodes,
             spread: chunk.low, roundTrips: reading.chunks.roundTripMilliseconds)
         // Each replaced node could cost a timeout before the nodes that have the chunk are asked.
         if snapshot.wasRestored, isFirstRound {
@@ -207,6 +224,8 @@ final class BodyReader {
                 let outcome: ChunkFetchFailure =
                     isCorrupt
                     ? .corrupt : reply.failure ?? .unreachable("fewer bytes than were asked for")
+                answer = nil
+                if fetch.isAbandoned, !outcome.isAnswer { continue }
                 if stray == StrayCopy(chunk: span.chunk, node: fetch.node) {
                     // No holder has failed. It drops its copy once they have theirs.
                     stray = nil
@@ -214,7 +233,6 @@ final class BodyReader {
                     search.note(outcome, from: fetch.node)
                 }
                 note(outcome, of: span.chunk, on: fetch.node)
-                answer = nil
             }
             if Task.isCancelled { throw .slowDown("cancelled") }
             guard let node = try await nextNode(for: span.chunk, &search) else { continue }

@@ -24,7 +24,9 @@ final class ChunkFanOut: Sendable {
         var decision: Decision?
         var failures: [String] = []
         var fullNodes: [NodeID] = []
-        var graceEnds: UInt64?
+        /// When the last byte was queued, and when a write quorum had acknowledged.
+        var sentAt: UInt64?
+        var quorumAt: UInt64?
         var answerBy: UInt64?
         var isCancelled = false
         var awaitsDecision = false
@@ -52,8 +54,16 @@ final class ChunkFanOut: Sendable {
     private let ackedCountMin: Int
     private let clocks: any Clocks
     private let avoided: AvoidedNodes
+    private let slowNodes: SlowNodes
+    /// In milliseconds.
+    private let roundTrips: [NodeID: Int]
 
-    init(of chunk: ChunkID, choice: PartitionChoice, clocks: any Clocks, avoided: AvoidedNodes) {
+    init(
+        of chunk: ChunkID, choice: PartitionChoice, clocks: any Clocks, avoided: AvoidedNodes,
+        slowNodes: SlowNodes, roundTrips: [NodeID: Int]
+    ) {
+        self.slowNodes = slowNodes
+        self.roundTrips = roundTrips
         self.chunk = chunk
         self.clocks = clocks
         self.avoided = avoided
@@ -86,6 +96,7 @@ final class ChunkFanOut: Sendable {
     func send(_ pieces: [[ByteBuffer]], end: Bool) async throws -> Decision? {
         let now = clocks.monotonic.milliseconds
         let live: [(Int, any ChunkWriteStream)] = state.withLock { state in
+            if end { state.sentAt = now }
             if end, !Mutation.isOn(.stuckDiskWaitedFor) {
                 state.answerBy = now + ObjectStoreLimits.writeAnswer
             }
@@ -118,6 +129,10 @@ final class ChunkFanOut: Sendable {
 
     /// The nodes that refused the chunk for lack of space.
     var fullNodes: [NodeID] { state.withLock { $0.fullNodes } }
+
+    var hasStragglers: Bool {
+        state.withLock { !$0.isCancelled && $0.replicas.contains { !$0.hasAnswered } }
+    }
 
     /// Gives up on all copies.
     func cancel() {
@@ -163,7 +178,8 @@ final class ChunkFanOut: Sendable {
         switch reply {
         case .lost, .refused(.full), .refused(.stopping), .refused(.diskFailed):
             avoided.note(node, now: now)
-        case .acked, .refused, .cancelled: break
+        case .acked: slowNodes.noteAck(from: node, now: now)
+        case .refused, .cancelled: break
         }
         perform(
             state.withLock { state in
@@ -172,7 +188,14 @@ final class ChunkFanOut: Sendable {
                 }
                 state.replicas[index].hasAnswered = true
                 switch reply {
-                case .acked: return handle(.acked(node), &state, now)
+                case .acked:
+                    if let quorumAt = state.quorumAt,
+                        now.milliseconds >= quorumAt
+                            + allowance(for: node, state, atLeast: ObjectStoreLimits.hedgeMin)
+                    {
+                        slowNodes.noteLate(node, now: now)
+                    }
+                    return handle(.acked(node), &state, now)
                 case .refused where Mutation.isOn(.refusalCountsAsCopy):
                     return handle(.acked(node), &state, now)
                 case .refused(let status):
@@ -197,26 +220,69 @@ final class ChunkFanOut: Sendable {
         perform(state.withLock { tick(&$0, now) })
     }
 
-    private func tick(_ state: inout State, _ now: MonotonicTime) -> Effects {
-        guard state.decision == nil, !state.isCancelled else { return Effects() }
-        let time = now.milliseconds
-        if let graceEnds = state.graceEnds, graceEnds <= time {
+    /// Milliseconds that a node may lag behind the quorum.
+    private func allowance(for node: NodeID, _ state: State, atLeast minimum: UInt64) -> UInt64 {
+        let end = state.quorumAt ?? 0
+        let usual = end - min(end, state.sentAt ?? end) + UInt64(roundTrips[node] ?? 0)
+        return max(minimum, usual * ObjectStoreLimits.hedgeFactor)
+    }
+
+    /// - Returns: `nil` while the stragglers are waited for.
+    private func checkStragglers(since quorumAt: UInt64, _ state: inout State, _ now: MonotonicTime)
+        -> Effects?
+    {
+        let late = state.replicas.filter { !$0.hasAnswered }
+        if now.milliseconds >= quorumAt + ObjectStoreLimits.writeGrace {
             // Each write would wait for them, and its bytes be kept for them, unaccounted for.
-            let late = state.replicas.filter { !$0.hasAnswered }
             for replica in late { avoided.note(replica.node, now: now) }
-            var effects = handle(.gracePassed, &state, now)
+            var effects = commitWithout(late, &state, now)
             effects.cancelled = late.compactMap(\.stream)
+            for index in state.replicas.indices { state.replicas[index].hasAnswered = true }
             return effects
         }
+        let areUnresponsive = late.allSatisfy { replica in
+            slowNodes.isUnresponsive(
+                replica.node, since: quorumAt,
+                timeout: allowance(
+                    for: replica.node, state, atLeast: ObjectStoreLimits.stragglerWait),
+                shortTimeout: ObjectStoreLimits.stalledWait, now: now)
+        }
+        return areUnresponsive && state.decision == nil ? commitWithout(late, &state, now) : nil
+    }
+
+    /// The commit queues their copies for repair.
+    private func commitWithout(_ late: [Replica], _ state: inout State, _ now: MonotonicTime)
+        -> Effects
+    {
+        for replica in late { slowNodes.noteLate(replica.node, isStalled: true, now: now) }
+        return handle(.gracePassed, &state, now)
+    }
+
+    private func isStalled(_ replica: Replica, _ state: State, _ now: MonotonicTime) -> Bool {
+        guard let since = replica.blockedSince else { return false }
+        return since + ObjectStoreLimits.writeStall <= now.milliseconds
+            || slowNodes.isUnresponsive(
+                replica.node, since: since,
+                timeout: allowance(for: replica.node, state, atLeast: ObjectStoreLimits.windowWait),
+                shortTimeout: allowance(
+                    for: replica.node, state, atLeast: ObjectStoreLimits.stragglerWait), now: now)
+    }
+
+    private func tick(_ state: inout State, _ now: MonotonicTime) -> Effects {
+        guard !state.isCancelled else { return Effects() }
+        if let quorumAt = state.quorumAt,
+            let effects = checkStragglers(since: quorumAt, &state, now)
+        {
+            return effects
+        }
+        guard state.decision == nil else { return Effects() }
+        let time = now.milliseconds
         let pending = state.replicas.indices.filter { !state.replicas[$0].hasAnswered }
         var overdue: [Int] = []
         if let answerBy = state.answerBy {
             if answerBy <= time { overdue = pending }
         } else {
-            let stalled = pending.filter { index in
-                guard let since = state.replicas[index].blockedSince else { return false }
-                return since + ObjectStoreLimits.writeStall <= time
-            }
+            let stalled = pending.filter { isStalled(state.replicas[$0], state, now) }
             // A few slow ones are left behind; if all are slow, it is not their fault alone.
             let isWorthIt = pending.count - stalled.count >= ackedCountMin
             overdue = stalled.filter { index in
@@ -228,6 +294,7 @@ final class ChunkFanOut: Sendable {
         for index in overdue {
             state.replicas[index].hasAnswered = true
             avoided.note(state.replicas[index].node, now: now)
+            slowNodes.noteLate(state.replicas[index].node, isStalled: true, now: now)
             if let stream = state.replicas[index].stream { effects.cancelled.append(stream) }
             let more = fail(index, "unresponsive", &state, now)
             effects.waiter = effects.waiter ?? more.waiter
@@ -249,7 +316,12 @@ final class ChunkFanOut: Sendable {
         var effects = Effects()
         switch state.quorum.handle(event) {
         case .none: break
-        case .startGrace: state.graceEnds = now.milliseconds + ObjectStoreLimits.writeGrace
+        case .startGrace:
+            state.quorumAt = now.milliseconds
+            let stalled = slowNodes.stalled(now: now)
+            if state.replicas.allSatisfy({ $0.hasAnswered || stalled.contains($0.node) }) {
+                return commitWithout(state.replicas.filter { !$0.hasAnswered }, &state, now)
+            }
         case .commit(let missing):
             // A straggler that has all its bytes may still finish: one repair less.
             effects.cancelled = state.replicas.filter { $0.blockedSince != nil }

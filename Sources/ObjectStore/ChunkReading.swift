@@ -24,6 +24,13 @@ struct ChunkReading: Sendable {
     /// checksums verify them.
     var keepsCiphertext = false
 
+    /// Nodes that failed or were slow a moment ago.
+    var avoidedNodes: Set<NodeID> {
+        let now = clocks.monotonic
+        let (failed, slow) = (avoided.current(now: now), stragglers.slowNodes.slow(now: now))
+        return slow.isEmpty ? failed : failed.union(slow)
+    }
+
     /// Starts a fetch whose bytes come with its reply.
     func fetch(
         _ chunk: ChunkID, slot: Int? = nil, blocks: Range<Int>, from node: NodeID

@@ -9,6 +9,7 @@ struct ChunkWriting: Sendable {
     let random: Randomness
     let avoided: AvoidedNodes
     let watch: WriteWatch
+    let stragglers: StragglerWatch
     let chunkClock = ChunkClock()
     let counters = ErasureCounters()
 
@@ -80,15 +81,19 @@ struct ChunkUpload {
         let now = writing.clocks.monotonic
         let snapshot = writing.cluster.snapshot
         var random = writing.random
+        let slowNodes = writing.stragglers.slowNodes
         let (choice, stripes) = try choose(
             layout, sealedBytes: sealedBytes, snapshot,
-            avoiding: writing.avoided.current(now: now), random: &random)
+            avoiding: writing.avoided.current(now: now).union(slowNodes.stalled(now: now)),
+            slow: slowNodes.slow(now: now), random: &random)
         let chunk = ChunkID(
             partition: choice.partition,
             born: writing.chunkClock.creationTime(at: writing.clocks.wall), using: &random)
         let fanOut = ChunkFanOut(
-            of: chunk, choice: choice, clocks: writing.clocks, avoided: writing.avoided)
+            of: chunk, choice: choice, clocks: writing.clocks, avoided: writing.avoided,
+            slowNodes: slowNodes, roundTrips: writing.chunks.roundTripMilliseconds)
         writing.watch.add(fanOut)
+        writing.stragglers.startTimer()
         let deadline = MonotonicTime(
             milliseconds: now.milliseconds + ObjectStoreLimits.chunkWrite)
         fanOut.start(door: writing.chunks) { slot in
@@ -103,10 +108,22 @@ struct ChunkUpload {
             encoding: ChunkEncoding(stripes, isChecksummed: snapshot.acceptsChecksums))
     }
 
+    /// - Parameter slow: Avoided only where that changes neither the layout nor the redundancy.
     private static func choose(
         _ layout: ChunkLayout, sealedBytes: Int, _ snapshot: ClusterSnapshot,
-        avoiding: Set<NodeID>, random: inout Randomness
+        avoiding: Set<NodeID>, slow: Set<NodeID>, random: inout Randomness
     ) throws(ObjectStoreError) -> (PartitionChoice, StripeLayout?) {
+        if !slow.isSubset(of: avoiding) {
+            let (stripes, all) = (layout.stripes(sealedBytes: sealedBytes), avoiding.union(slow))
+            let choice =
+                if let stripes {
+                    PartitionChoice.choose(
+                        stripes.profile, snapshot, avoiding: all, random: &random)
+                } else {
+                    PartitionChoice.choose(snapshot, avoiding: all, random: &random)
+                }
+            if let choice, all.isDisjoint(with: choice.replicas) { return (choice, stripes) }
+        }
         if let stripes = layout.stripes(sealedBytes: sealedBytes) {
             let profile = stripes.profile
             if let choice = PartitionChoice.choose(
@@ -149,7 +166,7 @@ struct ChunkUpload {
         while true {
             switch try await fanOut.decision() {
             case .committed(let missing):
-                writing.watch.remove(fanOut)
+                writing.watch.finish(fanOut)
                 kept = nil
                 if chunk.profile != nil {
                     writing.counters.count { $0.codedChunks += 1 }

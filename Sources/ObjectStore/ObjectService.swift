@@ -46,28 +46,39 @@ package final class ObjectService: Sendable {
         writer = BodyWriter(
             writing: ChunkWriting(
                 cluster: cluster, chunks: chunks, clocks: clocks, random: random,
-                avoided: avoided, watch: watch),
+                avoided: avoided, watch: watch, stragglers: stragglers),
             keys: keys, load: load)
     }
 
     /// Watches over writes that stall, and requests that wait for memory. Runs until its task is
     /// cancelled; without it a write waits for ever for a replica that says nothing.
     package func run() async {
+        async let transfers: Void = stragglers.run(with: watch, clocks: clocks)
         while !Task.isCancelled {
-            let isIdle = watch.count == 0 && budget.usedBytes == 0
+            let isIdle = budget.usedBytes == 0
             let period = isIdle ? ObjectStoreLimits.idleWatch : ObjectStoreLimits.watch
             try? await clocks.tick(every: .milliseconds(period))
-            tick()
+            budget.tick(now: clocks.monotonic)
         }
+        await transfers
         await importState.background.stop()
     }
 
+    /// One round of ``run()``.
     func tick() {
         let now = clocks.monotonic
         watch.tick(now: now)
         stragglers.tick(now: now)
         budget.tick(now: now)
     }
+
+    /// Storage nodes that keep responding much later than the others.
+    package var slowNodes: Set<NodeID> {
+        stragglers.slowNodes.persistentlySlow(now: clocks.monotonic)
+    }
+
+    /// Fetches of copies that were abandoned for another copy.
+    package var hedgedReadCount: UInt64 { stragglers.hedgeCount.load(ordering: .relaxed) }
 
     /// Chunks being written just now.
     package var chunkWritesInFlight: Int { watch.count }

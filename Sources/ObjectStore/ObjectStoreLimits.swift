@@ -66,6 +66,17 @@ package enum ObjectStoreLimits {
 
     /// What the stragglers get once a write quorum has acknowledged.
     package static let writeGrace: UInt64 = 2_000
+    /// A client waits less for a node that acknowledges no write at all: this long, or
+    /// ``hedgeFactor`` times what the quorum took; and less still if the node has stalled recently.
+    static let stragglerWait: UInt64 = 250
+    static let stalledWait: UInt64 = 25
+    /// The same for such a node's closed window. It is longer, because that copy is cancelled.
+    static let windowWait: UInt64 = 1_000
+    /// Committed chunks whose stragglers may use up their grace; those of others are cancelled.
+    /// Their send queues are outside the memory budget.
+    static let lingeringWritesMax = 16
+    /// How long it is remembered that a node was late.
+    static let slowHistory: UInt64 = 10_000
     /// A copy whose window stays closed so long while a quorum goes on is given up.
     package static let writeStall: UInt64 = 3_000
     /// No progress on any copy.
@@ -79,8 +90,8 @@ package enum ObjectStoreLimits {
     package static let chunkBytesMin = 1 << 20
     /// One fetch from one copy.
     package static let fetch: UInt64 = 4_000
-    /// A fetch of a fragment is slow after this long, and after so many times what the fetches
-    /// beside it took. One that has none beside it gets that multiple of the minimum.
+    /// A fetch is slow after this long, and after so many times what the fetches beside it took. A
+    /// fetch of a fragment that has none beside it gets that multiple of the minimum.
     static let hedgeMin: UInt64 = 150
     static let hedgeFactor: UInt64 = 4
     /// Nodes that are no holders are asked for a copy so long; the last one may add ``fetch``.
@@ -89,10 +100,12 @@ package enum ObjectStoreLimits {
     package static let catalogue: UInt64 = 10_000
     /// A node that failed to answer is left aside so long, where there are others.
     package static let avoidance: UInt64 = 3_000
-    /// How often stalled writes are looked for.
+    /// How often transfers in flight are checked for stragglers.
+    static let stragglerWatch: UInt64 = 50
+    /// How often requests that wait for memory are checked.
     package static let watch: UInt64 = 100
     /// The same while nothing is in flight: too short for a new operation to reach any timeout.
-    static let idleWatch = min(writeGrace, writeStall, writeAnswer, memoryWait) / 2
+    static let idleWatch = memoryWait / 5
 
     /// Bytes that all operations of one gateway may hold at once, unless it is told otherwise.
     package static let memoryBytesMax = 192 << 20
@@ -137,6 +150,7 @@ package enum ObjectStoreLimits {
             OwnerRecord.bytesMax <= Limits.ownerRecordBytesMax,
             "storage nodes of every release accept the longest owner record")
         precondition(writeGrace < writeStall && writeStall < writeAnswer)
+        precondition(stragglerWait < writeGrace && windowWait < writeStall)
         precondition(memoryBytesMax >= 32 * max(putStreamBytes, getStreamBytes))
         precondition(smallStreamBytesMin <= smallStreamBytesMax)
         precondition(smallStreamBytesMax < getStreamBytesLean, "no stream is small")

@@ -3,7 +3,16 @@ import NIOCore
 import Synchronization
 
 /// One fetch from one node, started before it is waited for. Its answer can be taken once.
-final class PendingFetch: Sendable {
+final class PendingFetch: HedgedFetch {
+    /// For a fetch that is abandoned if it is slow.
+    struct Hedge: Sendable {
+        let watch: StragglerWatch
+        let clocks: any Clocks
+        let began: UInt64
+        /// To the farther of its node and the one that would replace it.
+        let roundTripMilliseconds: @Sendable () -> UInt64
+    }
+
     private enum State {
         case running
         case awaited(CheckedContinuation<ChunkFetchReply, Never>)
@@ -13,12 +22,38 @@ final class PendingFetch: Sendable {
     private let state = Mutex<(State, (any ChunkFetch)?)>((.running, nil))
     let node: NodeID
     let blocks: Range<Int>
+    private let hedge: Hedge?
+    private let abandoned = Atomic(false)
 
-    init(_ request: ChunkFetchRequest, from node: NodeID, door: any ChunkDoor) {
+    var isAbandoned: Bool { abandoned.load(ordering: .acquiring) }
+
+    init(_ request: ChunkFetchRequest, from node: NodeID, door: any ChunkDoor, hedge: Hedge? = nil)
+    {
+        self.hedge = hedge
         self.node = node
         self.blocks = request.blocks
-        let fetch = door.fetch(request, from: node) { [self] reply in finished(reply) }
+        let ticket = hedge?.watch.add(self)
+        let fetch = door.fetch(request, from: node) { [self] reply in
+            if let hedge = self.hedge, let ticket {
+                let duration = hedge.clocks.monotonic.milliseconds - hedge.began
+                hedge.watch.remove(ticket, after: duration)
+            }
+            finished(reply)
+        }
         state.withLock { $0.1 = fetch }
+    }
+
+    func abandonStragglers(usual: UInt64, now: MonotonicTime) {
+        guard let hedge, now.milliseconds >= hedge.began + ObjectStoreLimits.hedgeMin else {
+            return
+        }
+        let limit = (usual + hedge.roundTripMilliseconds()) * ObjectStoreLimits.hedgeFactor
+        guard now.milliseconds >= hedge.began + limit else { return }
+        if !abandoned.exchange(true, ordering: .releasing) {
+            hedge.watch.slowNodes.noteLate(node, now: now)
+            hedge.watch.hedgeCount.add(1, ordering: .relaxed)
+        }
+        cancel()
     }
 
     private func finished(_ reply: ChunkFetchReply) {

@@ -6,6 +6,8 @@ import Synchronization
 final class WriteWatch: Sendable {
     // At most two chunks a stream: bounded by the memory budget.
     private let watched = Mutex<[ChunkID: ChunkFanOut]>([:])
+    /// Committed, with a copy still in flight.
+    private let lingering = Mutex<[ChunkFanOut]>([])
 
     func add(_ fanOut: ChunkFanOut) {
         watched.withLock { $0[fanOut.chunk] = fanOut }
@@ -15,9 +17,25 @@ final class WriteWatch: Sendable {
         watched.withLock { _ = $0.removeValue(forKey: fanOut.chunk) }
     }
 
+    /// Removes a committed chunk, but lets its stragglers finish if there are not too many.
+    func finish(_ fanOut: ChunkFanOut) {
+        defer { remove(fanOut) }
+        guard fanOut.hasStragglers else { return }
+        let isKept = lingering.withLock { lingering in
+            guard lingering.count < ObjectStoreLimits.lingeringWritesMax else { return false }
+            lingering.append(fanOut)
+            return true
+        }
+        if !isKept { fanOut.cancel() }
+    }
+
+    var isEmpty: Bool { count == 0 && lingering.withLock { $0.isEmpty } }
+
     var count: Int { watched.withLock { $0.count } }
 
     func tick(now: MonotonicTime) {
         for fanOut in watched.withLock({ Array($0.values) }) { fanOut.tick(now: now) }
+        for fanOut in lingering.withLock({ $0 }) { fanOut.tick(now: now) }
+        lingering.withLock { $0.removeAll { !$0.hasStragglers } }
     }
 }

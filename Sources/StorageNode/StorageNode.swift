@@ -103,6 +103,7 @@ package final class StorageNode: Service {
     let damageCount = ChunkCount()
     private let heartbeats = Mutex<Heartbeats?>(nil)
     private let capacity = Mutex(AdvertisedCapacity())
+    private let diskStall = Mutex(DiskStall())
     private let departure = Mutex<String?>(nil)
     private let announcement: DepartureNote
     let swept = ChunkCount()
@@ -351,6 +352,8 @@ package final class StorageNode: Service {
         report.wantsCensus = census.takeForHeartbeat()
         report.problems = store?.problems ?? [Self.reopeningText(reopening?.reason ?? "")]
         if let problem = usage.flatMap(DiskRoom.problem) { report.problems.append(problem) }
+        let progress = store?.threadProgress ?? []
+        if let stall = diskStall.withLock({ $0.sample(progress) }) { report.problems.append(stall) }
         report.problems += base.problems()
         if let disk = base.disk {
             report.notes += disk.notes()

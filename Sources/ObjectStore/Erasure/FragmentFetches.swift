@@ -2,7 +2,7 @@ import Core
 import Synchronization
 
 /// The concurrent fetches of one plan. Any thread; one task waits for them.
-final class FragmentFetches: Sendable {
+final class FragmentFetches: HedgedFetch {
     enum Outcome: Equatable, Sendable {
         case complete
         case failed(ChunkFetchFailure)
@@ -94,7 +94,7 @@ final class FragmentFetches: Sendable {
 
     /// Abandons fetches that take much longer than the others. If all nodes are slow, too many are
     /// pending to be replaced, and the read adds no load.
-    func abandonStragglers(now: MonotonicTime) {
+    func abandonStragglers(usual _: UInt64, now: MonotonicTime) {
         let handles = state.withLock { state -> [any ChunkFetch] in
             let usual = state.milliseconds ?? ObjectStoreLimits.hedgeMin
             let limit = max(ObjectStoreLimits.hedgeMin, usual * ObjectStoreLimits.hedgeFactor)

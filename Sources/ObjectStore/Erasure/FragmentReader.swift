@@ -75,9 +75,7 @@ final class FragmentReader {
     }
 
     private func fetch(_ assembler: SpanAssembler, isSurveyed: Bool) -> FragmentFetches? {
-        let now = reading.clocks.monotonic
-        let avoided = reading.avoided.current(now: now)
-            .union(reading.stragglers.slowNodes.current(now: now))
+        let avoided = reading.avoidedNodes
         // A node that is down can cost a timeout, and a restored map may name only such nodes.
         guard
             let plan = search.plan(
@@ -95,7 +93,7 @@ final class FragmentReader {
             case .complete: break
             case .slow:
                 search.noteSlow(fetch.node)
-                reading.stragglers.slowNodes.note(fetch.node, now: reading.clocks.monotonic)
+                reading.stragglers.slowNodes.noteLate(fetch.node, now: reading.clocks.monotonic)
                 reading.counters.count { $0.hedgedReads += 1 }
             case .failed(let failure):
                 search.note(failure, from: fetch.node, asked: fetch.slot)
