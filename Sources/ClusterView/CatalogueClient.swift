@@ -13,6 +13,8 @@ package final class CatalogueClient: Sendable {
     private let coordinators: @Sendable () -> [NodeID]
     private let mark: HighWaterMark?
     private let hints = LeaderHints()
+    /// Only a gateway may send its probes.
+    private let monitor: LeaderMonitor?
 
     /// - Parameter coordinators: The nodes to ask, in any order; asked again at each try.
     package init(
@@ -23,6 +25,9 @@ package final class CatalogueClient: Sendable {
         self.clocks = clocks
         self.pool = pool
         self.coordinators = coordinators
+        monitor =
+            pool.identity.role == .gateway
+            ? LeaderMonitor(pool: pool, hints: hints, coordinators: coordinators) : nil
     }
 
     /// What deadlines are counted from.
@@ -54,13 +59,13 @@ package final class CatalogueClient: Sendable {
             throw .malformed("cannot encode the command: \(error)")
         }
         let (reply, mayHaveRun): (ProtoProposeReply, Bool) = try await ask(
-            .propose, bytes, range, deadline: deadline, isIdempotent: false)
+            .propose, bytes, range, deadline: deadline, isIdempotent: false, monitor: monitor)
         return (try decode(reply.result), mayHaveRun)
     }
 
     package func query<Answer: SwiftProtobuf.Message>(
         _ query: some SwiftProtobuf.Message, of range: RangeID, deadline: NIODeadline,
-        as answer: Answer.Type = Answer.self
+        isLongPoll: Bool = false, as answer: Answer.Type = Answer.self
     ) async throws(CatalogueClientError) -> Answer {
         let request: ProtoQueryRequest
         do {
@@ -73,7 +78,8 @@ package final class CatalogueClient: Sendable {
             throw .malformed("cannot encode the query: \(error)")
         }
         let (reply, _): (ProtoQueryReply, Bool) = try await ask(
-            .query, request, range, deadline: deadline, isIdempotent: true)
+            .query, request, range, deadline: deadline, isIdempotent: true,
+            monitor: isLongPoll ? nil : monitor)
         return try decode(reply.answer)
     }
 
@@ -110,7 +116,7 @@ package final class CatalogueClient: Sendable {
     /// - Returns: The answer, and whether a try before it may have run.
     private func ask<Reply: CatalogueReply>(
         _ method: Method, _ request: some SwiftProtobuf.Message, _ range: RangeID,
-        deadline: NIODeadline, isIdempotent: Bool
+        deadline: NIODeadline, isIdempotent: Bool, monitor: LeaderMonitor? = nil
     ) async throws(CatalogueClientError) -> (Reply, mayHaveRun: Bool) {
         var search = LeaderSearch(hint: hints[range])
         var mayHaveRun = false
@@ -123,8 +129,12 @@ package final class CatalogueClient: Sendable {
             var isFull = false
             do throws(WireError) {
                 let attempt = min(deadline, pool.now + ClusterViewLimits.attemptDeadline)
+                let target = LeaderMonitor.Target(range: range, node: node)
+                monitor?.requestBegan(to: target)
+                defer { monitor?.requestEnded(to: target) }
                 let reply = try await pool.call(
-                    method, to: node, request, deadline: attempt, as: Reply.self)
+                    method, to: node, request, deadline: attempt, tag: range.rawValue,
+                    as: Reply.self)
                 switch reply.status {
                 case .done:
                     hints[range] = node

@@ -169,6 +169,7 @@ package final class ClusterFollower: Sendable {
     package func run() async {
         var search = LeaderSearch(hint: nil)
         var slow: NodeID?
+        var slowSince: UInt64 = 0
         let began = clocks.monotonic.milliseconds
         while !Task.isCancelled {
             guard let node = search.next(among: coordinators) else {
@@ -181,9 +182,16 @@ package final class ClusterFollower: Sendable {
                     for: isStarting ? ClusterViewLimits.startingPause(after: waited) : pause)
                 continue
             }
-            switch await watch(node, isSlow: slow == node && !isFresh) {
+            if node == slow, isFresh, coordinators.count > 1,
+                clocks.monotonic.milliseconds < slowSince
+                    + ClusterViewLimits.electionWaitMilliseconds
+            {
+                search.failed(node)
+                continue
+            }
+            switch await watch(node, isSlow: slow == node && !isFresh, mayWait: slow == nil) {
             case .timedOut(let problem):
-                slow = node
+                (slow, slowSince) = (node, clocks.monotonic.milliseconds)
                 search.failed(node)
                 note(node, problem)
             case .heard:
@@ -233,7 +241,7 @@ package final class ClusterFollower: Sendable {
 
     /// - Parameter isSlow: The last watch timed out. When all nodes reload the whole state at once,
     ///   each answer can take longer than the usual deadline, and retries would keep it so.
-    private func watch(_ node: NodeID, isSlow: Bool) async -> Outcome {
+    private func watch(_ node: NodeID, isSlow: Bool, mayWait: Bool) async -> Outcome {
         let timeout = isSlow ? ClusterViewLimits.slowWatchDeadline : ClusterViewLimits.watchDeadline
         let askedAt = clocks.monotonic
         let request = shared.withLock { shared in
@@ -241,7 +249,7 @@ package final class ClusterFollower: Sendable {
                 $0.revision = shared.state.revision
                 $0.livenessVersion = shared.livenessVersion
                 $0.leaderTerm = shared.leaderTerm
-                $0.waitMs = ClusterViewLimits.watchWaitMilliseconds
+                $0.waitMs = mayWait ? ClusterViewLimits.watchWaitMilliseconds : 0
                 $0.featureVersion = UInt32(featureVersion)
                 if let mark { $0.seen = mark.value }
             }

@@ -26,6 +26,13 @@ package enum ClusterViewLimits {
     static let retryMillisecondsMax = 250
     /// One try of a proposal or question: short, so that a stuck leader is left for another.
     static let attemptDeadline = TimeAmount.seconds(5)
+    /// After so many checks without a response from a leader, each check probes for another one.
+    static let leaderChecksBeforeProbe = 3
+    static let leaderCheckInterval = TimeAmount.milliseconds(150)
+    static let leaderProbeDeadline = TimeAmount.seconds(1)
+    /// After a watch has timed out, so long only other coordinators are asked. If the leader has
+    /// stopped, their election ends within it; a second timeout would make the view stale.
+    static let electionWaitMilliseconds: UInt64 = 800
     /// How often a node looks whether its certificate is to be renewed.
     static let renewalCheckPause = Duration.seconds(1)
     /// Milliseconds between two rounds of asking for a certificate.

@@ -87,6 +87,14 @@ final class PeerLink: @unchecked Sendable {
         inbox.perform { self.sendNow(method, message) }
     }
 
+    func cancel(tagged tag: UInt32) {
+        inbox.perform {
+            var streams = self.pending
+            if case .ready(let connection, _) = self.state { streams += connection.streams.values }
+            for stream in streams where stream.tag == tag { stream.cancel() }
+        }
+    }
+
     /// Closes the connection and takes no more calls.
     func shutdown() async {
         await withCheckedContinuation { continuation in

@@ -13,10 +13,10 @@ extension WirePool {
 
     package func call<Reply: SwiftProtobuf.Message>(
         _ method: Method, to node: NodeID, _ message: some SwiftProtobuf.Message,
-        deadline: NIODeadline, as reply: Reply.Type = Reply.self
+        deadline: NIODeadline, tag: UInt32? = nil, as reply: Reply.Type = Reply.self
     ) async throws(WireError) -> Reply {
         let answer = try await call(
-            method, .node(node), ByteBuffer(message: message), deadline: deadline)
+            method, .node(node), ByteBuffer(message: message), deadline: deadline, tag: tag)
         return try Self.decode(answer.reply)
     }
 
@@ -68,10 +68,12 @@ extension WirePool {
     }
 
     private func call(
-        _ method: Method, _ target: PeerLink.Target, _ message: ByteBuffer, deadline: NIODeadline
+        _ method: Method, _ target: PeerLink.Target, _ message: ByteBuffer, deadline: NIODeadline,
+        tag: UInt32? = nil
     ) async throws(WireError) -> (peer: PeerIdentity?, reply: ByteBuffer) {
         typealias Answer = Result<(PeerIdentity?, ByteBuffer), WireError>
         let (stream, link) = prepare(method, target, message, deadline: deadline, isUnary: true)
+        stream.tag = tag
         let answer: Answer = await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
                 link.open(

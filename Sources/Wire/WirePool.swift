@@ -91,6 +91,16 @@ package final class WirePool: Sendable {
         for link in links { await link.shutdown() }
     }
 
+    /// Cancels the calls in flight that were made with this tag.
+    package func cancelCalls(to node: NodeID, tagged tag: UInt32) {
+        for link in state.withLock({ $0.links[.node(node)]?.all }) ?? [] {
+            link.cancel(tagged: tag)
+        }
+    }
+
+    /// For timers: the caller's event loop, if it is on one.
+    package var eventLoop: any EventLoop { configuration.group.any() }
+
     // MARK: One-way messages
 
     /// Best effort, in order while the connection stands; dropped and counted when the peer can't

@@ -33,6 +33,8 @@ final class WireStream: @unchecked Sendable {
     /// Set while the stream is on a connection.
     var connection: WireConnection?
     var id: UInt32 = 0
+    /// Client: see ``WirePool/cancelCalls(to:tagged:)``. Set before opening.
+    var tag: UInt32?
     /// Client: the request until it is sent. Server: bytes counted against the connection.
     var message: ByteBuffer
 

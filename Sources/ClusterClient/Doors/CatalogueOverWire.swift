@@ -26,7 +26,9 @@ package struct CatalogueOverWire: CatalogueDoor {
     package func query(
         _ query: ProtoRangeQuery, bucket: BucketID, deadline: MonotonicTime
     ) async throws(CatalogueDoorError) -> ProtoRangeAnswer {
-        try await ask(query, of: try range(of: bucket), deadline)
+        let isLongPoll =
+            if case .listConsumers(let poll) = query.kind { poll.waitMs > 0 } else { false }
+        return try await ask(query, of: try range(of: bucket), deadline, isLongPoll: isLongPoll)
     }
 
     package func propose(
@@ -66,10 +68,12 @@ package struct CatalogueOverWire: CatalogueDoor {
     }
 
     private func ask<Answer: Message>(
-        _ query: some Message, of range: RangeID, _ deadline: MonotonicTime
+        _ query: some Message, of range: RangeID, _ deadline: MonotonicTime,
+        isLongPoll: Bool = false
     ) async throws(CatalogueDoorError) -> Answer {
         do throws(CatalogueClientError) {
-            return try await client.query(query, of: range, deadline: nioDeadline(deadline))
+            return try await client.query(
+                query, of: range, deadline: nioDeadline(deadline), isLongPoll: isLongPoll)
         } catch {
             throw CatalogueDoorError(error, isCommand: false)
         }

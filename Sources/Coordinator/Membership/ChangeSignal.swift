@@ -31,7 +31,7 @@ final class ChangeSignal: Sendable {
             $0.nextWaiter += 1
             return $0.nextWaiter
         }
-        let timer = loop.scheduleTask(in: timeout) { self.release(id) }
+        var timer: Scheduled<Void>?
         await withCheckedContinuation { continuation in
             let mayWait = state.withLock { state in
                 guard state.generation == generation,
@@ -40,9 +40,11 @@ final class ChangeSignal: Sendable {
                 state.waiters[id] = continuation
                 return true
             }
-            if !mayWait { continuation.resume() }
+            guard mayWait else { return continuation.resume() }
+            // Only now: a timer that fired earlier would find no waiter to release.
+            timer = loop.scheduleTask(in: timeout) { self.release(id) }
         }
-        timer.cancel()
+        timer?.cancel()
     }
 
     private func release(_ id: UInt64) {
