@@ -328,6 +328,9 @@ package final class Coordinator: Service {
         let consensus = running.withLock { $0 }
         report.omitsMachine = (consensus?.rules(of: .system) ?? 0) < FeatureVersion.interoperability
         report.isBehind = consensus?.isBehind ?? true
+        if consensus?.isLogSlow == true {
+            report.notes.append("its disk is slow, so other coordinators lead: check the disk")
+        }
         guard let room = consensus?.room else { return report }
         report.freeBytes = UInt64(room.freeBytes)
         report.isShortOfRoom = room.isShort
@@ -380,6 +383,10 @@ package protocol RunningConsensus: Consensus, LogHistory, ReplicaControl {
     var eventLoop: any EventLoop { get }
     /// The threads that read and apply, each with its group if it serves only one.
     var threads: [(thread: DiskThread, range: RangeID?)] { get }
+    /// ``DiskThread/progress`` of the Raft log.
+    var logProgress: UInt64? { get }
+    /// Whether leadership was transferred recently because of the log's disk.
+    var isLogSlow: Bool { get }
     /// Leaves these groups to other voters, and no others. To be repeated every second.
     func avoidLeading(_ ranges: Set<RangeID>)
 }

@@ -159,6 +159,7 @@ extension RaftNode {
     package var isLeader: Bool { role == .leader }
     package var commitIndex: LogIndex { commit }
     package var appliedIndex: LogIndex { applied }
+    package var durableIndex: LogIndex { durable }
     package var lastPosition: LogPosition { log.last }
     /// In effect, committed or not.
     package var membership: Membership { memberships.current }

@@ -75,7 +75,7 @@ extension GroupRunner {
         return transfer(to: best.node, now: now)
     }
 
-    /// What is here of the group is damaged, and others have it whole. Nothing is remembered but
+    /// This replica is damaged or its disk is slow, and others can lead. Nothing is remembered but
     /// the time: where balance, or an election, gives the group back, the next question that meets
     /// the damage moves it on. Members that are all damaged, each elsewhere, take turns.
     ///
@@ -157,7 +157,9 @@ extension GroupRunner {
             return nil
         }
         let preferred = voters[Int(range.rawValue) % voters.count]
-        guard preferred != node.id, successors(now: now).contains(where: { $0.node == preferred })
+        // A follower whose disk does not keep up would give the leadership back.
+        guard let peer = successors(now: now).first(where: { $0.node == preferred }),
+            peer.match >= earlierCommit
         else {
             return nil
         }

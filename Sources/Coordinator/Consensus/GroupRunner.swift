@@ -39,11 +39,13 @@ final class GroupRunner {
     /// Set on a graceful stop: nothing new is taken.
     var isHandingOver = false
     var balance: BalanceState
-    /// When the group was last left to others because it can't be read here.
+    /// When the group was last left to others because of damage or a slow disk here.
     var leftAt: MonotonicTime?
     /// Since when the state machine applies nothing and serves nothing.
     var suspendedAt: MonotonicTime?
     var isDamageLogged = false
+    /// The commit index at the previous tick.
+    var earlierCommit = LogIndex.zero
     /// Set while a component that the group needs has stalled.
     var stalled: StalledMember?
 

@@ -49,6 +49,7 @@ final class HostLoop {
     private var segmentCount = 0
     private var isShortOfRoom = false
     private var roomWait = RoomWait()
+    private var slowLog = SlowLog()
 
     struct Surroundings {
         var eventLoop: any EventLoop
@@ -163,7 +164,24 @@ final class HostLoop {
             return
         }
         if roomWait.isWaiting { waitForRoom(now: now) }
+        checkLogSpeed(now: now)
         turn(now: now, &effects)
+    }
+
+    private func checkLogSpeed(now: MonotonicTime) {
+        var isBehind = false
+        for group in groups {
+            let (isLeader, durable, commit) = group.look {
+                ($0.isLeader, $0.durableIndex, $0.commitIndex)
+            }
+            if isLeader, durable < group.earlierCommit { isBehind = true }
+            group.earlierCommit = commit
+        }
+        guard slowLog.tick(isBehind: isBehind),
+            groups.count(where: { $0.leaveToOthers(now: now) }) > 0
+        else { return }
+        log.slowUntil.store(now.milliseconds + SlowLog.noteMilliseconds, ordering: .relaxed)
+        logger.warning("the disk of the Raft log is slow: transferring leadership")
     }
 
     private func tickGroups(now: MonotonicTime) {

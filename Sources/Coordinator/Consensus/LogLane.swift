@@ -53,7 +53,9 @@ final class LogLane: Sendable {
 
     private let log: RaftLog
     private let room: HostRoom
-    private let thread: DiskThread
+    let thread: DiskThread
+    /// Until when `status` says that leadership was moved off this disk.
+    let slowUntil = Atomic<UInt64>(0)
     private let inbox: HostInbox
     private let state = Mutex(State())
 
@@ -125,6 +127,7 @@ final class LogLane: Sendable {
                 }
             }
             finish(report)
+            thread.noteProgress()
             if report.isFull { return }
         }
     }

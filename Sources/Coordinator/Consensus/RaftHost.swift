@@ -99,7 +99,7 @@ package final class RaftHost: Sendable {
     /// Coordinators whose disks have too little room for more objects, and the bytes left there.
     let cramped = Mutex<[NodeID: UInt64]>([:])
     private let loop: NIOLoopBoundBox<HostLoop?>
-    private let log: LogLane
+    let log: LogLane
     private let snapshotThread: DiskThread
     private let snapshotJobs: AsyncStream<SnapshotJob>
     private let failures: AsyncStream<RaftHostError>

@@ -3,7 +3,7 @@ import Foundation
 import NIOCore
 
 extension Duties {
-    /// Everything that a leader needs to serve, except the log thread: the Raft core watches that.
+    /// Everything that a leader needs to serve.
     func stallProbes(eventLoops: any EventLoopGroup) -> [StallProbe] {
         let loops = eventLoops.makeIterator().enumerated().map { number, loop in
             StallProbe.ping("event loop \(number)", send: { loop.execute($0) })
@@ -20,7 +20,11 @@ extension Duties {
             close(descriptor)
             return nil
         }
-        return [descriptors] + loops + threads + taskProbes
+        // ``SlowLog`` acts sooner on a leader. This also names a follower.
+        let log = StallProbe("disk of the Raft log", roundsMax: StallLimits.backgroundRounds) {
+            context.consensus.logProgress
+        }
+        return [descriptors, log] + loops + threads + taskProbes
     }
 
     private var taskProbes: [StallProbe] {

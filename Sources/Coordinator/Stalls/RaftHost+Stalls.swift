@@ -9,6 +9,12 @@ extension RaftHost {
         return all
     }
 
+    package var logProgress: UInt64? { log.thread.progress }
+
+    package var isLogSlow: Bool {
+        clocks.monotonic.milliseconds < log.slowUntil.load(ordering: .relaxed)
+    }
+
     package func avoidLeading(_ ranges: Set<RangeID>) {
         let request = HostRequest(
             range: .system, bytes: [], deadline: .distantFuture, begun: now, done: { _ in })
