@@ -72,7 +72,9 @@ at_idle_priority() (
 
 # In beside_release_build: returns when only the program is left to compile, on one core, or the build has ended.
 wait_for_libraries() {
-    while kill -0 "$build" 2>/dev/null && [ ! -e .build/release/Modules/Gateway.swiftmodule ]; do sleep 2; done
+    while kill -0 "$build" 2>/dev/null && ! compgen -G ".build/*/release/Modules/Gateway.swiftmodule" >/dev/null; do
+        sleep 2
+    done
 }
 
 seeds_and_containers() {
