@@ -76,7 +76,8 @@ static inline void transpose(Lanes words[4], const uint8_t *const messages[4], s
     words[3] = __builtin_shufflevector(high01, high23, 2, 3, 6, 7);
 }
 
-static void compress_four(Lanes state[4], const uint8_t *const messages[4], size_t blocks) {
+__attribute__((always_inline)) static inline void compress_lanes(
+    Lanes state[4], const uint8_t *const messages[4], size_t blocks) {
     Lanes a = state[0], b = state[1], c = state[2], d = state[3];
     for (size_t block = 0; block < blocks; block++) {
         Lanes words[16];
@@ -87,9 +88,21 @@ static void compress_four(Lanes state[4], const uint8_t *const messages[4], size
     state[0] = a, state[1] = b, state[2] = c, state[3] = d;
 }
 
+#if defined(__x86_64__)
+// With a rotation and three-input logic, a step is four dependent instructions, not six or seven.
+__attribute__((target("avx512vl"))) static void compress_avx512(
+    Lanes state[4], const uint8_t *const messages[4], size_t blocks) {
+    compress_lanes(state, messages, blocks);
+}
+#endif
+
 void dst_md5_compress(
     dst_md5_state *states, const uint8_t *const *messages, size_t count, size_t blocks) {
-    if (count == 1) return compress_one(states, messages[0], blocks);
+    void (*compress)(Lanes *, const uint8_t *const *, size_t) = compress_lanes;
+#if defined(__x86_64__)
+    if (__builtin_cpu_supports("avx512vl")) compress = compress_avx512;
+#endif
+    if (count == 1 && compress == compress_lanes) return compress_one(states, messages[0], blocks);
     // Spare lanes repeat the first message.
     Lanes state[4];
     const uint8_t *lanes[4];
@@ -98,7 +111,7 @@ void dst_md5_compress(
         lanes[lane] = messages[source];
         for (int word = 0; word < 4; word++) state[word][lane] = states[source].words[word];
     }
-    compress_four(state, lanes, blocks);
+    compress(state, lanes, blocks);
     for (size_t lane = 0; lane < count; lane++)
         for (int word = 0; word < 4; word++) states[lane].words[word] = state[word][lane];
 }
