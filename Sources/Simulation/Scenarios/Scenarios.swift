@@ -284,7 +284,18 @@ extension Scenario {
         },
     ]
 
-    package static func named(_ name: String) -> Scenario? { all.first { $0.name == name } }
+    /// Too slow to take a turn in ``all``.
+    package static let large = Scenario(
+        "large", "100 storage nodes that crash, drain and are lost; runs only by name",
+        [(.kill, 3), (.powerCut, 3), (.slowDisk, 1), (.drain, 1), (.wipe, 1)]
+    ) {
+        $0.settings.storageCount = 100
+        $0.settings.partitionCount = 4_096
+    }
+
+    package static func named(_ name: String) -> Scenario? {
+        (all + [large]).first { $0.name == name }
+    }
 
     /// Of a seed where none is named.
     package static func of(seed: UInt64) -> Scenario { all[Int(seed % UInt64(all.count))] }

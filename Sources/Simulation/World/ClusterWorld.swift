@@ -19,6 +19,8 @@ package final class ClusterWorld: @unchecked Sendable {
         /// One restart in this many is at a new address.
         package var moveOneIn = 4
         package var storageCount = 5
+        /// `nil`: 16 to 256, by the seed.
+        var partitionCount: UInt16?
         package var gatewayCount = 2
         package var rangeCount = 4
         package var replicationFactor = 3
@@ -95,7 +97,7 @@ package final class ClusterWorld: @unchecked Sendable {
         }
         SimulatedFiles.seed(seed)
         self.seed = seed
-        let time = SimulatedTime(seed: seed)
+        let time = SimulatedTime(seed: seed, partitionCount: scenario.settings.partitionCount)
         if scenario.erasure != nil { time.tighten("codedBytesMin") }
         var scenario = scenario
         // Who waits for memory knows already where to read: that must not go meanwhile.

@@ -61,10 +61,11 @@ package final class SimulatedTime: @unchecked Sendable {
     /// Few hold much each, so that lists of them have many pages.
     private let partitionCount: UInt16
 
-    package init(seed: UInt64) {
+    package init(seed: UInt64, partitionCount: UInt16? = nil) {
         Self.prepareProcess()
         self.seed = seed
-        partitionCount = [256, 64, 16, 16][Int((seed &* 0xd134_2543_de82_ef95) >> 62)]
+        self.partitionCount =
+            partitionCount ?? [256, 64, 16, 16][Int((seed &* 0xd134_2543_de82_ef95) >> 62)]
         taskLag = [0, 0, 20_000, 5_000_000][Int((seed &* 0xa24b_aed4_963e_e407) >> 62)]
         random = SeededRandom(seed: seed)
     }

@@ -35,7 +35,9 @@ struct SimulateClusterCommand: ParsableCommand {
 
     func run() throws {
         if list {
-            for scenario in Scenario.all { Terminal.say("\(scenario.name): \(scenario.purpose)") }
+            for scenario in Scenario.all + [.large] {
+                Terminal.say("\(scenario.name): \(scenario.purpose)")
+            }
             return
         }
         let begun = ContinuousClock.now
