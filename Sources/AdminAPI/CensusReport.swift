@@ -92,6 +92,8 @@ package struct FsckProgress: Codable, Sendable, Equatable {
     package var ranges: [String: Range] = [:]
     /// By name of the range.
     package var comparisons: [String: Comparison] = [:]
+    /// Changes while a comparison advances; `nil` before release 0.3.0.
+    package var comparedRows: UInt64?
 
     package init() {}
 }

@@ -19,7 +19,7 @@ struct SystemReader {
             let changes = try IAMTable(connection: connection).changes(since: query.since)
             return bytes { $0.iamChanges = changes }
         case .getChanges(let query):
-            let changes = try changes(since: query.since)
+            let changes = try changes(since: query.since, nodesOnly: query.nodesOnly)
             return bytes { $0.changes = changes }
         case .getJoinToken(let query): return try joinToken(query.id)
         case .listJoinTokens: return try joinTokens()
@@ -183,7 +183,7 @@ struct SystemReader {
 
     // MARK: The change feed
 
-    private func changes(since: UInt64) throws(SQLiteError) -> ProtoChanges {
+    private func changes(since: UInt64, nodesOnly: Bool) throws(SQLiteError) -> ProtoChanges {
         let revision = try Registers.read(.revision, on: connection)
         let forgotten = try Registers.read(.deletionsFrom, on: connection)
         let asked = Int64(clamping: since)
@@ -217,6 +217,9 @@ struct SystemReader {
                 changes.ranges.append(try decode(ProtoRangeBounds.self, rows.bytes(0)))
             }
         }
+        changes.nodes = try values(
+            "SELECT value FROM nodes WHERE revision > ?1 ORDER BY revision, id", from: from)
+        if nodesOnly { return changes }
         try addRows(to: &changes, from: from)
         if !isFull { try addDeletions(to: &changes, from: from) }
         return changes
@@ -224,8 +227,6 @@ struct SystemReader {
 
     /// Assigns each list once: appending to a field of `ProtoChanges` copies the whole array.
     private func addRows(to changes: inout ProtoChanges, from: Int64) throws(SQLiteError) {
-        changes.nodes = try values(
-            "SELECT value FROM nodes WHERE revision > ?1 ORDER BY revision, id", from: from)
         let rows = try connection.statement(
             """
             SELECT partition, nodes, next FROM partitions

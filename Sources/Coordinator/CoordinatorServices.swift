@@ -69,7 +69,7 @@ struct CoordinatorServices: Sendable {
             call.respond { try await heartbeats.answer(try $0.decode(), from: $0.peer) }
         }
         routes.on(.sweep) { call in call.respond { try await answerSweep($0) } }
-        routes.on(.status) { call in call.respond { _ in try await answerStatus() } }
+        routes.on(.status) { call in call.respond { try await answerStatus(try $0.decode()) } }
         routes.on(.compare) { call in
             call.respond { try await compare.answer(try $0.decode(), deadline: $0.deadline) }
         }
@@ -104,8 +104,8 @@ struct CoordinatorServices: Sendable {
         return try await sweep.answer(request, deadline: call.deadline)
     }
 
-    private func answerStatus() async throws -> ProtoStatusReply {
-        var reply = try await status.answer()
+    private func answerStatus(_ request: ProtoStatusRequest) async throws -> ProtoStatusReply {
+        var reply = try await status.answer(request)
         await census.describe(in: &reply)
         await comparison.describe(in: &reply)
         guard reply.isSystemLeader else { return reply }

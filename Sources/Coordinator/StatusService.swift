@@ -17,7 +17,7 @@ struct StatusService: Sendable {
     /// Queued repairs of one range that are examined for each request.
     private static let repairRowsMax: UInt32 = 1_000
 
-    func answer() async throws -> ProtoStatusReply {
+    func answer(_ request: ProtoStatusRequest) async throws -> ProtoStatusReply {
         var reply = ProtoStatusReply()
         reply.node = me.data
         reply.cluster = proposal.cluster.data
@@ -42,7 +42,7 @@ struct StatusService: Sendable {
             reply.state = (hasLeader ? nil : try? await localState()) ?? coordinatorsOnly
             return reply
         }
-        reply.state = try await localState()
+        reply.state = try await localState(nodesOnly: request.omitsMap)
         let picture = await nodes.picture
         reply.liveness = picture.entries.map { .of($0, $1) }
         reply.details = picture.entries.filter { $0.value.state == .up }.map { node, entry in
@@ -107,8 +107,8 @@ struct StatusService: Sendable {
         }
     }
 
-    private func localState() async throws -> ProtoChanges {
-        let query = ProtoSystemQuery.with { $0.getChanges.since = 0 }
+    private func localState(nodesOnly: Bool = false) async throws -> ProtoChanges {
+        let query = ProtoSystemQuery.with { $0.getChanges.nodesOnly = nodesOnly }
         let bytes = try await consensus.localAnswer(.system, try query.serializedBytes())
         var state = try ProtoSystemAnswer(serializedBytes: bytes).changes
         state.accessKeys = []

@@ -71,6 +71,7 @@ enum CensusSummary {
             progress.ranges["\(id)"] = range
         }
         let compared = survey.replies.flatMap(\.groups).filter(\.hasComparison)
+        progress.comparedRows = survey.replies.reduce(0) { $0 &+ $1.comparedRows }
         for group in compared.sorted(by: { $0.comparison.sequence < $1.comparison.sequence }) {
             var comparison = FsckProgress.Comparison()
             comparison.request = group.comparison.censusRequest

@@ -73,9 +73,18 @@ struct ClusterSurvey {
     /// Asks all coordinators at once; those that do not respond in time are left out.
     static func take(_ pool: WirePool, _ follower: ClusterFollower) async -> ClusterSurvey {
         var asked = Set(follower.state.nodes(of: .coordinator).filter(\.isMember).map(\.id))
-        if !follower.isFresh { asked.formUnion(follower.coordinators) }
-        var (replies, superseded) = await collect(asked, pool, within: AdminLimits.statusDeadline)
-        var survey = ClusterSurvey(replies, watched: follower.state, isFresh: follower.isFresh)
+        let wasFresh = follower.isFresh
+        if !wasFresh { asked.formUnion(follower.coordinators) }
+        var (replies, superseded) = await collect(
+            asked, pool, within: AdminLimits.statusDeadline, omitsMap: wasFresh)
+        let isFresh = follower.isFresh
+        if wasFresh, !isFresh {
+            // The watch has failed meanwhile, so the leader's map is needed after all.
+            let leaders = replies.filter(\.isSystemLeader).compactMap { NodeID(bytes: $0.node) }
+            replies.removeAll(where: \.isSystemLeader)
+            replies += await collect(leaders, pool, within: secondRound).replies
+        }
+        var survey = ClusterSurvey(replies, watched: follower.state, isFresh: isFresh)
         // Discovery may find only some, and these name the others.
         let others = survey.state.nodes(of: .coordinator).filter {
             $0.membership != .left && !asked.contains($0.id)
@@ -96,7 +105,8 @@ struct ClusterSurvey {
     }
 
     private static func collect(
-        _ nodes: some Sequence<NodeID>, _ pool: WirePool, within timeout: TimeAmount
+        _ nodes: some Sequence<NodeID>, _ pool: WirePool, within timeout: TimeAmount,
+        omitsMap: Bool = false
     ) async -> (replies: [ProtoStatusReply], superseded: Set<NodeID>) {
         let deadline = pool.now + timeout
         return await withTaskGroup(of: (ProtoStatusReply?, NodeID?).self) { group in
@@ -104,7 +114,8 @@ struct ClusterSurvey {
                 group.addTask {
                     do throws(WireError) {
                         let reply: ProtoStatusReply = try await pool.call(
-                            .status, to: node, ProtoStatusRequest(), deadline: deadline)
+                            .status, to: node, ProtoStatusRequest.with { $0.omitsMap = omitsMap },
+                            deadline: deadline)
                         return (reply, nil)
                     } catch {
                         // The report names each coordinator that did not respond.

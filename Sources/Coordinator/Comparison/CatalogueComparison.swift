@@ -31,6 +31,7 @@ struct CatalogueComparison: Sendable {
 
     /// Adds to this coordinator's answer to `cluster.status`.
     func describe(in reply: inout ProtoStatusReply) async {
+        reply.comparedRows = records.comparedRows.load(ordering: .relaxed)
         for slot in reply.groups.indices {
             guard let status = records[RangeID(rawValue: reply.groups[slot].range)] else {
                 continue

@@ -42,6 +42,7 @@ struct ComparisonPass: Sendable {
             repeat {
                 guard let digest = try await compare(span) else { return tally.verdict }
                 rows += UInt64(digest.rows)
+                peers.records.comparedRows.wrappingAdd(UInt64(digest.rows), ordering: .relaxed)
                 span.before = digest.next
             } while !span.before.isEmpty
         }

@@ -11,6 +11,8 @@ final class ComparisonRecords: Sendable {
     private let isScheduled: Bool
     private let statuses = Mutex<[RangeID: ProtoComparisonStatus]>([:])
     private let thread = DiskThread(name: "comparison", jobCountMax: 256)
+    /// By the comparisons that this process has led: `fsck` waits while it rises.
+    let comparedRows = Atomic<UInt64>(0)
 
     init(_ context: CoordinatorContext, isScheduled: Bool) {
         self.context = context

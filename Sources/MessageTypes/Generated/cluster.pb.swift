@@ -729,6 +729,9 @@ package nonisolated struct ProtoStatusRequest: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
+  /// the caller's watch is current, so the leader's state needs only the nodes
+  package var omitsMap: Bool = false
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -844,63 +847,101 @@ package nonisolated struct ProtoGroupStatus: @unchecked Sendable {
   fileprivate var _storage = _StorageClass.defaultInstance
 }
 
-package nonisolated struct ProtoStatusReply: Sendable {
+package nonisolated struct ProtoStatusReply: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var node: Data = Data()
+  package var node: Data {
+    get {_storage._node}
+    set {_uniqueStorage()._node = newValue}
+  }
 
-  package var cluster: Data = Data()
+  package var cluster: Data {
+    get {_storage._cluster}
+    set {_uniqueStorage()._cluster = newValue}
+  }
 
-  package var clusterName: String = String()
+  package var clusterName: String {
+    get {_storage._clusterName}
+    set {_uniqueStorage()._clusterName = newValue}
+  }
 
-  package var isSystemLeader: Bool = false
+  package var isSystemLeader: Bool {
+    get {_storage._isSystemLeader}
+    set {_uniqueStorage()._isSystemLeader = newValue}
+  }
 
-  package var groups: [ProtoGroupStatus] = []
+  package var groups: [ProtoGroupStatus] {
+    get {_storage._groups}
+    set {_uniqueStorage()._groups = newValue}
+  }
 
   /// nodes and partitions; from the system leader only
   package var state: ProtoChanges {
-    get {_state ?? ProtoChanges()}
-    set {_state = newValue}
+    get {_storage._state ?? ProtoChanges()}
+    set {_uniqueStorage()._state = newValue}
   }
   /// Returns true if `state` has been explicitly set.
-  package var hasState: Bool {self._state != nil}
+  package var hasState: Bool {_storage._state != nil}
   /// Clears the value of `state`. Subsequent reads from it will return its default value.
-  package mutating func clearState() {self._state = nil}
+  package mutating func clearState() {_uniqueStorage()._state = nil}
 
   /// from the system leader only
-  package var liveness: [ProtoNodeLiveness] = []
+  package var liveness: [ProtoNodeLiveness] {
+    get {_storage._liveness}
+    set {_uniqueStorage()._liveness = newValue}
+  }
 
-  package var problems: [ProtoNodeProblem] = []
+  package var problems: [ProtoNodeProblem] {
+    get {_storage._problems}
+    set {_uniqueStorage()._problems = newValue}
+  }
 
-  package var partitionsMoving: UInt64 = 0
+  package var partitionsMoving: UInt64 {
+    get {_storage._partitionsMoving}
+    set {_uniqueStorage()._partitionsMoving = newValue}
+  }
 
-  package var underReplicatedPartitions: UInt64 = 0
+  package var underReplicatedPartitions: UInt64 {
+    get {_storage._underReplicatedPartitions}
+    set {_uniqueStorage()._underReplicatedPartitions = newValue}
+  }
 
   /// from the system leader only
   package var upgrade: ProtoUpgradeStatus {
-    get {_upgrade ?? ProtoUpgradeStatus()}
-    set {_upgrade = newValue}
+    get {_storage._upgrade ?? ProtoUpgradeStatus()}
+    set {_uniqueStorage()._upgrade = newValue}
   }
   /// Returns true if `upgrade` has been explicitly set.
-  package var hasUpgrade: Bool {self._upgrade != nil}
+  package var hasUpgrade: Bool {_storage._upgrade != nil}
   /// Clears the value of `upgrade`. Subsequent reads from it will return its default value.
-  package mutating func clearUpgrade() {self._upgrade = nil}
+  package mutating func clearUpgrade() {_uniqueStorage()._upgrade = nil}
 
   /// From the system leader only: the catalogue is older than nodes have seen, and requests are
   /// refused. Says why, and what to do.
-  package var unresolvedRollback: String = String()
+  package var unresolvedRollback: String {
+    get {_storage._unresolvedRollback}
+    set {_uniqueStorage()._unresolvedRollback = newValue}
+  }
 
   /// from the system leader only
-  package var details: [ProtoNodeDetail] = []
+  package var details: [ProtoNodeDetail] {
+    get {_storage._details}
+    set {_uniqueStorage()._details = newValue}
+  }
+
+  /// by the comparisons that this process has led
+  package var comparedRows: UInt64 {
+    get {_storage._comparedRows}
+    set {_uniqueStorage()._comparedRows = newValue}
+  }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _state: ProtoChanges? = nil
-  fileprivate var _upgrade: ProtoUpgradeStatus? = nil
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 /// What heartbeats tell the leader and the watch does not carry.
@@ -1993,18 +2034,29 @@ nonisolated extension ProtoUpgradeStatus: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension ProtoStatusRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".StatusRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap()
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}omits_map\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    // Load everything into unknown fields
-    while try decoder.nextFieldNumber() != nil {}
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularBoolField(value: &self.omitsMap) }()
+      default: break
+      }
+    }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.omitsMap != false {
+      try visitor.visitSingularBoolField(value: self.omitsMap, fieldNumber: 1)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoStatusRequest, rhs: ProtoStatusRequest) -> Bool {
+    if lhs.omitsMap != rhs.omitsMap {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2187,93 +2239,160 @@ nonisolated extension ProtoGroupStatus: SwiftProtobuf.Message, SwiftProtobuf._Me
 
 nonisolated extension ProtoStatusReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".StatusReply"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}cluster\0\u{3}cluster_name\0\u{3}is_system_leader\0\u{1}groups\0\u{1}state\0\u{1}liveness\0\u{1}problems\0\u{3}partitions_moving\0\u{3}under_replicated_partitions\0\u{1}upgrade\0\u{3}unresolved_rollback\0\u{1}details\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}cluster\0\u{3}cluster_name\0\u{3}is_system_leader\0\u{1}groups\0\u{1}state\0\u{1}liveness\0\u{1}problems\0\u{3}partitions_moving\0\u{3}under_replicated_partitions\0\u{1}upgrade\0\u{3}unresolved_rollback\0\u{1}details\0\u{3}compared_rows\0")
+
+  fileprivate class _StorageClass {
+    var _node: Data = Data()
+    var _cluster: Data = Data()
+    var _clusterName: String = String()
+    var _isSystemLeader: Bool = false
+    var _groups: [ProtoGroupStatus] = []
+    var _state: ProtoChanges? = nil
+    var _liveness: [ProtoNodeLiveness] = []
+    var _problems: [ProtoNodeProblem] = []
+    var _partitionsMoving: UInt64 = 0
+    var _underReplicatedPartitions: UInt64 = 0
+    var _upgrade: ProtoUpgradeStatus? = nil
+    var _unresolvedRollback: String = String()
+    var _details: [ProtoNodeDetail] = []
+    var _comparedRows: UInt64 = 0
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _node = source._node
+      _cluster = source._cluster
+      _clusterName = source._clusterName
+      _isSystemLeader = source._isSystemLeader
+      _groups = source._groups
+      _state = source._state
+      _liveness = source._liveness
+      _problems = source._problems
+      _partitionsMoving = source._partitionsMoving
+      _underReplicatedPartitions = source._underReplicatedPartitions
+      _upgrade = source._upgrade
+      _unresolvedRollback = source._unresolvedRollback
+      _details = source._details
+      _comparedRows = source._comparedRows
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularBytesField(value: &self.node) }()
-      case 2: try { try decoder.decodeSingularBytesField(value: &self.cluster) }()
-      case 3: try { try decoder.decodeSingularStringField(value: &self.clusterName) }()
-      case 4: try { try decoder.decodeSingularBoolField(value: &self.isSystemLeader) }()
-      case 5: try { try decoder.decodeRepeatedMessageField(value: &self.groups) }()
-      case 6: try { try decoder.decodeSingularMessageField(value: &self._state) }()
-      case 7: try { try decoder.decodeRepeatedMessageField(value: &self.liveness) }()
-      case 8: try { try decoder.decodeRepeatedMessageField(value: &self.problems) }()
-      case 9: try { try decoder.decodeSingularUInt64Field(value: &self.partitionsMoving) }()
-      case 10: try { try decoder.decodeSingularUInt64Field(value: &self.underReplicatedPartitions) }()
-      case 11: try { try decoder.decodeSingularMessageField(value: &self._upgrade) }()
-      case 12: try { try decoder.decodeSingularStringField(value: &self.unresolvedRollback) }()
-      case 13: try { try decoder.decodeRepeatedMessageField(value: &self.details) }()
-      default: break
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularBytesField(value: &_storage._node) }()
+        case 2: try { try decoder.decodeSingularBytesField(value: &_storage._cluster) }()
+        case 3: try { try decoder.decodeSingularStringField(value: &_storage._clusterName) }()
+        case 4: try { try decoder.decodeSingularBoolField(value: &_storage._isSystemLeader) }()
+        case 5: try { try decoder.decodeRepeatedMessageField(value: &_storage._groups) }()
+        case 6: try { try decoder.decodeSingularMessageField(value: &_storage._state) }()
+        case 7: try { try decoder.decodeRepeatedMessageField(value: &_storage._liveness) }()
+        case 8: try { try decoder.decodeRepeatedMessageField(value: &_storage._problems) }()
+        case 9: try { try decoder.decodeSingularUInt64Field(value: &_storage._partitionsMoving) }()
+        case 10: try { try decoder.decodeSingularUInt64Field(value: &_storage._underReplicatedPartitions) }()
+        case 11: try { try decoder.decodeSingularMessageField(value: &_storage._upgrade) }()
+        case 12: try { try decoder.decodeSingularStringField(value: &_storage._unresolvedRollback) }()
+        case 13: try { try decoder.decodeRepeatedMessageField(value: &_storage._details) }()
+        case 14: try { try decoder.decodeSingularUInt64Field(value: &_storage._comparedRows) }()
+        default: break
+        }
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if !self.node.isEmpty {
-      try visitor.visitSingularBytesField(value: self.node, fieldNumber: 1)
-    }
-    if !self.cluster.isEmpty {
-      try visitor.visitSingularBytesField(value: self.cluster, fieldNumber: 2)
-    }
-    if !self.clusterName.isEmpty {
-      try visitor.visitSingularStringField(value: self.clusterName, fieldNumber: 3)
-    }
-    if self.isSystemLeader != false {
-      try visitor.visitSingularBoolField(value: self.isSystemLeader, fieldNumber: 4)
-    }
-    if !self.groups.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.groups, fieldNumber: 5)
-    }
-    try { if let v = self._state {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
-    } }()
-    if !self.liveness.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.liveness, fieldNumber: 7)
-    }
-    if !self.problems.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.problems, fieldNumber: 8)
-    }
-    if self.partitionsMoving != 0 {
-      try visitor.visitSingularUInt64Field(value: self.partitionsMoving, fieldNumber: 9)
-    }
-    if self.underReplicatedPartitions != 0 {
-      try visitor.visitSingularUInt64Field(value: self.underReplicatedPartitions, fieldNumber: 10)
-    }
-    try { if let v = self._upgrade {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
-    } }()
-    if !self.unresolvedRollback.isEmpty {
-      try visitor.visitSingularStringField(value: self.unresolvedRollback, fieldNumber: 12)
-    }
-    if !self.details.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.details, fieldNumber: 13)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      if !_storage._node.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._node, fieldNumber: 1)
+      }
+      if !_storage._cluster.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._cluster, fieldNumber: 2)
+      }
+      if !_storage._clusterName.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._clusterName, fieldNumber: 3)
+      }
+      if _storage._isSystemLeader != false {
+        try visitor.visitSingularBoolField(value: _storage._isSystemLeader, fieldNumber: 4)
+      }
+      if !_storage._groups.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._groups, fieldNumber: 5)
+      }
+      try { if let v = _storage._state {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
+      } }()
+      if !_storage._liveness.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._liveness, fieldNumber: 7)
+      }
+      if !_storage._problems.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._problems, fieldNumber: 8)
+      }
+      if _storage._partitionsMoving != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._partitionsMoving, fieldNumber: 9)
+      }
+      if _storage._underReplicatedPartitions != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._underReplicatedPartitions, fieldNumber: 10)
+      }
+      try { if let v = _storage._upgrade {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
+      } }()
+      if !_storage._unresolvedRollback.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._unresolvedRollback, fieldNumber: 12)
+      }
+      if !_storage._details.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._details, fieldNumber: 13)
+      }
+      if _storage._comparedRows != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._comparedRows, fieldNumber: 14)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoStatusReply, rhs: ProtoStatusReply) -> Bool {
-    if lhs.node != rhs.node {return false}
-    if lhs.cluster != rhs.cluster {return false}
-    if lhs.clusterName != rhs.clusterName {return false}
-    if lhs.isSystemLeader != rhs.isSystemLeader {return false}
-    if lhs.groups != rhs.groups {return false}
-    if lhs._state != rhs._state {return false}
-    if lhs.liveness != rhs.liveness {return false}
-    if lhs.problems != rhs.problems {return false}
-    if lhs.partitionsMoving != rhs.partitionsMoving {return false}
-    if lhs.underReplicatedPartitions != rhs.underReplicatedPartitions {return false}
-    if lhs._upgrade != rhs._upgrade {return false}
-    if lhs.unresolvedRollback != rhs.unresolvedRollback {return false}
-    if lhs.details != rhs.details {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._node != rhs_storage._node {return false}
+        if _storage._cluster != rhs_storage._cluster {return false}
+        if _storage._clusterName != rhs_storage._clusterName {return false}
+        if _storage._isSystemLeader != rhs_storage._isSystemLeader {return false}
+        if _storage._groups != rhs_storage._groups {return false}
+        if _storage._state != rhs_storage._state {return false}
+        if _storage._liveness != rhs_storage._liveness {return false}
+        if _storage._problems != rhs_storage._problems {return false}
+        if _storage._partitionsMoving != rhs_storage._partitionsMoving {return false}
+        if _storage._underReplicatedPartitions != rhs_storage._underReplicatedPartitions {return false}
+        if _storage._upgrade != rhs_storage._upgrade {return false}
+        if _storage._unresolvedRollback != rhs_storage._unresolvedRollback {return false}
+        if _storage._details != rhs_storage._details {return false}
+        if _storage._comparedRows != rhs_storage._comparedRows {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -2441,6 +2441,9 @@ package nonisolated struct ProtoGetChanges: Sendable {
 
   package var since: UInt64 = 0
 
+  /// leaves out partitions, buckets, users and access keys
+  package var nodesOnly: Bool = false
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -7082,7 +7085,7 @@ nonisolated extension ProtoBucketList: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoGetChanges: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetChanges"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}since\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}since\0\u{3}nodes_only\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -7091,6 +7094,7 @@ nonisolated extension ProtoGetChanges: SwiftProtobuf.Message, SwiftProtobuf._Mes
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularUInt64Field(value: &self.since) }()
+      case 2: try { try decoder.decodeSingularBoolField(value: &self.nodesOnly) }()
       default: break
       }
     }
@@ -7100,11 +7104,15 @@ nonisolated extension ProtoGetChanges: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if self.since != 0 {
       try visitor.visitSingularUInt64Field(value: self.since, fieldNumber: 1)
     }
+    if self.nodesOnly != false {
+      try visitor.visitSingularBoolField(value: self.nodesOnly, fieldNumber: 2)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoGetChanges, rhs: ProtoGetChanges) -> Bool {
     if lhs.since != rhs.since {return false}
+    if lhs.nodesOnly != rhs.nodesOnly {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -98,6 +98,7 @@ struct FsckRun {
     private mutating func repairs(request number: UInt64) async throws -> FsckProgress {
         let stall = result.unknownCopies > 0 ? Self.repairStallWithNodeDown : Self.repairStall
         var (least, most, changed) = (UInt64.max, UInt64(0), ContinuousClock.now)
+        var comparedRows: UInt64?
         while true {
             let progress: FsckProgress = try await request("GET", AdminPaths.fsck)
             let left = progress.ranges.values.reduce(0) { $0 + $1.repairsLeft }
@@ -111,6 +112,12 @@ struct FsckRun {
                     $0.request < number || !$0.differing.isEmpty && !$0.isUndecided
                 })
             if work < least { (least, changed) = (work, .now) }
+            // The comparison of a large range takes minutes.
+            if progress.comparedRows != comparedRows,
+                progress.comparisons.values.contains(where: { $0.request < number })
+            {
+                (comparedRows, changed) = (progress.comparedRows, .now)
+            }
             if work == 0 || changed.duration(to: .now) >= stall { return progress }
             most = max(most, left)
             if most > 0 { show("repair", most - left, of: most, "copies") }
