@@ -4,6 +4,10 @@ import Placement
 /// What the cluster map says about `/ready?redundancy`. Unlike the launch obstacles, these concern
 /// one node: a failure elsewhere must not keep every restarted node unready.
 extension ClusterState {
+    package var areAllMembersUp: Bool {
+        nodes.values.allSatisfy { !$0.isMember || liveness[$0.id]?.state == .up }
+    }
+
     /// - Returns: `nil` once the leader counts on the node again.
     package func rejoinObstacle(of node: NodeID) -> String? {
         guard let entry = liveness[node], entry.state == .up, isActive(node) else {

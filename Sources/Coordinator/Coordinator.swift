@@ -74,7 +74,7 @@ package final class Coordinator: Service {
         package var problems: @Sendable () -> [String] = { [] }
         /// Whether disks of this process are still starting. The first map waits for them.
         package var awaitsDisks: @Sendable () -> Bool = { false }
-        /// Called when a one-process cluster has become idle.
+        /// Called when the cluster has become idle.
         package var becameIdle: @Sendable () -> Void = {}
         /// Told once the cluster is known, before anything is served: it goes into `node.json`, and
         /// handshakes name it from then on.

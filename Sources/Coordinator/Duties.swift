@@ -37,12 +37,13 @@ struct Duties: Sendable {
             awaitsDisks: base.awaitsDisks)
         let voters = VoterKeeper(
             consensus: consensus, mirror: mirror, probes: probes,
-            expectedCount: configuration.policy.expectedCount, clocks: paced,
+            expectedCount: configuration.policy.expectedCount, clocks: base.clocks, paced: paced,
             logger: base.logger)
         let mirrorKeeper = MirrorKeeper(
             mirror: mirror, nodes: keeper, changed: changed, leadership: leadership,
             clocks: base.clocks, logger: base.logger)
         services.repairStatus.report(on: backlog)
+        leadership.onChange.set { [paced] _ in paced.noteChange() }
         let housekeeper = makeHousekeeper()
         group.addTask { try await mirrorKeeper.run() }
         group.addTask { try await tick() }
@@ -93,19 +94,33 @@ struct Duties: Sendable {
             }
             await keeper.tick()
             await initialize()
-            if configuration.isAllInOne { adjust(&pace) }
+            await adjust(&pace)
         }
     }
 
-    private func adjust(_ pace: inout Pace) {
+    private func adjust(_ pace: inout Pace) async {
+        let isCalm = await isCalm
         let state = mirror.state
         let isSoleFounder = proposal.members.map(\.node) == [configuration.me.node]
         let mode = pace.mode(
-            isAlone: state.cluster == nil ? isSoleFounder : state.isOneProcess,
+            isAlone: configuration.isAllInOne
+                && (state.cluster == nil ? isSoleFounder : state.isOneProcess),
             hasMap: state.partitions.first?.nodes.isEmpty == false,
-            changeCount: leadership.appliedCount &+ changed.generation, now: base.clocks.monotonic)
+            isCalm: isCalm, changeCount: leadership.changeCount &+ changed.generation,
+            now: base.clocks.monotonic)
         if mode == .idle, paced.mode != .idle { base.becameIdle() }
         paced.update(mode)
+    }
+
+    private var isCalm: Bool {
+        get async {
+            guard context.follower.isFresh, context.follower.state.areAllMembersUp,
+                consensus.ranges.allSatisfy({ context.consensus.health(of: $0) == ReplicaHealth() })
+            else { return false }
+            guard consensus.isLeader(.system) else { return true }
+            // Well before a node becomes suspect, so that the idle pace does not delay detection.
+            return await !keeper.hasLateHeartbeat && !backlog.isMoving.load(ordering: .relaxed)
+        }
     }
 
     /// The first leader of a new cluster writes down what its founders have agreed on. Once: the
@@ -157,6 +172,8 @@ final class LeadershipRelay: ConsensusObserver {
     private let continuation: AsyncStream<Void>.Continuation
     private let pending = Mutex(Pending())
     private let batches = Atomic<UInt64>(0)
+    /// Called when ``changeCount`` has risen.
+    let onChange = Hook<Void>()
 
     init() {
         (wakeUps, continuation) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
@@ -179,11 +196,16 @@ final class LeadershipRelay: ConsensusObserver {
         }
     }
 
-    /// Rises whenever any range applies entries.
-    var appliedCount: UInt64 { batches.load(ordering: .relaxed) }
+    /// Rises whenever any range applies entries, or this node gains or loses a leadership.
+    var changeCount: UInt64 { batches.load(ordering: .relaxed) }
+
+    private func noteChange() {
+        batches.wrappingAdd(1, ordering: .relaxed)
+        onChange.callback?(())
+    }
 
     func applied(_ range: RangeID, index: UInt64) {
-        batches.wrappingAdd(1, ordering: .relaxed)
+        noteChange()
         if range == .system { readAgain() }
     }
 
@@ -194,6 +216,7 @@ final class LeadershipRelay: ConsensusObserver {
     }
 
     func leadershipChanged(_ range: RangeID, isLeader: Bool, term: UInt64) {
+        noteChange()
         guard range == .system else { return }
         pending.withLock { $0.ledTerm = isLeader ? term : nil }
         continuation.yield()

@@ -35,7 +35,7 @@ package protocol Clocks: Sendable {
     /// - Throws: `CancellationError`, at once, where the task is cancelled.
     func sleep(for duration: Duration) async throws
     /// Waits for the next round of a periodic task: at most `period`, and perhaps much less, so
-    /// that such tasks wake together. Not for back-off, or where rounds are counted as time.
+    /// that such tasks wake together. Not for back-off. No two rounds fall into one period.
     ///
     /// - Throws: `CancellationError`, at once, where the task is cancelled.
     func tick(every period: Duration) async throws

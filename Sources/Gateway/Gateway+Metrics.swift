@@ -7,6 +7,8 @@ extension Gateway {
 
     package var erasureCounts: ErasureCounters.Values { objects.erasureCounters.values }
 
+    package var hedgedReadCount: UInt64 { objects.hedgedReadCount }
+
     /// Open HTTP connections, idle ones included.
     package var connectionCount: Int { service.connectionCount }
 }

@@ -8,7 +8,7 @@ import Wire
 /// Polls the report of `dstnode status` for metrics, so that a scrape waits for no coordinator.
 package final class StatusMonitor: Sendable {
     private static let intervalSecondsMin = 5
-    /// How long an unused one-process cluster goes without a poll, and how long a scrape counts as
+    /// How long an unused gateway goes without a poll, and how long a scrape counts as
     /// use. A poll is its largest idle cost.
     private static let idleMilliseconds: UInt64 = 60_000
     private static let scrapedMilliseconds: UInt64 = 600_000
@@ -59,7 +59,7 @@ package final class StatusMonitor: Sendable {
 
     private func mayKeep(_ report: ClusterReport, polledAt: UInt64) -> Bool {
         let now = clocks.monotonic.milliseconds
-        return gateway.follower.state.isOneProcess && gateway.isReady()
+        return gateway.isReady() && gateway.follower.state.areAllMembersUp
             && report.problems.isEmpty && report.nodes.allSatisfy(\.problems.isEmpty)
             && now < polledAt + Self.idleMilliseconds
             && now >= scrapedUntil.load(ordering: .relaxed)

@@ -149,7 +149,7 @@ package final class HTTPService: Sendable {
     /// until its task is cancelled.
     package func run() async {
         while !Task.isCancelled {
-            try? await Task.sleep(for: HTTPLimits.stallCheck)
+            try? await SystemClocks().tick(every: HTTPLimits.stallCheck)
             let now = clocks.monotonic.milliseconds
             let limit = UInt64(HTTPLimits.stallTimeout.components.seconds) * 1000
             let stalled = state.withLock { state in

@@ -20,7 +20,7 @@ struct ChunkScrub: Sendable {
     /// Goes on until cancelled.
     func run() async throws {
         while true {
-            try await clocks.sleep(for: StorageNodeLimits.scrubPauseMin)
+            try await clocks.tick(every: StorageNodeLimits.scrubPauseMin)
             let round = progress.change { state -> ProtoScrubRound? in
                 state.beginIfDue(at: clocks.wall, interval: care.scrubInterval)
                 return state.isRunning(interval: care.scrubInterval) ? state.current : nil

@@ -50,7 +50,7 @@ struct CorruptChunks: Sendable {
         // Irreparable copies for which a census was requested, and that are still a problem here.
         var handedOver: [ChunkID] = []
         for round in 1... {
-            try await clocks.sleep(for: StorageNodeLimits.corruptPause)
+            try await clocks.tick(every: StorageNodeLimits.corruptPause)
             let version = gate.map.featureVersion
             if version >= FeatureVersion.recovery, census.isSettled(featureVersion: version) {
                 store.noteIrreparable(handedOver)

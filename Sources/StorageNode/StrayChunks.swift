@@ -26,7 +26,7 @@ struct StrayChunks: Sendable {
         var awaySince: [PartitionID: UInt64] = [:]
         var waitingCount = 0
         while !Task.isCancelled {
-            try await clocks.sleep(for: StorageNodeLimits.strayPause)
+            try await clocks.tick(every: StorageNodeLimits.strayPause)
             let map = gate.map
             guard map.revision > 0 else { continue }
             let now = clocks.monotonic.milliseconds

@@ -113,7 +113,10 @@ extension WireConnection {
     }
 
     func scheduleTick() {
-        ticker = schedule(.tick, at: eventLoop.now + settings.pingInterval)
+        // At multiples of the interval, so that one wake-up serves all connections of the loop.
+        let interval = UInt64(settings.pingInterval.nanoseconds)
+        let next = (eventLoop.now.uptimeNanoseconds / interval + 1) * interval
+        ticker = schedule(.tick, at: .uptimeNanoseconds(next))
     }
 
     func tick(_ now: NIODeadline) {
@@ -126,7 +129,9 @@ extension WireConnection {
                 close(.connectionLost("the peer is unresponsive"))
             } else if streams.isEmpty, now - lastUsed >= settings.idleAfter {
                 close(.connectionLost("idle"))
-            } else if silence >= settings.pingInterval || client.roundTrips.isEnabled {
+            } else if silence >= settings.pingInterval
+                || client.roundTrips.isEnabled && now - lastUsed < settings.pingInterval
+            {
                 ping(at: now)
             }
         } else if silence >= settings.deadAfter + settings.pingInterval * 2 {

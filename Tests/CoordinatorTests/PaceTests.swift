@@ -11,13 +11,16 @@ private final class SetClocks: Clocks {
 }
 
 @Suite struct PaceTests {
-    @Test func `only an unchanged one-process cluster is idle`() {
+    @Test func `only an unchanged and calm cluster is idle`() {
         var pace = Pace(now: MonotonicTime(milliseconds: 0))
-        func mode(at now: UInt64, changes: UInt64, isAlone: Bool = true, hasMap: Bool = true)
+        func mode(
+            at now: UInt64, changes: UInt64, isAlone: Bool = true, hasMap: Bool = true,
+            isCalm: Bool = true
+        )
             -> Pace.Mode
         {
             pace.mode(
-                isAlone: isAlone, hasMap: hasMap, changeCount: changes,
+                isAlone: isAlone, hasMap: hasMap, isCalm: isCalm, changeCount: changes,
                 now: MonotonicTime(milliseconds: now))
         }
         #expect(mode(at: 10, changes: 0, hasMap: false) == .forming)
@@ -26,7 +29,8 @@ private final class SetClocks: Clocks {
         #expect(mode(at: 6_000, changes: 1) == .normal)
         #expect(mode(at: 11_000, changes: 1) == .idle)
         #expect(mode(at: 12_000, changes: 2) == .normal)
-        #expect(mode(at: 99_000, changes: 2, isAlone: false) == .normal)
+        #expect(mode(at: 99_000, changes: 2, isAlone: false) == .idle)
+        #expect(mode(at: 99_500, changes: 2, isCalm: false) == .normal)
     }
 
     @Test func `an idle task wakes by time, by a change and by cancellation`() async throws {
@@ -45,7 +49,7 @@ private final class SetClocks: Clocks {
         clocks.update(.idle)
         try await timed.value
         let changed = await waitingTask()
-        clocks.update(.normal)
+        clocks.noteChange()
         try await changed.value
         let cancelled = await waitingTask()
         cancelled.cancel()

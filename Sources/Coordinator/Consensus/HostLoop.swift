@@ -50,6 +50,7 @@ final class HostLoop {
     private var isShortOfRoom = false
     private var roomWait = RoomWait()
     private var slowLog = SlowLog()
+    private var hasWritten = false
 
     struct Surroundings {
         var eventLoop: any EventLoop
@@ -123,10 +124,21 @@ final class HostLoop {
         }
     }
 
+    /// Nothing was written since the last tick, and no heartbeat or election is due at the next.
+    private var maySkipTick: Bool {
+        let next = MonotonicTime(milliseconds: lastTick.milliseconds + tickMilliseconds * 3 / 2)
+        return !roomWait.isWaiting && !hasWritten
+            && groups.allSatisfy { group in
+                group.look { !$0.isTickDue(now: next) && $0.appliedIndex == $0.lastPosition.index }
+            }
+    }
+
     private func schedule(_ ticker: Ticker) {
         let untilMaintenance = maintenanceTicks - tickCount % maintenanceTicks
         let isSlow = slowsDownAlone && !roomWait.isWaiting && leadsAlone
-        tickStride = isSlow ? min(RaftHostLimits.soleMemberTicks, untilMaintenance) : 1
+        tickStride = min(
+            isSlow ? RaftHostLimits.soleMemberTicks : maySkipTick ? 2 : 1, untilMaintenance)
+        hasWritten = false
         let deadline = eventLoop.now + .milliseconds(Int64(tickMilliseconds * tickStride))
         do {
             ticks = try eventLoop.scheduleCallback(at: deadline, handler: ticker)
@@ -381,7 +393,10 @@ final class HostLoop {
 
     /// Fences are set by now, so messages that let others lead may leave.
     private func perform(_ effects: HostEffects) {
-        if !effects.log.isEmpty { log.submit(effects.log) }
+        if !effects.log.isEmpty {
+            hasWritten = true
+            log.submit(effects.log)
+        }
         for (node, messages) in effects.messages { send(messages, to: node) }
         if !effects.commitMicroseconds.isEmpty {
             counters.add(commitMicroseconds: effects.commitMicroseconds)

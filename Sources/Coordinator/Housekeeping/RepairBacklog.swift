@@ -40,6 +40,8 @@ package struct MoveCounts: Sendable {
 /// What the repair worker and the mover have left, as of their last rounds: for metrics and
 /// `dstnode repair status`.
 final class RepairBacklog: Sendable {
+    /// On the system leader: whether a partition moves.
+    let isMoving = Atomic(false)
     private let queues = Mutex<[RangeID: ProtoRepairQueueStatus]>([:])
     private let moveStatus = Mutex<ProtoMoveStatus?>(nil)
     private let incompleteCount = Atomic<UInt64>(0)

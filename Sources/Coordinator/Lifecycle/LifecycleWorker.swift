@@ -34,8 +34,12 @@ struct LifecycleWorker {
                 try Task.checkCancellation()
                 if try await attemptTurn(target) { isBusy = true }
             }
-            let idle = passes.isEmpty ? Housekeeper.idlePause : Housekeeper.idlePause / 2
-            try await context.clocks.sleep(for: isBusy ? .milliseconds(1) : idle)
+            if passes.isEmpty {
+                try await context.clocks.tick(every: Housekeeper.idlePause)
+            } else {
+                try await context.clocks.sleep(
+                    for: isBusy ? .milliseconds(1) : Housekeeper.idlePause / 2)
+            }
         }
     }
 

@@ -60,10 +60,18 @@ actor NodeKeeper {
     /// earlier leadership, which is too old to act on.
     var currentEntries: [NodeID: Liveness.Entry]? {
         get async {
-            guard let group = await consensus.state(of: .system), group.isLeader,
+            guard consensus.isLeader(.system), let group = await consensus.state(of: .system),
+                group.isLeader,
                 group.term == term
             else { return nil }
             return liveness.entries
+        }
+    }
+
+    var hasLateHeartbeat: Bool {
+        let now = clocks.monotonic.milliseconds
+        return liveness.entries.values.contains {
+            $0.state == .up && now >= $0.heardAt + Liveness.suspectAfterMilliseconds / 2
         }
     }
 

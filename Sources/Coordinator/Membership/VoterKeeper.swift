@@ -11,6 +11,7 @@ struct VoterKeeper: Sendable {
     /// BOOTSTRAP_EXPECT.
     let expectedCount: Int
     let clocks: any Clocks
+    let paced: PacedClocks
     let logger: Logger
 
     static let pause = Duration.seconds(1)
@@ -23,9 +24,9 @@ struct VoterKeeper: Sendable {
         while !Task.isCancelled {
             // Probes count rounds as time, so a round may only vary while there is no peer.
             if mirror.state.cluster != nil, mirror.state.isOneProcess {
-                try await clocks.tick(every: Self.pause)
+                try await paced.tick(every: Self.pause)
             } else {
-                try await clocks.sleep(for: Self.pause)
+                try await clocks.tick(every: Self.pause)
             }
             await probes.probe(mirror.state)
             for range in consensus.ranges where consensus.isLeader(range) {

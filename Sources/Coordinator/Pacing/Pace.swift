@@ -1,10 +1,9 @@
 import Core
 
-/// Decides how often the coordinator of a one-process cluster polls for background work. In any
-/// other cluster the mode stays ``Mode/normal``.
+/// Decides how often a coordinator polls for background work.
 struct Pace {
     enum Mode {
-        /// The steps to the first cluster map wait for each other's polls.
+        /// In a one-process cluster: the steps to the first map wait for each other's polls.
         case forming
         case normal
         /// Nothing has changed lately, so only the passing of time can create work.
@@ -26,14 +25,16 @@ struct Pace {
     /// - Parameters:
     ///   - isAlone: The cluster has no nodes outside this process.
     ///   - changeCount: Rises with each change of the catalogue or of a node's liveness.
+    ///   - isCalm: No node is late, no partition moves and no replica is damaged.
     mutating func mode(
-        isAlone: Bool, hasMap: Bool, changeCount: UInt64, now: MonotonicTime
+        isAlone: Bool, hasMap: Bool, isCalm: Bool, changeCount: UInt64, now: MonotonicTime
     ) -> Mode {
         let now = now.milliseconds
-        if changeCount != self.changeCount { (self.changeCount, changedAt) = (changeCount, now) }
-        guard isAlone else { return .normal }
+        if changeCount != self.changeCount || !isCalm {
+            (self.changeCount, changedAt) = (changeCount, now)
+        }
         guard hasMap else {
-            return now < startedAt + Self.formingMillisecondsMax ? .forming : .normal
+            return isAlone && now < startedAt + Self.formingMillisecondsMax ? .forming : .normal
         }
         return now < changedAt + Self.idleAfterMilliseconds ? .normal : .idle
     }

@@ -56,6 +56,9 @@ final class PacedClocks: Clocks {
         if isDue { wake() }
     }
 
+    /// Ends the idle mode at once. Cheap otherwise.
+    func noteChange() { if mode == .idle { update(.normal) } }
+
     private func add(_ waiter: CheckedContinuation<Void, Never>) {
         let isAdded = state.withLock { state in
             // Under the lock: either this sees the cancellation, or its handler sees the waiter.

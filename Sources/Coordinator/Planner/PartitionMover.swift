@@ -189,6 +189,7 @@ struct PartitionMover: Sendable {
             memory.planned = situation
         }
         let pulls = planner.pulls
+        backlog.isMoving.store(planner.movingCount > 0, ordering: .relaxed)
         queue.plan(pulls, for: planner.arrivals, up: situation.up, now: now)
         if memory.planned == situation { publish(state, situation, memory.target, queue, now: now) }
         if pulls.isEmpty, planner.movingCount == 0, memory.planned == situation {

@@ -35,7 +35,11 @@ struct SupersessionCheck: Sendable {
             } else {
                 duplicates = 0
             }
-            try await clocks.sleep(for: Self.pause)
+            if duplicates > 0 {
+                try await clocks.sleep(for: Self.pause)
+            } else {
+                try await clocks.tick(every: Self.pause)
+            }
         }
     }
 

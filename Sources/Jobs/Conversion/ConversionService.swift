@@ -90,7 +90,8 @@ package final class ConversionService: Sendable {
         var lease = LeaseWatch()
         var (idleFor, backoff) = (Self.idleIntervals, 1)
         while true {
-            try await context.clocks.sleep(for: Self.interval * backoff)
+            if backoff > 1 { try await context.clocks.sleep(for: Self.interval * (backoff - 1)) }
+            try await context.clocks.tick(every: Self.interval)
             guard isNeeded, context.follower.isFresh else { continue }
             idleFor += 1
             guard idleFor >= Self.idleIntervals || status?.state == .running else { continue }

@@ -78,7 +78,7 @@ final class MigrationRunner: Sendable {
                     "cannot run the migration", metadata: ["error": "\(MigrationFault(error).text)"]
                 )
             }
-            try await context.clocks.sleep(for: Self.interval)
+            try await context.clocks.tick(every: Self.interval)
         }
     }
 

@@ -97,6 +97,9 @@ extension MetricDescriptions {
                 "dst_erasure_hedged_reads_total",
                 help: "Fragment reads that were abandoned because their node was slow."),
             .counter(
+                "dst_gateway_hedged_reads_total",
+                help: "Reads of a copy that moved to another copy because their node was slow."),
+            .counter(
                 "dst_read_through_calls_total",
                 help: "Lookups, listings and downloads at a migration's source for clients."),
             .counter(

@@ -55,7 +55,7 @@ final class DiskProbe: Sendable {
     func run() async {
         while !Task.isCancelled {
             begin()
-            try? await Task.sleep(for: Self.pause)
+            try? await SystemClocks().tick(every: Self.pause)
         }
     }
 

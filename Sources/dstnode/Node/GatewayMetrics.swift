@@ -36,6 +36,7 @@ enum GatewayMetrics {
         return [
             Sample("gateway.ready", [], gateway.isReady() ? 1 : 0),
             Sample("http.connections", [], gateway.connectionCount),
+            Sample("gateway.hedged.reads", [], gateway.hedgedReadCount, isCounter: true),
             Sample("gateway.memory.used.bytes", [], memory.usedBytes),
             Sample("gateway.memory.limit.bytes", [], memory.limitBytes),
             Sample("gateway.memory.waiting.requests", [], memory.waitingRequests),
