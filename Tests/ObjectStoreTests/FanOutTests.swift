@@ -19,7 +19,7 @@ import Testing
         private let waiting = Mutex<[@Sendable (ChunkWriteReply) -> Void]>([])
 
         func answer(_ replies: [ChunkWriteReply]) {
-            for (onReply, reply) in zip(waiting.withLock { $0 }, replies) { onReply(reply) }
+            for reply in replies { waiting.withLock { $0.removeFirst() }(reply) }
         }
 
         func write(
@@ -41,6 +41,7 @@ import Testing
     private let nodes = (0..<3).map { NodeID(high: 1, low: UInt64($0)) }
     private let clocks = TestClocks()
     private let avoided = AvoidedNodes()
+    private let slowNodes = SlowNodes()
     private let door = HeldDoor()
 
     private func startWrite() throws -> ChunkFanOut {
@@ -49,7 +50,7 @@ import Testing
             of: ChunkID(high: 0, low: 1),
             choice: PartitionChoice(
                 partition: partition, replicas: nodes, absent: [], ackedCountMin: 2),
-            clocks: clocks, avoided: avoided)
+            clocks: clocks, avoided: avoided, slowNodes: slowNodes, roundTrips: [:])
         fanOut.start(door: door) { _ in
             ChunkWriteRequest(
                 chunk: ChunkID(high: 0, low: 1), sealedBytes: 1, owner: [],
@@ -62,6 +63,47 @@ import Testing
         _ = try startWrite()
         door.answer([.refused(.full), .lost("no route"), .cancelled])
         #expect(avoided.current(now: clocks.monotonic) == [nodes[0], nodes[1]])
+    }
+
+    private func pass(_ milliseconds: UInt64, _ fanOut: ChunkFanOut) {
+        clocks.advance(by: milliseconds)
+        fanOut.tick(now: clocks.monotonic)
+    }
+
+    @Test(.timeLimit(.minutes(1)))
+    func `a write leaves an unresponsive node early, and its late ack ends the stall`() async throws
+    {
+        let fanOut = try startWrite()
+        door.answer([.acked, .acked])
+        pass(ObjectStoreLimits.stragglerWait, fanOut)
+        #expect(try await fanOut.decision() == .committed(missing: [nodes[2]]))
+        #expect(fanOut.hasStragglers && slowNodes.stalled(now: clocks.monotonic) == [nodes[2]])
+        door.answer([.acked])
+        #expect(!fanOut.hasStragglers && slowNodes.stalled(now: clocks.monotonic).isEmpty)
+        #expect(slowNodes.slow(now: clocks.monotonic) == [nodes[2]])
+    }
+
+    @Test func `a node that acknowledges other writes is waited for`() async throws {
+        let fanOut = try startWrite()
+        door.answer([.acked, .acked])
+        for _ in 0..<5 {
+            slowNodes.noteAck(from: nodes[2], now: clocks.monotonic)
+            pass(ObjectStoreLimits.stragglerWait - 1, fanOut)
+        }
+        door.answer([.acked])
+        #expect(try await fanOut.decision() == .committed(missing: []))
+    }
+
+    @Test(.timeLimit(.minutes(1)), arguments: [[2], [1, 2]])
+    func `a stalled node is waited for only if the quorum needs it`(stalled: [Int]) async throws {
+        for index in stalled {
+            slowNodes.noteLate(nodes[index], isStalled: true, now: clocks.monotonic)
+        }
+        let fanOut = try startWrite()
+        door.answer([.acked])
+        pass(ObjectStoreLimits.writeGrace, fanOut)
+        door.answer([.acked])
+        #expect(try await fanOut.decision() == .committed(missing: [nodes[2]]))
     }
 
     @Test func `what is given up is cancelled, not lost, and no node's fault`() async throws {

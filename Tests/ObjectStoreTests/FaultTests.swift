@@ -53,7 +53,7 @@ import Testing
         try await world.withTime { try await world.put("k", pattern(20_000)) }
         let missing = world.catalogue.state.withLock { $0.missing }
         #expect(missing.map(\.node) == [world.nodes[2].data])
-        #expect(world.clocks.monotonic.milliseconds - before >= ObjectStoreLimits.writeGrace)
+        #expect(world.clocks.monotonic.milliseconds - before >= ObjectStoreLimits.stragglerWait)
     }
 
     @Test(.timeLimit(.minutes(1)))
@@ -66,6 +66,9 @@ import Testing
         func avoided() -> Set<NodeID> { world.service.avoided.current(now: world.clocks.monotonic) }
         for _ in 0..<200 where avoided() != [world.nodes[0]] {
             try await world.withTime { try await world.put("k", pattern(400_000)) }
+            // The straggler's grace outlasts the request.
+            world.clocks.advance(by: ObjectStoreLimits.writeGrace)
+            world.service.tick()
         }
         try #require(avoided() == [world.nodes[0]])
         let missingCount = world.catalogue.state.withLock { $0.missing.count }
@@ -147,6 +150,30 @@ import Testing
     }
 
     // MARK: Reading
+
+    @Test(.timeLimit(.minutes(1)))
+    func `a read starts with the local copy, and leaves it if it is slow`() async throws {
+        let world = try await world()
+        let bytes = pattern(100_000)
+        try await world.put("k", bytes)
+        world.cluster.update {
+            $0.health[world.nodes[0]]?.isSameZone = true
+            $0.health[world.nodes[1]]?.isLocal = true
+        }
+        world.chunks.set(.silent, on: world.nodes[1])
+        async let read = world.get("k")
+        while world.chunks.state.withLock({ $0.fetchesBegun }) == 0 { await Task.yield() }
+        world.clocks.advance(by: ObjectStoreLimits.hedgeMin)
+        while world.chunks.state.withLock({ $0.fetchesBegun }) == 1 {
+            world.service.tick()
+            try await Task.sleep(for: .milliseconds(1))
+        }
+        #expect(try await read == bytes)
+        // The clock is stopped, so a read that asked the node again would never end.
+        #expect(try await world.get("k") == bytes)
+        #expect(world.service.hedgedReadCount == 1)
+        #expect(world.chunks.state.withLock { $0.sources.isEmpty })
+    }
 
     @Test(arguments: [
         ModelChunks.Fault.unreachable, .silent, .dies(afterBytes: 200_000), .corrupt,

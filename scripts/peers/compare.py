@@ -14,12 +14,22 @@ import tempfile
 import time
 from collections.abc import Callable
 from contextlib import closing
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 from statistics import geometric_mean, median
 
 from s3_connection import MIB, BenchError
-from stores import DSTORAGE, PEERS, Processes, Store, is_on_root_disk
+from stores import (
+    DSTORAGE,
+    LAYOUTS,
+    PEERS,
+    Processes,
+    Store,
+    is_on_root_disk,
+    start_dstorage,
+    start_single_minio,
+)
 from workloads import READS, WRITES, Bucket, Sample, Workload
 
 
@@ -85,7 +95,7 @@ def comparison(results: list[Result]) -> str:
             f"{ratios[-1]:.2f}", f"{median(times):.1f} / {times[len(times) * 99 // 100]:.1f}",
         ])
     verdict = (
-        f"dstorage is ahead in {sum(ratio > 1 for ratio in ratios)} of {len(ratios)} workloads. "
+        f"{ours.name} is ahead in {sum(one > 1 for one in ratios)} of {len(ratios)} workloads. "
         "The geometric mean of its rate over the best other store's is "
         f"{geometric_mean(ratios):.2f}."
     )
@@ -134,8 +144,27 @@ def main() -> None:
     add = parser.add_argument
     add("--only", nargs="+", choices=PEERS, default=list(PEERS), help="the peers to compare with")
     add("--no-sync", action="store_true", help="run SeaweedFS and Garage without syncs, as shipped")
+    add(
+        "--layout", choices=LAYOUTS, default="separate",
+        help="ten nodes (default), five of NODE_TYPE=all, or one of them beside one MinIO",
+    )
+    add(
+        "--erasure-coding", nargs="+", choices=["off", "3+2"], default=["off"],
+        help="measure dstorage once with each of these (default: off)",
+    )
     options = parse_options(parser)
-    stores = [DSTORAGE, *(PEERS[name] for name in options.only)]
+    ours = [
+        replace(
+            DSTORAGE, name="dstorage" if profile == "off" else f"dstorage {profile}",
+            start=partial(start_dstorage, layout=options.layout, ERASURE_CODING=profile),
+        )
+        for profile in options.erasure_coding
+    ]
+    stores = [*ours, *(PEERS[name] for name in options.only)]
+    if options.layout == "single":
+        if options.erasure_coding != ["off"] or options.only != ["minio"]:
+            parser.error("--layout single needs --only minio, and has no erasure coding")
+        stores[-1] = replace(stores[-1], start=start_single_minio)
     binaries = {store: store.find_binary() for store in stores}
     results = []
     for store, binary in binaries.items():
@@ -147,7 +176,9 @@ def main() -> None:
                 results.append(measure(store, nodes, options.rounds, options.seconds))
             except (BenchError, OSError) as error:
                 raise BenchError(f"{store.name}: {error}\nlogs: {nodes.keep_logs()}") from error
-    print(comparison(results), conditions(results, options), sep="\n\n")
+    for own in results[:len(ours)]:
+        print(comparison([own, *results[len(ours):]]), end="\n\n")
+    print(conditions(results, options))
 
 
 def run(benchmark: Callable[[], None]) -> None:

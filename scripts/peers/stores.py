@@ -1,4 +1,4 @@
-"""Starts each store with five storage processes on loopback, without update checks or telemetry."""
+"""Starts each store on loopback, without update checks or telemetry."""
 
 import json
 import os
@@ -19,6 +19,15 @@ from s3_connection import ACCESS_KEY, HOST, REGION, SECRET_KEY, BenchError
 
 INSTALLED = Path(__file__).resolve().parents[2] / ".build/peers"
 STORAGE_NODES = 5
+LAYOUTS = {
+    "separate": ["coordinator"] * 3 + ["storage"] * STORAGE_NODES + ["gateway"] * 2,
+    "all": ["all"] * STORAGE_NODES,
+    "single": ["all"],
+}
+MINIO = {
+    "MINIO_ROOT_USER": ACCESS_KEY, "MINIO_ROOT_PASSWORD": SECRET_KEY,
+    "MINIO_UPDATE": "off", "MINIO_CALLHOME_ENABLE": "off", "MINIO_BROWSER": "off",
+}
 START_SECONDS = 180
 # Below the ephemeral range, so that no outgoing connection takes a port before its server starts.
 _PORTS = iter(range(18000, 19000))
@@ -116,8 +125,8 @@ class Processes:
             process.wait()
 
 
-def start_dstorage(nodes: Processes, **settings: str) -> int:
-    roles = ["coordinator"] * 3 + ["storage"] * STORAGE_NODES + ["gateway"] * 2
+def start_dstorage(nodes: Processes, layout: str = "separate", **settings: str) -> int:
+    roles = LAYOUTS[layout]
     ports = [free_port() for _ in roles]
     common = {
         "SEED_NODES": ",".join(f"{HOST}:{port}" for port in ports[:3]),
@@ -125,6 +134,10 @@ def start_dstorage(nodes: Processes, **settings: str) -> int:
         "ROOT_ACCESS_KEY": ACCESS_KEY, "ROOT_SECRET_KEY": SECRET_KEY, "CAPACITY_GB": "auto",
         **settings,
     }
+    if layout == "single":
+        del common["SEED_NODES"]
+    else:
+        common |= {"BOOTSTRAP_EXPECT": "3", "REPLICATION_FACTOR": "3"}
     for number, (role, port) in enumerate(zip(roles, ports, strict=True)):
         name = f"{role}-{number}"
         nodes.start(
@@ -133,17 +146,27 @@ def start_dstorage(nodes: Processes, **settings: str) -> int:
         )
     for port in ports:
         nodes.wait_for(http_get, port, "/ready")
+    if settings.get("ERASURE_CODING", "off") != "off":
+        nodes.wait_for(check_profile, ports[-1], settings["ERASURE_CODING"])
     return ports[-1]
+
+
+def check_profile(port: int, profile: str) -> None:
+    if f'profile="{profile}"'.encode() not in http_get(port, "/metrics"):
+        raise BenchError(f"the cluster does not use {profile}")
+
+
+def start_single_minio(nodes: Processes) -> int:
+    port = free_port()
+    nodes.start("minio", "server", "--address", f"{HOST}:{port}", str(nodes.data("drive")), **MINIO)
+    nodes.wait_for(http_get, port, "/minio/health/cluster")
+    return port
 
 
 def start_minio(nodes: Processes) -> int:
     ports = [free_port() for _ in range(STORAGE_NODES)]
     drives = [f"http://{HOST}:{port}{nodes.data(f'drive-{port}')}" for port in ports]
-    common = {
-        "MINIO_ROOT_USER": ACCESS_KEY, "MINIO_ROOT_PASSWORD": SECRET_KEY,
-        "MINIO_STORAGE_CLASS_STANDARD": "EC:2",
-        "MINIO_UPDATE": "off", "MINIO_CALLHOME_ENABLE": "off", "MINIO_BROWSER": "off",
-    }
+    common = {**MINIO, "MINIO_STORAGE_CLASS_STANDARD": "EC:2"}
     if is_on_root_disk(nodes.directory):
         common["MINIO_CI_CD"] = "1"
     for port in ports:
