@@ -112,7 +112,7 @@ package struct AuditRecord {
     }
 
     private var commonFields: JSONLine {
-        var line = JSONLine(capacity: 512)
+        var line = JSONLine(capacity: 768)
         line.add("type", "audit")
         line.add("version", Self.version)
         line.add("time", timestamp)

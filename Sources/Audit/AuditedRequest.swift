@@ -23,11 +23,13 @@ package struct AuditedRequest {
     /// Only if no operation could be derived from it.
     var path: String?
 
-    /// - Parameter domain: `S3_DOMAIN`.
-    package init(_ head: S3RequestHead, domain: String) {
+    /// - Parameters:
+    ///   - domain: `S3_DOMAIN`.
+    ///   - parsed: The head's query, if it has been parsed already.
+    package init(_ head: S3RequestHead, domain: String, parsed: S3Query? = nil) {
         method = head.method
         let host = head.headers["host"]
-        let query = try? S3Query(head.query)
+        let query = parsed ?? (try? S3Query(head.query))
         isPresigned = query.map { $0.has("X-Amz-Signature") || $0.has("Signature") } ?? false
         if head.path.hasPrefix("/-/"), S3Target.bucket(inHost: host, domain: domain) == nil {
             readAdminRoute(head)
@@ -43,7 +45,8 @@ package struct AuditedRequest {
         _ sent: S3RequestHead, _ target: S3Target, _ query: S3Query
     ) {
         // Presigners move headers such as the copy source into the query.
-        let head = SigV2Claim.head(sent, completedBy: query)
+        let hasHeaders = query.parameters.contains { !$0.isOfSignature }
+        let head = hasHeaders ? SigV2Claim.head(sent, completedBy: query) : sent
         let kind = S3Operation.of(head, target: target, query: query)
         operation = kind.name
         if kind.hasCopySource {

@@ -31,7 +31,7 @@ struct JSONLine {
         guard let text else { return add(name, literal: "null") }
         add(name, literal: "\"")
         let isCut = text.count > bytesMax
-        if !isCut, text.allSatisfy(Self.isPlain) {
+        if !isCut, text.withContiguousStorageIfAvailable({ $0.allSatisfy(Self.isPlain) }) == true {
             bytes.append(contentsOf: text)
         } else {
             var escaped: [UInt8] = []

@@ -45,20 +45,27 @@ package final class RequestAudit {
     /// The client disconnected before the operation ended.
     private var isCancelled = false
     private var reservedBytes = 0
-    private var storedRecord: AuditRecord?
+    private var query: S3Query?
+    private var box: RecordBox?
 
-    /// Created on first use. Each change of a `lazy` property would copy the record and its keys.
+    /// The record is large, and each change of an optional or `lazy` one would copy it.
+    private final class RecordBox {
+        var record: AuditRecord
+
+        init(_ record: AuditRecord) { self.record = record }
+    }
+
+    /// Created on first use.
     private var record: AuditRecord {
-        get {
-            let record = storedRecord ?? makeRecord()
-            if storedRecord == nil { storedRecord = record }
-            return record
-        }
-        _modify {
-            var record = storedRecord.take() ?? makeRecord()
-            defer { storedRecord = record }
-            yield &record
-        }
+        _read { yield loadedBox.record }
+        _modify { yield &loadedBox.record }
+    }
+
+    private var loadedBox: RecordBox {
+        if let box { return box }
+        let made = RecordBox(makeRecord())
+        box = made
+        return made
     }
 
     package init(
@@ -89,6 +96,8 @@ package final class RequestAudit {
     private var needsReservation: Bool { log.configuration.overflow == .block && isRecorded }
 
     // MARK: Progress of the request
+
+    package func parsed(_ query: S3Query) { self.query = query }
 
     package func authenticated(as identity: Authenticator.Identity) { self.identity = identity }
 
@@ -209,8 +218,10 @@ package final class RequestAudit {
         explain()
         if let limit = exchange.exceededLimit { record.reason = "limited: \(limit)" }
         record.status = reply.status
-        if let text = reply.fields[.versionID] { record.request.version = VersionID(anyText: text) }
-        record.isDeleteMarker = reply.fields[.deleteMarker] != nil
+        for field in reply.fields {
+            if field.name == .versionID { record.request.version = VersionID(anyText: field.value) }
+            if field.name == .deleteMarker { record.isDeleteMarker = true }
+        }
         record.result = result(status: reply.status, code: revocation?.code.rawValue ?? reply.code)
         if failure != nil, !isWrite, !reply.isEndless, record.result.outcome == .success {
             record.result.outcome = .failed
@@ -228,7 +239,8 @@ package final class RequestAudit {
     private func makeRecord() -> AuditRecord {
         var record = AuditRecord(
             time: time, node: log.configuration.node, requestID: exchange.id,
-            clientAddress: clientAddress, request: AuditedRequest(exchange.head, domain: domain))
+            clientAddress: clientAddress,
+            request: AuditedRequest(exchange.head, domain: domain, parsed: query))
         guard identity == nil else { return record }
         record.accessKey = AuditedRequest.claimedAccessKey(exchange.head).map(unverified)
         return record

@@ -60,6 +60,11 @@ package final class ClusterFollower: Sendable {
 
     package var state: ClusterState { shared.withLock { $0.state } }
 
+    /// Without copying the state, whose many references each request would have to count.
+    package func range(of bucket: BucketID) -> RangeID? {
+        shared.withLock { $0.state.range(of: bucket) }
+    }
+
     /// Whether a leader was heard of lately; what is decided on a stale view may be wrong.
     package var isFresh: Bool {
         let heardAt = shared.withLock { $0.heardAt }

@@ -155,7 +155,10 @@ package struct ClusterState: PartitionMap, Sendable {
     package var partitionCounts: [NodeID: Int] {
         var counts: [NodeID: Int] = [:]
         for partition in allPlaces {
-            for node in Set(partition.nodes + partition.next) { counts[node, default: 0] += 1 }
+            for node in partition.nodes { counts[node, default: 0] += 1 }
+            for node in partition.next where !partition.nodes.contains(node) {
+                counts[node, default: 0] += 1
+            }
         }
         return counts
     }

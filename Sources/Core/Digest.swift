@@ -19,7 +19,7 @@ package struct Digest: ~Copyable, Sendable {
 
         fileprivate var implementation: OpaquePointer {
             switch self {
-            case .md5: EVP_md5()
+            case .md5: Self.fetchedMD5 ?? EVP_md5()
             case .sha1: EVP_sha1()
             case .sha256: Self.fetchedSHA256 ?? EVP_sha256()
             case .sha512: EVP_sha512()
@@ -30,6 +30,8 @@ package struct Digest: ~Copyable, Sendable {
         /// more than hashing a request's head. Immutable, and never freed.
         private nonisolated(unsafe) static let fetchedSHA256: OpaquePointer? = EVP_MD_fetch(
             nil, "SHA256", nil)
+        private nonisolated(unsafe) static let fetchedMD5: OpaquePointer? = EVP_MD_fetch(
+            nil, "MD5", nil)
     }
 
     // Owned by this value alone: created in `init`, freed in `deinit`.

@@ -35,12 +35,9 @@ extension Identifier128 {
     /// Sixteen bytes, big-endian: their order is the order of the identifiers.
     package var bytes: [UInt8] {
         [UInt8](unsafeUninitializedCapacity: 16) { buffer, count in
-            for offset in 0..<8 {
-                buffer.initializeElement(
-                    at: offset, to: UInt8(truncatingIfNeeded: high >> (56 - offset * 8)))
-                buffer.initializeElement(
-                    at: offset + 8, to: UInt8(truncatingIfNeeded: low >> (56 - offset * 8)))
-            }
+            let raw = UnsafeMutableRawBufferPointer(buffer)
+            raw.storeBytes(of: high.bigEndian, as: UInt64.self)
+            raw.storeBytes(of: low.bigEndian, toByteOffset: 8, as: UInt64.self)
             count = 16
         }
     }
@@ -89,9 +86,9 @@ package struct NodeID: Identifier128 {
 
     /// As people write UUIDs: 8-4-4-4-12 hex digits.
     package var description: String {
-        let digits = Array(hex)
+        let digits = Array(hex.utf8)
         return [0..<8, 8..<12, 12..<16, 16..<20, 20..<32]
-            .map { String(digits[$0]) }.joined(separator: "-")
+            .map { String(decoding: digits[$0], as: UTF8.self) }.joined(separator: "-")
     }
 }
 

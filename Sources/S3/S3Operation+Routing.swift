@@ -27,7 +27,8 @@ extension S3Operation {
         // It has the URL of the request that it asks about.
         if method == "OPTIONS" { return .preflight }
         var subresource: String?
-        for parameter in query.parameters where subresources.contains(parameter.name) {
+        for parameter in query.parameters
+        where !parameter.isOfSignature && subresources.contains(parameter.name) {
             if let subresource {
                 return .notImplemented("\(method) ?\(subresource)&\(parameter.name)")
             }
@@ -183,7 +184,8 @@ extension S3Operation {
             case .uploadPart, .uploadPartCopy: "partNumber"
             default: nil
             }
-        for parameter in query.parameters where parameter.name != subresource {
+        for parameter in query.parameters
+        where !parameter.isOfSignature && parameter.name != subresource {
             if parameter.name == own {
                 own = nil
             } else if !Self.selectsNothing(parameter.name.lowercased()) {

@@ -4,6 +4,8 @@ package struct S3Query: Sendable {
         package let name: String
         /// Empty both for `?acl` and for `?acl=`: S3 makes no difference.
         package let value: String
+        /// Part of a presigned URL's signature, as SDKs spell it. It selects nothing.
+        package var isOfSignature = false
     }
 
     package let parameters: [Parameter]
@@ -14,22 +16,42 @@ package struct S3Query: Sendable {
             parameters = []
             return
         }
+        parameters = try raw.withBytes { bytes in
+            Result { () throws(S3Error) in try Self.parse(bytes, countMax: countMax) }
+        }.get()
+    }
+
+    private static func parse(_ bytes: TextBytes, countMax: Int) throws(S3Error) -> [Parameter] {
         var parameters: [Parameter] = []
-        for part in raw.utf8.split(separator: UInt8(ascii: "&")) {
+        parameters.reserveCapacity(8)
+        var start = 0
+        while start < bytes.count {
+            let end = bytes[start...].firstIndex(of: UInt8(ascii: "&")) ?? bytes.count
+            let part = bytes.part(start..<end)
+            start = end + 1
+            if part.isEmpty { continue }
             guard parameters.count < countMax else {
                 throw S3Error(.invalidURI, "The query has too many parameters.")
             }
-            let mark = part.firstIndex(of: UInt8(ascii: "=")) ?? part.endIndex
-            let value = mark == part.endIndex ? part[mark...] : part[part.index(after: mark)...]
+            let mark = part.firstIndex(of: UInt8(ascii: "=")) ?? part.count
+            let (name, value) = (part.part(..<mark), part.part(min(mark + 1, part.count)...))
             parameters.append(
-                Parameter(name: try Self.text(part[..<mark]), value: try Self.text(value)))
+                Parameter(
+                    name: try text(name), value: try text(value), isOfSignature: isOfSignature(name)
+                ))
         }
-        self.parameters = parameters
+        return parameters
     }
 
-    private static func text(_ bytes: Substring.UTF8View) throws(S3Error) -> String {
+    private static func isOfSignature(_ name: TextBytes) -> Bool {
+        name.equals("X-Amz-Algorithm") || name.equals("X-Amz-Credential")
+            || name.equals("X-Amz-Date") || name.equals("X-Amz-Expires")
+            || name.equals("X-Amz-SignedHeaders") || name.equals("X-Amz-Signature")
+    }
+
+    private static func text(_ bytes: TextBytes) throws(S3Error) -> String {
         if !bytes.contains(where: { $0 == UInt8(ascii: "%") || $0 == UInt8(ascii: "+") }) {
-            return String(Substring(bytes))
+            return bytes.text
         }
         guard let decoded = PercentCoding.decode(bytes, plusIsSpace: true),
             let text = String(validating: decoded, as: UTF8.self)
@@ -38,7 +60,9 @@ package struct S3Query: Sendable {
     }
 
     package subscript(name: String) -> String? {
-        for parameter in parameters where parameter.name == name { return parameter.value }
+        for parameter in parameters where parameter.name.equals(ascii: name) {
+            return parameter.value
+        }
         return nil
     }
 

@@ -130,22 +130,40 @@ package final class WirePool: Sendable {
 
     private func link(_ method: Method, _ target: PeerLink.Target) -> PeerLink {
         let lane = MethodRule.of(method)?.lane ?? .control
+        let own = lane == .bulk ? currentLoop : nil
         return state.withLock { state in
             var links = state.links[target] ?? Links()
             let link: PeerLink
             if lane == .control, let control = links.control { return control }
-            if lane == .bulk, let quiet = quietest(links.bulk) { return quiet }
+            // A small transfer that stays on its loop saves two wake-ups.
+            if let own, let same = links.bulk.first(where: { $0.inbox.eventLoop === own }) {
+                return same
+            }
+            let addsOwn = own != nil && links.bulk.count < configuration.bulkConnections
+            if lane == .bulk, !addsOwn, let quiet = quietest(links.bulk) { return quiet }
             if case .address(let address) = target, state.links[target] == nil {
                 makeRoom(for: address, &state)
             }
             link = PeerLink(
                 target: target, lane: lane, pool: configuration, counters: counters,
-                logGate: logGate, eventLoop: configuration.group.next(),
+                logGate: logGate,
+                eventLoop: own ?? nextLoop(besides: lane == .bulk ? links.bulk : []),
                 isClosed: state.isShutDown)
             if lane == .control { links.control = link } else { links.bulk.append(link) }
             state.links[target] = links
             return link
         }
+    }
+
+    private var currentLoop: (any EventLoop)? {
+        MultiThreadedEventLoopGroup.currentEventLoop.flatMap {
+            $0 === configuration.group.any() ? $0 : nil
+        }
+    }
+
+    private func nextLoop(besides links: [PeerLink]) -> any EventLoop {
+        let loop = configuration.group.next()
+        return links.contains { $0.inbox.eventLoop === loop } ? configuration.group.next() : loop
     }
 
     /// A link on the caller's own event loop, so that a catalogue call changes no threads. These
@@ -156,8 +174,7 @@ package final class WirePool: Sendable {
         _ method: Method, _ target: PeerLink.Target, besides shared: PeerLink
     ) -> PeerLink? {
         guard method == .query || method == .propose,
-            let loop = MultiThreadedEventLoopGroup.currentEventLoop,
-            loop !== shared.inbox.eventLoop, loop === configuration.group.any()
+            let loop = currentLoop, loop !== shared.inbox.eventLoop
         else { return nil }
         let link = state.withLock { state -> PeerLink? in
             guard let links = state.links[target]?.perLoop else { return nil }

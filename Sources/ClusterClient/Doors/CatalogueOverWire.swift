@@ -45,7 +45,7 @@ package struct CatalogueOverWire: CatalogueDoor {
 
     /// A bucket lies in one range as long as ranges do not split within buckets.
     private func range(of bucket: BucketID) throws(CatalogueDoorError) -> RangeID {
-        guard let range = follower.state.range(of: bucket) else {
+        guard let range = follower.range(of: bucket) else {
             throw .unavailable("the cluster's ranges are not known yet")
         }
         return range

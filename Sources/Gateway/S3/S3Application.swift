@@ -158,6 +158,7 @@ final class S3Application: HTTPApplication {
                 return try await serveWebsite(bucket, exchange, audit: audit)
             }
             let query = try S3Query(head.query)
+            audit?.parsed(query)
             let bucketOfHost = S3Target.bucket(
                 inHost: head.headers["host"], domain: configuration.domain)
             // Below the host of a bucket, all paths are keys.

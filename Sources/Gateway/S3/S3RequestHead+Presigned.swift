@@ -17,7 +17,7 @@ extension S3RequestHead {
     /// - Throws: `InvalidArgument` for what no header can be.
     mutating func takeHeaders(from query: S3Query) throws(S3Error) {
         let sent = headers
-        for parameter in query.parameters {
+        for parameter in query.parameters where !parameter.isOfSignature {
             let name = parameter.name.lowercased()
             guard name.utf8.starts(with: "x-amz-".utf8), !Self.leftInQuery.contains(name),
                 ChecksumAlgorithm(headerName: name) == nil, !sent.has(name)

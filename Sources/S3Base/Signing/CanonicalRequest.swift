@@ -81,30 +81,33 @@ package enum CanonicalRequest {
     private static func appendQuery(_ query: TextBytes, to output: inout [UInt8], sortsValues: Bool)
     {
         guard !query.isEmpty else { return }
-        var pairs: [(name: [UInt8], value: [UInt8])] = []
+        var text: [UInt8] = []
+        text.reserveCapacity(query.count + 32)
+        // Each is `name=value` in `text`.
+        var pairs: [(name: Range<Int>, value: Range<Int>)] = []
+        pairs.reserveCapacity(8)
         query.forEachPart(separator: UInt8(ascii: "&")) { part in
-            let mark = part.firstIndex(of: UInt8(ascii: "=")) ?? part.endIndex
-            var name: [UInt8] = []
-            appendCanonical(part.part(..<mark), to: &name, keepsSlash: false, plusIsSpace: true)
-            if name.elementsEqual("X-Amz-Signature".utf8) { return }
-            var value: [UInt8] = []
-            if mark != part.endIndex {
-                let text = part.part((mark + 1)...)
-                appendCanonical(text, to: &value, keepsSlash: false, plusIsSpace: true)
-            }
-            pairs.append((name, value))
+            let (mark, start) = (part.firstIndex(of: UInt8(ascii: "=")) ?? part.count, text.count)
+            appendCanonical(part.part(..<mark), to: &text, keepsSlash: false, plusIsSpace: true)
+            let name = start..<text.count
+            if text.withUnsafeBufferPointer({ $0.part(name).equals("X-Amz-Signature") }) { return }
+            text.append(UInt8(ascii: "="))
+            let value = part.part(min(mark + 1, part.count)...)
+            appendCanonical(value, to: &text, keepsSlash: false, plusIsSpace: true)
+            pairs.append((name, name.upperBound + 1..<text.count))
         }
-        pairs.sort { left, right in
-            if left.name == right.name {
-                return sortsValues && left.value.lexicographicallyPrecedes(right.value)
+        text.withUnsafeBufferPointer { text in
+            pairs.sort { left, right in
+                if text[left.name].elementsEqual(text[right.name]) {
+                    return sortsValues
+                        && text[left.value].lexicographicallyPrecedes(text[right.value])
+                }
+                return text[left.name].lexicographicallyPrecedes(text[right.name])
             }
-            return left.name.lexicographicallyPrecedes(right.name)
-        }
-        for (index, pair) in pairs.enumerated() {
-            if index > 0 { output.append(UInt8(ascii: "&")) }
-            output.append(contentsOf: pair.name)
-            output.append(UInt8(ascii: "="))
-            output.append(contentsOf: pair.value)
+            for (index, pair) in pairs.enumerated() {
+                if index > 0 { output.append(UInt8(ascii: "&")) }
+                output.append(contentsOf: text.part(pair.name.lowerBound..<pair.value.upperBound))
+            }
         }
     }
 

@@ -1,0 +1,69 @@
+#!/usr/bin/env python3
+"""Counts a gateway's instructions and allocations for each small request. Not run in CI.
+
+    DSTNODE=.build/release/dstnode Tests/Integration/bench_instructions.py
+
+The gateway runs under valgrind's callgrind, so the counts hardly depend on the machine's load.
+Requests are presigned, and come one at a time. Prints Markdown.
+"""
+
+import argparse
+import http.client
+import re
+import shutil
+import subprocess
+from contextlib import closing
+from pathlib import Path
+
+from cluster import Cluster
+
+REQUESTS = 200
+WORKLOADS = [("PUT", 1), ("PUT", 16), ("GET", 1), ("GET", 16), ("HEAD", 16)]
+
+
+def send(cluster, method, kibibytes, count):
+    url = cluster.s3(signature_version="s3v4").generate_presigned_url(
+        f"{method.lower()}_object", {"Bucket": "counted", "Key": f"folder/object-{kibibytes}"}
+    )
+    body = bytes(kibibytes << 10) if method == "PUT" else None
+    with closing(http.client.HTTPConnection(cluster.node("g1").address, timeout=60)) as connection:
+        for _ in range(count):
+            connection.request(method, url.removeprefix(cluster.endpoint), body)
+            response = connection.getresponse()
+            content = response.read()
+            assert response.status == 200, content
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--keep", type=Path, help="a directory for the profiles")
+    options = parser.parse_args()
+    cluster = Cluster("bench-instructions", coordinators=1, storage=3, gateways=1)
+    gateway, output = cluster.node("g1"), cluster.directory / "callgrind"
+    gateway.command[:0] = [
+        "valgrind", "--tool=callgrind", "--fair-sched=yes", "--compress-strings=no", f"--callgrind-out-file={output}"
+    ]
+
+    def control(action):
+        subprocess.run(["vgdb", f"--pid={gateway.pid}", action], check=True, capture_output=True)
+
+    try:
+        cluster.start(seconds=300).s3().create_bucket(Bucket="counted")
+        print("| request | instructions | allocations |\n|---|--:|--:|")
+        for number, (method, kibibytes) in enumerate(WORKLOADS, 1):
+            send(cluster, method, kibibytes, 20)
+            control("zero")
+            send(cluster, method, kibibytes, REQUESTS)
+            control("dump")
+            profile = Path(f"{output}.{number}").read_text()
+            instructions = int(re.search(r"^totals: (\d+)", profile, re.MULTILINE)[1])
+            allocations = sum(map(int, re.findall(r"^cfn=[mc]alloc(?:'\d+)?\ncalls=(\d+)", profile, re.MULTILINE)))
+            print(f"| {method} {kibibytes} KiB | {round(instructions // REQUESTS, -3):,} | {allocations // REQUESTS} |")
+            if options.keep:
+                shutil.copy(f"{output}.{number}", options.keep / f"{method}-{kibibytes}.callgrind")
+    finally:
+        cluster.close()
+
+
+if __name__ == "__main__":
+    main()
