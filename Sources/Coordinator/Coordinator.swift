@@ -373,6 +373,8 @@ package protocol RunningConsensus: Consensus, LogHistory, ReplicaControl {
     func addRoutes(to routes: inout WireRoutes)
     /// Hands all leaderships to others; best effort, bounded in time.
     func handOver(_ reason: HandOverReason) async
+    /// The applied index while this node holds the range's read lease, else `nil`.
+    func leasedIndex(of range: RangeID) -> UInt64?
     /// This node's replica of a range, for snapshots; `nil` if it has none.
     func store(of range: RangeID) -> (any CatalogueStore)?
     /// What its disk has left; `nil` where that is not known.

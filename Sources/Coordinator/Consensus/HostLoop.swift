@@ -50,7 +50,8 @@ final class HostLoop {
     private var isShortOfRoom = false
     private var roomWait = RoomWait()
     private var slowLog = SlowLog()
-    private var hasWritten = false
+    private var writtenAt: MonotonicTime
+    private var heldReplies = HeldReplies()
 
     struct Surroundings {
         var eventLoop: any EventLoop
@@ -92,6 +93,7 @@ final class HostLoop {
         counters = around.counters
         fail = around.fail
         lastTick = around.clocks.monotonic
+        writtenAt = lastTick
         for (slot, group) in groups.enumerated() { groupSlots[group.range] = slot }
     }
 
@@ -127,7 +129,8 @@ final class HostLoop {
     /// Nothing was written since the last tick, and no heartbeat or election is due at the next.
     private var maySkipTick: Bool {
         let next = MonotonicTime(milliseconds: lastTick.milliseconds + tickMilliseconds * 3 / 2)
-        return !roomWait.isWaiting && !hasWritten
+        return !roomWait.isWaiting
+            && lastTick.milliseconds > writtenAt.milliseconds + tickMilliseconds
             && groups.allSatisfy { group in
                 group.look { !$0.isTickDue(now: next) && $0.appliedIndex == $0.lastPosition.index }
             }
@@ -136,9 +139,8 @@ final class HostLoop {
     private func schedule(_ ticker: Ticker) {
         let untilMaintenance = maintenanceTicks - tickCount % maintenanceTicks
         let isSlow = slowsDownAlone && !roomWait.isWaiting && leadsAlone
-        tickStride = min(
-            isSlow ? RaftHostLimits.soleMemberTicks : maySkipTick ? 2 : 1, untilMaintenance)
-        hasWritten = false
+        tickStride =
+            isSlow ? min(RaftHostLimits.soleMemberTicks, untilMaintenance) : maySkipTick ? 2 : 1
         let deadline = eventLoop.now + .milliseconds(Int64(tickMilliseconds * tickStride))
         do {
             ticks = try eventLoop.scheduleCallback(at: deadline, handler: ticker)
@@ -170,14 +172,14 @@ final class HostLoop {
         let deadline = eventLoop.now
         for group in groups { group.expire(now: deadline, &effects) }
         for group in groups { group.applyBacklog() }
-        if tickCount % maintenanceTicks == 0 { maintain(now: now) }
+        if tickCount % maintenanceTicks < tickStride { maintain(now: now) }
         guard !isEnded else {
             for answer in effects.answers { answer.done(answer.outcome) }
             return
         }
         if roomWait.isWaiting { waitForRoom(now: now) }
         checkLogSpeed(now: now)
-        turn(now: now, &effects)
+        turn(now: now, isTick: true, &effects)
     }
 
     private func checkLogSpeed(now: MonotonicTime) {
@@ -386,17 +388,19 @@ final class HostLoop {
 
     // MARK: A turn
 
-    private func turn(now: MonotonicTime, _ effects: inout HostEffects) {
+    private func turn(now: MonotonicTime, isTick: Bool = false, _ effects: inout HostEffects) {
         for group in groups where group.isDirty { group.turn(now: now, &effects) }
+        if !effects.log.isEmpty { writtenAt = now }
+        let mayHold =
+            now.milliseconds >= writtenAt.milliseconds + HeldReplies.idleAfterMilliseconds
+            && groups.contains { $0.look { $0.isLeader } }
+        effects.messages = heldReplies.pass(effects.messages, mayHold: mayHold, isTick: isTick)
         perform(effects)
     }
 
     /// Fences are set by now, so messages that let others lead may leave.
     private func perform(_ effects: HostEffects) {
-        if !effects.log.isEmpty {
-            hasWritten = true
-            log.submit(effects.log)
-        }
+        if !effects.log.isEmpty { log.submit(effects.log) }
         for (node, messages) in effects.messages { send(messages, to: node) }
         if !effects.commitMicroseconds.isEmpty {
             counters.add(commitMicroseconds: effects.commitMicroseconds)

@@ -37,6 +37,13 @@ extension RaftHost: Consensus {
         return (try? field.serializedBytes()) ?? []
     }
 
+    package func leasedIndex(of range: RangeID) -> UInt64? {
+        guard let handle = handles[range], handle.fence.isOpen({ clocks.monotonic }) else {
+            return nil
+        }
+        return handle.store.appliedIndex
+    }
+
     /// Answers `query` linearizably, as leader, and tells `done`.
     package func query(
         _ range: RangeID, _ query: [UInt8], deadline: NIODeadline,

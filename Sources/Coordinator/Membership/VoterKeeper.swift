@@ -21,6 +21,8 @@ struct VoterKeeper: Sendable {
 
     /// Goes on until cancelled.
     func run() async throws {
+        var lastHealth: [NodeID: VoterPlan.Health] = [:]
+        var isSettled = false
         while !Task.isCancelled {
             // Probes count rounds as time, so a round may only vary while there is no peer.
             if mirror.state.cluster != nil, mirror.state.isOneProcess {
@@ -29,16 +31,22 @@ struct VoterKeeper: Sendable {
                 try await clocks.tick(every: Self.pause)
             }
             await probes.probe(mirror.state)
+            let health = probes.coordinators(of: mirror.state).mapValues(\.health)
+            if exchange(&lastHealth, with: health) == health, isSettled, paced.mode == .idle {
+                continue
+            }
+            isSettled = true
             for range in consensus.ranges where consensus.isLeader(range) {
                 for _ in 0..<Self.stepsMax {
-                    guard await step(range) else { break }
+                    guard await step(range, &isSettled) else { break }
                 }
             }
         }
     }
 
+    /// - Parameter isSettled: Cleared if a step may become due without an event.
     /// - Returns: Whether the membership has changed.
-    private func step(_ range: RangeID) async -> Bool {
+    private func step(_ range: RangeID, _ isSettled: inout Bool) async -> Bool {
         guard let group = await consensus.state(of: range), group.isLeader else { return false }
         let state = mirror.state
         var coordinators = probes.coordinators(of: state)
@@ -52,6 +60,9 @@ struct VoterKeeper: Sendable {
             voters: group.voters, learners: group.learners, coordinators: coordinators,
             expectedCount: expectedCount
         ).next
+        if step != .none || !group.behind.isEmpty || group.learners.values.contains(false) {
+            isSettled = false
+        }
         guard let (change, node) = Self.describe(step, in: group) else { return false }
         let isDone = await consensus.change(
             range, step, deadline: consensus.now + Self.changeDeadline)

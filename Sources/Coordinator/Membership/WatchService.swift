@@ -9,7 +9,7 @@ import Wire
 /// caller has waited long enough. Every answer is checked to come from the leader, so that who
 /// hears one knows that its view was not stale.
 final class WatchService: Sendable {
-    let consensus: any Consensus
+    let consensus: any RunningConsensus
     let mirror: SystemMirror
     let nodes: NodeKeeper
     let changed: ChangeSignal
@@ -20,11 +20,14 @@ final class WatchService: Sendable {
     private let review: Review
     private let reviewed = Atomic<UInt64>(0)
     private let gateways = Mutex(GatewayRevisions())
+    /// The last read that found nothing new. It holds while the applied index stays the same.
+    private let unchanged = Mutex<(index: UInt64, until: UInt64, changes: ProtoChanges)?>(nil)
     /// Raised by each gateway's watch.
     private let progressed = ChangeSignal()
 
     init(
-        consensus: any Consensus, mirror: SystemMirror, nodes: NodeKeeper, changed: ChangeSignal,
+        consensus: any RunningConsensus, mirror: SystemMirror, nodes: NodeKeeper,
+        changed: ChangeSignal,
         clocks: any Clocks, review: @escaping Review
     ) {
         self.review = review
@@ -84,6 +87,12 @@ final class WatchService: Sendable {
 
     /// - Returns: `nil` if this node does not lead.
     private func changes(since revision: UInt64, _ call: ServerCall) async throws -> ProtoChanges? {
+        let (index, now) = (consensus.leasedIndex(of: .system), clocks.monotonic.milliseconds)
+        if let last = unchanged.withLock({ $0 }), last.index == index, now < last.until,
+            last.changes.revision == revision
+        {
+            return last.changes
+        }
         let query = ProtoSystemQuery.with { $0.getChanges.since = revision }
         let outcome = await consensus.query(
             .system, try query.serializedBytes(), deadline: call.deadline)
@@ -91,6 +100,11 @@ final class WatchService: Sendable {
         let answer = try ProtoSystemAnswer(serializedBytes: bytes)
         guard answer.failure == .none else {
             throw WireFailure(.internalError, answer.failure.summary(answer.detail))
+        }
+        if let index, answer.changes.revision == revision, !answer.changes.isFull {
+            // Read again each round of watches, so that a stalled or damaged replica still shows.
+            let until = now + UInt64(ClusterViewLimits.watchWaitMilliseconds)
+            unchanged.withLock { $0 = (index, until, answer.changes) }
         }
         return answer.changes
     }
