@@ -4,34 +4,29 @@
     DSTNODE=.build/release/dstnode Tests/Integration/bench_instructions.py
 
 The gateway runs under valgrind's callgrind, so the counts hardly depend on the machine's load.
-Requests are presigned, and come one at a time. Prints Markdown.
+Requests are presigned, and come one at a time. Of several batches, the one with the least
+background work counts. Prints Markdown.
 """
 
 import argparse
 import http.client
 import re
-import shutil
 import subprocess
 from contextlib import closing
 from pathlib import Path
 
 from cluster import Cluster
 
-REQUESTS = 200
+BATCHES, REQUESTS = 5, 20
 WORKLOADS = [("PUT", 1), ("PUT", 16), ("GET", 1), ("GET", 16), ("HEAD", 16)]
 
 
-def send(cluster, method, kibibytes, count):
-    url = cluster.s3(signature_version="s3v4").generate_presigned_url(
-        f"{method.lower()}_object", {"Bucket": "counted", "Key": f"folder/object-{kibibytes}"}
-    )
-    body = bytes(kibibytes << 10) if method == "PUT" else None
-    with closing(http.client.HTTPConnection(cluster.node("g1").address, timeout=60)) as connection:
-        for _ in range(count):
-            connection.request(method, url.removeprefix(cluster.endpoint), body)
-            response = connection.getresponse()
-            content = response.read()
-            assert response.status == 200, content
+def send(connection, request, count):
+    for _ in range(count):
+        connection.request(*request)
+        response = connection.getresponse()
+        content = response.read()
+        assert response.status == 200, content
 
 
 def main():
@@ -47,20 +42,30 @@ def main():
     def control(action):
         subprocess.run(["vgdb", f"--pid={gateway.pid}", action], check=True, capture_output=True)
 
+    def batch(method, kibibytes):
+        url = cluster.s3(signature_version="s3v4").generate_presigned_url(
+            f"{method.lower()}_object", {"Bucket": "counted", "Key": f"folder/object-{kibibytes}"}
+        )
+        request = method, url.removeprefix(cluster.endpoint), bytes(kibibytes << 10) if method == "PUT" else None
+        with closing(http.client.HTTPConnection(gateway.address, timeout=60)) as connection:
+            send(connection, request, 2)
+            control("zero")
+            send(connection, request, REQUESTS)
+            control("dump")
+        [file] = cluster.directory.glob("callgrind.*")
+        profile = file.read_text()
+        file.unlink()
+        return int(re.search(r"^totals: (\d+)", profile, re.MULTILINE)[1]), profile
+
     try:
         cluster.start(seconds=300).s3().create_bucket(Bucket="counted")
         print("| request | instructions | allocations |\n|---|--:|--:|")
-        for number, (method, kibibytes) in enumerate(WORKLOADS, 1):
-            send(cluster, method, kibibytes, 20)
-            control("zero")
-            send(cluster, method, kibibytes, REQUESTS)
-            control("dump")
-            profile = Path(f"{output}.{number}").read_text()
-            instructions = int(re.search(r"^totals: (\d+)", profile, re.MULTILINE)[1])
+        for method, kibibytes in WORKLOADS:
+            instructions, profile = min(batch(method, kibibytes) for _ in range(BATCHES))
             allocations = sum(map(int, re.findall(r"^cfn=[mc]alloc(?:'\d+)?\ncalls=(\d+)", profile, re.MULTILINE)))
             print(f"| {method} {kibibytes} KiB | {round(instructions // REQUESTS, -3):,} | {allocations // REQUESTS} |")
             if options.keep:
-                shutil.copy(f"{output}.{number}", options.keep / f"{method}-{kibibytes}.callgrind")
+                (options.keep / f"{method}-{kibibytes}.callgrind").write_text(profile)
     finally:
         cluster.close()
 
