@@ -25,13 +25,18 @@ struct StrayChunks: Sendable {
     func run() async throws {
         var awaySince: [PartitionID: UInt64] = [:]
         var waitingCount = 0
+        var mapped: (timeline: UInt64, revision: UInt64) = (0, 0)
         while !Task.isCancelled {
             try await clocks.tick(every: StorageNodeLimits.strayPause)
             let map = gate.map
             guard map.revision > 0 else { continue }
             let now = clocks.monotonic.milliseconds
-            let away = map.allPartitions.filter { isAway($0, in: map) }
-            awaySince = Dictionary(uniqueKeysWithValues: away.map { ($0, awaySince[$0] ?? now) })
+            if exchange(&mapped, with: (map.timeline, map.revision)) != (map.timeline, map.revision)
+            {
+                let away = map.allPartitions.filter { isAway($0, in: map) }
+                awaySince = Dictionary(
+                    uniqueKeysWithValues: away.map { ($0, awaySince[$0] ?? now) })
+            }
             guard awaySince.values.contains(where: { now - $0 >= graceMilliseconds }) else {
                 continue
             }

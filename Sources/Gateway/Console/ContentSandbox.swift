@@ -11,8 +11,9 @@ enum ContentSandbox {
         name: .contentSecurityPolicy, value: "sandbox allow-downloads")
 
     static func apply(to fields: inout HTTPFields) {
-        // Repeated fields come joined by commas.
-        guard let type = fields[.contentType], !isInert(type) else { return }
+        // The subscript would join repeated fields by commas, at many times the cost.
+        let types = fields.compactMap { $0.name == .contentType ? $0.value : nil }
+        guard let type = types.first, types.count > 1 || !isInert(type) else { return }
         fields.append(field)
     }
 
