@@ -76,7 +76,9 @@ package enum ObjectStoreLimits {
     /// Their send queues are outside the memory budget.
     static let lingeringWritesMax = 16
     /// How long it is remembered that a node was late.
-    static let slowHistory: UInt64 = 10_000
+    static let slowHistory: UInt64 = 15_000
+    /// Replaces ``avoidance`` for a node that stays slow: each retry of it delays a few requests.
+    static let longAvoidance: UInt64 = 10_000
     /// A copy whose window stays closed so long while a quorum goes on is given up.
     package static let writeStall: UInt64 = 3_000
     /// No progress on any copy.

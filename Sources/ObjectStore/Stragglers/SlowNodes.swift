@@ -11,6 +11,11 @@ final class SlowNodes: Sendable {
         var lateAt: UInt64
         var lateCount: Int = 0
         var stalledAt: UInt64?
+
+        /// It was still late after it had been avoided.
+        var isPersistent: Bool {
+            lateCount >= 3 && lateAt >= firstLateAt + ObjectStoreLimits.avoidance
+        }
     }
 
     private struct State {
@@ -42,7 +47,10 @@ final class SlowNodes: Sendable {
     }
 
     func slow(now: MonotonicTime) -> Set<NodeID> {
-        nodes(now: now) { now.milliseconds < $0.lateAt + ObjectStoreLimits.avoidance }
+        nodes(now: now) {
+            now.milliseconds < $0.lateAt
+                + ($0.isPersistent ? ObjectStoreLimits.longAvoidance : ObjectStoreLimits.avoidance)
+        }
     }
 
     func stalled(now: MonotonicTime) -> Set<NodeID> {
@@ -51,11 +59,9 @@ final class SlowNodes: Sendable {
         }
     }
 
-    /// Nodes that were still late after they had been avoided: `status` names them.
+    /// `status` names these.
     func persistentlySlow(now: MonotonicTime) -> Set<NodeID> {
-        nodes(now: now) {
-            $0.lateCount >= 3 && $0.lateAt >= $0.firstLateAt + ObjectStoreLimits.avoidance
-        }
+        nodes(now: now, where: \.isPersistent)
     }
 
     /// Whether a write that has waited for the node since `start` should go on without it. A node
