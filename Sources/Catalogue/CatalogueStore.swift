@@ -50,6 +50,9 @@ package protocol CatalogueStore: AnyObject, Sendable {
     /// question that cannot be decoded answers `INVALID_COMMAND`.
     func answer(_ query: [UInt8]) throws(CatalogueError) -> [UInt8]
 
+    /// The same for several queries, which may share a transaction and its file locks.
+    func answer(all queries: [[UInt8]]) throws(CatalogueError) -> [[UInt8]]
+
     /// Makes all that is applied durable: copies the write-ahead log into the file and syncs it.
     ///
     /// - Returns: The new ``durableIndex``.
@@ -99,6 +102,10 @@ extension CatalogueStore {
         withSnapshot path: String, keepingOldAt discarded: String?
     ) throws(CatalogueError) -> CatalogueSnapshot {
         try install(snapshot: path)
+    }
+
+    package func answer(all queries: [[UInt8]]) throws(CatalogueError) -> [[UInt8]] {
+        try queries.map { query throws(CatalogueError) in try answer(query) }
     }
 
     package var changeRevision: UInt64 { 0 }

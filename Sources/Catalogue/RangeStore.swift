@@ -49,6 +49,10 @@ package final class RangeStore: CatalogueStore {
         try file.answer(query)
     }
 
+    package func answer(all queries: [[UInt8]]) throws(CatalogueError) -> [[UInt8]] {
+        try file.answer(all: queries)
+    }
+
     package func checkpoint() throws(CatalogueError) -> UInt64 { try file.checkpoint() }
 
     package func writeSnapshot(to path: String) throws(CatalogueError) -> CatalogueSnapshot {

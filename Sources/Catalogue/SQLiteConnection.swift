@@ -104,6 +104,8 @@ final class SQLiteConnection: @unchecked Sendable {
             && moved != 0
     }
 
+    var isInTransaction: Bool { sqlite3_get_autocommit(handle) == 0 }
+
     /// Rows that the last statement inserted, changed or deleted.
     var changeCount: Int { Int(sqlite3_changes(handle)) }
 

@@ -183,6 +183,18 @@ final class StoreFile: Sendable {
         }
     }
 
+    func answer(all queries: [[UInt8]]) throws(CatalogueError) -> [[UInt8]] {
+        if queries.count == 1 { return [try answer(queries[0])] }
+        var answers: [[UInt8]] = []
+        _ = try withReader { (connection) throws(SQLiteError) -> [UInt8] in
+            try connection.statement("BEGIN").run()
+            defer { try? connection.statement("COMMIT").run() }
+            for query in queries { answers.append(try machine.answer(query, on: connection)) }
+            return []
+        }
+        return answers
+    }
+
     /// Lends a reading connection: a free one, or else the next in turn.
     func withReader(
         _ body: (SQLiteConnection) throws(SQLiteError) -> [UInt8]

@@ -12,19 +12,21 @@ import Testing
         let jobs = Mutex<[@Sendable () -> Void]>([])
         let outcomes = Mutex<[Int: ConsensusOutcome]>([:])
 
-        func batcher() -> LookupBatcher {
-            LookupBatcher { job in
+        func batcher() -> LookupBatcher<Int> {
+            LookupBatcher {
+                $0.map { .done([UInt8($0 % 256)]) }
+            } offer: { job in
                 self.jobs.withLock { $0.append(job) }
                 return true
             }
         }
 
         /// Adds the look-ups in one turn of the loop, and waits for what that has scheduled.
-        func add(_ numbers: Range<Int>, to batcher: LookupBatcher) async throws {
+        func add(_ numbers: Range<Int>, to batcher: LookupBatcher<Int>) async throws {
             try await loop.submit {
                 for number in numbers {
                     batcher.add(
-                        on: self.loop, read: { .done([UInt8(number % 256)]) },
+                        number, on: self.loop,
                         done: { outcome in self.outcomes.withLock { $0[number] = outcome } })
                 }
             }.get()
@@ -45,7 +47,7 @@ import Testing
         var answers: [Int: ConsensusOutcome] { outcomes.withLock { $0 } }
     }
 
-    @Test(arguments: [(1, 1), (8, 1), (9, 2), (20, 3)])
+    @Test(arguments: [(1, 1), (32, 1), (33, 2), (70, 3)])
     func `look-ups of one turn share jobs and get their own answers`(
         count: Int, jobs: Int
     ) async throws {
@@ -68,7 +70,7 @@ import Testing
 
     @Test func `a refused job refuses each of its look-ups`() async throws {
         let bench = Bench()
-        try await bench.add(0..<2, to: LookupBatcher { _ in false })
+        try await bench.add(0..<2, to: LookupBatcher(read: { _ in [] }, offer: { _ in false }))
         #expect(bench.answers == [0: .overloaded, 1: .overloaded])
     }
 }

@@ -2,14 +2,14 @@ import NIOCore
 import Synchronization
 
 /// Collects the object look-ups that an event loop reads in one turn and runs them as one job, so
-/// that they share one wake-up of a reader thread, one of the loop and one write to each socket.
-/// No look-up waits for others to arrive.
-final class LookupBatcher: Sendable {
+/// that they share one wake-up of a reader thread, one read transaction, one wake-up of the loop
+/// and one write to each socket. No look-up waits for others to arrive.
+final class LookupBatcher<Query: Sendable>: Sendable {
     /// Queues a job on a reader thread; `false` if it is refused.
     typealias Offer = @Sendable (@escaping @Sendable () -> Void) -> Bool
 
     private struct Lookup: Sendable {
-        let read: @Sendable () -> ConsensusOutcome
+        let query: Query
         let done: ConsensusCompletion
     }
 
@@ -22,15 +22,19 @@ final class LookupBatcher: Sendable {
 
     private let state = Mutex(State())
     private let offer: Offer
+    private let read: @Sendable ([Query]) -> [ConsensusOutcome]
 
-    init(offer: @escaping Offer) { self.offer = offer }
+    /// - Parameter read: Returns one outcome for each query, in order.
+    init(read: @escaping @Sendable ([Query]) -> [ConsensusOutcome], offer: @escaping Offer) {
+        self.read = read
+        self.offer = offer
+    }
 
-    /// Runs `read` on a reader thread, then `done` on `loop`.
+    /// Reads on a reader thread, then runs `done` on `loop`.
     func add(
-        on loop: any EventLoop, read: @escaping @Sendable () -> ConsensusOutcome,
-        done: @escaping ConsensusCompletion
+        _ query: Query, on loop: any EventLoop, done: @escaping ConsensusCompletion
     ) {
-        let lookup = Lookup(read: read, done: done)
+        let lookup = Lookup(query: query, done: done)
         let position = state.withLock { state -> Int? in
             guard state.count < RaftHostLimits.readerJobsMax else { return nil }
             state.count += 1
@@ -58,7 +62,7 @@ final class LookupBatcher: Sendable {
         }
         guard let batch else { return }
         let isQueued = offer {
-            let outcomes = batch.map { $0.read() }
+            let outcomes = self.read(batch.map { $0.query })
             loop.execute { self.finish(batch, outcomes) }
         }
         if !isQueued { finish(batch, batch.map { _ in .overloaded }) }

@@ -18,7 +18,7 @@ package enum RaftHostLimits {
     static let readerJobsMax = 2_048
     package static let readerCount = 2
     /// Object look-ups in one job of a reader thread. The first is answered with the last.
-    static let lookupsPerBatchMax = 8
+    static let lookupsPerBatchMax = 32
     /// Rounds of one group's core within one turn of the loop.
     static var readyRoundsMax: Int { ProcessDoors.limit(4, tight: 1) }
     /// Bytes of a snapshot read, sent and written at once.

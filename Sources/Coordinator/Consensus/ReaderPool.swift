@@ -13,11 +13,17 @@ final class ReaderPool: Sendable {
         }
     }
 
+    private struct Lookup: Sendable {
+        let query: [UInt8]
+        let group: GroupHandle
+        let deadline: NIODeadline
+    }
+
     let threads: [DiskThread]
     private let eventLoop: any EventLoop
     private let inbox: HostInbox
-    private let offerInTurn: LookupBatcher.Offer
-    private let lookups: LookupBatcher
+    private let offerInTurn: LookupBatcher<Lookup>.Offer
+    private let lookups: LookupBatcher<Lookup>
 
     /// - Parameter eventLoop: By its clock deadlines pass.
     init(count: Int, eventLoop: any EventLoop, inbox: HostInbox) {
@@ -30,7 +36,8 @@ final class ReaderPool: Sendable {
         self.threads = threads
         let turn = Turn()
         offerInTurn = { threads[turn.next(of: count)].offer($0) }
-        lookups = LookupBatcher(offer: offerInTurn)
+        lookups = LookupBatcher(
+            read: { Self.read($0, now: eventLoop.now, inbox: inbox) }, offer: offerInTurn)
     }
 
     func answer(
@@ -46,8 +53,27 @@ final class ReaderPool: Sendable {
         _ query: [UInt8], from group: GroupHandle, deadline: NIODeadline, on loop: any EventLoop,
         done: @escaping ConsensusCompletion
     ) {
-        lookups.add(
-            on: loop, read: { self.read(query, from: group, deadline: deadline) }, done: done)
+        lookups.add(Lookup(query: query, group: group, deadline: deadline), on: loop, done: done)
+    }
+
+    /// One read for each range. It begins after all look-ups have arrived, so each is linearizable.
+    private static func read(_ batch: [Lookup], now: NIODeadline, inbox: HostInbox)
+        -> [ConsensusOutcome]
+    {
+        var outcomes: [ConsensusOutcome] = batch.map { _ in .overloaded }
+        var rest = batch.indices.filter { batch[$0].deadline > now }
+        while let group = rest.first.map({ batch[$0].group }) {
+            let own = rest.filter { batch[$0].group === group }
+            rest.removeAll { batch[$0].group === group }
+            do throws(CatalogueError) {
+                let answers = try group.store.answer(all: own.map { batch[$0].query })
+                for (index, answer) in zip(own, answers) { outcomes[index] = .done(answer) }
+            } catch {
+                inbox.report(error, of: group.range)
+                for index in own { outcomes[index] = .uncertain }
+            }
+        }
+        return outcomes
     }
 
     private func read(
