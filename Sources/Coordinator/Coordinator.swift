@@ -387,6 +387,8 @@ package protocol RunningConsensus: Consensus, LogHistory, ReplicaControl {
     var threads: [(thread: DiskThread, range: RangeID?)] { get }
     /// ``DiskThread/progress`` of the Raft log.
     var logProgress: UInt64? { get }
+    /// The same for the thread that applies a group's entries.
+    func applyProgress(of range: RangeID) -> UInt64?
     /// Whether leadership was transferred recently because of the log's disk.
     var isLogSlow: Bool { get }
     /// Leaves these groups to other voters, and no others. To be repeated every second.

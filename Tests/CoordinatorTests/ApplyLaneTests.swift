@@ -46,6 +46,8 @@ private final class FailingStore: CatalogueStore {
         throw .full(path: path)
     }
     func install(snapshot path: String) throws(CatalogueError) -> CatalogueSnapshot {
+        isEntered.signal()
+        mayGoOn.wait()
         throw .full(path: path)
     }
     func close() {}
@@ -101,6 +103,26 @@ struct ApplyLaneTests {
             let isApplied = failure == .checkpoint && index == 1
             #expect(told == [isApplied ? .done([7]) : .uncertain], "entry \(index)")
         }
+    }
+
+    @Test(arguments: [false, true])
+    func `a blocked batch counts as a stall, and a long installation does not`(installs: Bool) async
+    {
+        let store = FailingStore(.apply)
+        let (range, term, node) = (RangeID(rawValue: 1), Term(rawValue: 1), NodeID(high: 0, low: 1))
+        let members = Membership(voters: [node])
+        let lane = ApplyLane(
+            range: range, store: store, note: StoreNote(term: term, membership: members),
+            inbox: HostInbox {}, observer: LeadershipRelay())
+        let snapshot = ReceivedSnapshot(
+            range: range, from: node, term: term,
+            mark: SnapshotMark(position: entry(1).position, membership: members), path: "")
+        lane.submit(
+            installs ? .install(snapshot) : .apply([ApplyLane.Item(entry: entry(1)) { _ in }]))
+        await onThread { store.waitUntilEntered() }
+        #expect((lane.progress == nil) == installs)
+        store.goOn()
+        await lane.end(isClosing: true)
     }
 
     /// Waiting for a semaphore is for threads of its own.

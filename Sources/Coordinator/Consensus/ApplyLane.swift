@@ -43,6 +43,8 @@ final class ApplyLane: Sendable {
     let range: RangeID
     let store: any CatalogueStore
     let thread: DiskThread
+    /// Set while a snapshot is verified, which takes as long as reading all of it.
+    private let isInstalling = Atomic(false)
     let changeWaiters: ChangeWaiters
     private let inbox: HostInbox
     private let observer: any ConsensusObserver
@@ -70,6 +72,9 @@ final class ApplyLane: Sendable {
 
     var health: ReplicaHealth { state.withLock { $0.health } }
     var position: UInt64 { state.withLock { $0.position } }
+
+    /// As ``DiskThread/progress``. An installation is no stall: the node cannot lead during it.
+    var progress: UInt64? { isInstalling.load(ordering: .relaxed) ? nil : thread.progress }
 
     func updateHealth(_ change: (inout ReplicaHealth) -> Void) {
         state.withLock { change(&$0.health) }
@@ -125,6 +130,8 @@ final class ApplyLane: Sendable {
         let index = snapshot.mark.position.index.rawValue
         guard health.isSuspended else { throw ReplacementError.notQuarantined }
         guard index >= position else { throw ReplacementError.behind }
+        isInstalling.store(true, ordering: .relaxed)
+        defer { isInstalling.store(false, ordering: .relaxed) }
         try adopt(store.replace(withSnapshot: snapshot.path, keepingOldAt: discarded), of: snapshot)
         state.withLock { $0.skipsThrough = index }
     }
@@ -259,6 +266,8 @@ final class ApplyLane: Sendable {
     }
 
     private func install(_ snapshot: ReceivedSnapshot) throws(CatalogueError) {
+        isInstalling.store(true, ordering: .relaxed)
+        defer { isInstalling.store(false, ordering: .relaxed) }
         try adopt(store.install(snapshot: snapshot.path), of: snapshot)
         let index = snapshot.mark.position.index.rawValue
         state.withLock { ($0.position, $0.skipsThrough) = (index, 0) }

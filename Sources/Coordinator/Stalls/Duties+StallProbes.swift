@@ -12,7 +12,9 @@ extension Duties {
             StallProbe(
                 "thread \(thread.name)", range: range,
                 roundsMax: range == nil ? StallLimits.rounds : StallLimits.applyRounds
-            ) { thread.progress }
+            ) {
+                if let range { context.consensus.applyProgress(of: range) } else { thread.progress }
+            }
         }
         let descriptors = StallProbe("no free file descriptor") {
             let descriptor = open("/dev/null", O_RDONLY | O_CLOEXEC)

@@ -11,6 +11,8 @@ extension RaftHost {
 
     package var logProgress: UInt64? { log.thread.progress }
 
+    package func applyProgress(of range: RangeID) -> UInt64? { handles[range]?.lane.progress }
+
     package var isLogSlow: Bool {
         clocks.monotonic.milliseconds < log.slowUntil.load(ordering: .relaxed)
     }
