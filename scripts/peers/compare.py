@@ -32,6 +32,9 @@ from stores import (
 )
 from workloads import READS, WRITES, Bucket, Sample, Workload
 
+# To settle, and again to measure.
+IDLE_SECONDS = 10
+
 
 @dataclass(frozen=True)
 class Result:
@@ -50,10 +53,9 @@ def measure(store: Store, nodes: Processes, rounds: int, seconds: float) -> Resu
     # A new cluster can pass its health checks before it accepts writes.
     nodes.wait_for(bucket.create)
     nodes.wait_for(bucket.fill)
-    idle_seconds = 2 * seconds
-    time.sleep(idle_seconds)
+    time.sleep(IDLE_SECONDS)
     cpu_before_idle, _ = nodes.usage()
-    time.sleep(idle_seconds)
+    time.sleep(IDLE_SECONDS)
     cpu_before_load, resident = nodes.usage()
     client_before_load = time.process_time()
     samples: dict[Workload, list[Sample]] = {}
@@ -65,7 +67,7 @@ def measure(store: Store, nodes: Processes, rounds: int, seconds: float) -> Resu
                 samples.setdefault(workload, []).append(workload.measure(bucket, seconds))
     bucket.verify_last_writes()
     nodes.check_running()
-    idle = (cpu_before_load - cpu_before_idle) / idle_seconds
+    idle = (cpu_before_load - cpu_before_idle) / IDLE_SECONDS
     client, servers = time.process_time() - client_before_load, nodes.usage()[0] - cpu_before_load
     costs = {
         "processes": str(len(nodes.running)),

@@ -29,6 +29,8 @@ MINIO = {
     "MINIO_UPDATE": "off", "MINIO_CALLHOME_ENABLE": "off", "MINIO_BROWSER": "off",
 }
 START_SECONDS = 180
+# Longer than the pause between two batches of moves.
+BALANCED_SECONDS = 12
 # Below the ephemeral range, so that no outgoing connection takes a port before its server starts.
 _PORTS = iter(range(18000, 19000))
 
@@ -148,7 +150,17 @@ def start_dstorage(nodes: Processes, layout: str = "separate", **settings: str) 
         nodes.wait_for(http_get, port, "/ready")
     if settings.get("ERASURE_CODING", "off") != "off":
         nodes.wait_for(check_profile, ports[-1], settings["ERASURE_CODING"])
+    nodes.wait_for(check_balanced, ports)
     return ports[-1]
+
+
+def check_balanced(ports: list[int]) -> None:
+    """Nodes that joined after the first placement receive partitions in the background."""
+    for _ in range(BALANCED_SECONDS):
+        metrics = b"".join(http_get(port, "/metrics") for port in ports)
+        if not re.search(rb"^dst_partitions_moving\S* 0(\.0)?$", metrics, re.MULTILINE):
+            raise BenchError("partitions are still moving")
+        time.sleep(1)
 
 
 def check_profile(port: int, profile: str) -> None:
