@@ -62,7 +62,11 @@ final class SimulatedNode: @unchecked Sendable {
         logDisk.heal(capacity: logCapacity)
     }
 
-    var logSegmentBytes: Int { time.isTight("logSegmentBytes") ? 128 << 10 : 512 << 10 }
+    var logSegmentBytes: Int {
+        // A segment must hold an entry with the whole partition map.
+        if settings.partitionCount != nil { return 4 << 20 }
+        return time.isTight("logSegmentBytes") ? 128 << 10 : 512 << 10
+    }
     var logSegmentCount: Int { logDisk.fileCount }
     private var logCapacity: Int {
         time.isTight("logCapacity") ? Self.logSegmentsMin * logSegmentBytes : .max
