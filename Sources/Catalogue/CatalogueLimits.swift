@@ -112,6 +112,9 @@ package enum CatalogueLimits {
     package static var writeAheadPagesMax: Int { ProcessDoors.limit(32 << 10, tight: 64) }
     /// Larger files are not read through at open; only their small tables are.
     package static let checkAtOpenBytesMax = 256 << 20
+    /// A snapshot is synced as it is written: flushing gigabytes at once would hold up the syncs of
+    /// the Raft log on the same disk for seconds.
+    package static let snapshotUnsyncedBytesMax: Int = 8 << 20
 
     package static func check() {
         precondition(

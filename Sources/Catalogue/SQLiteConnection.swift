@@ -136,14 +136,40 @@ final class SQLiteConnection: @unchecked Sendable {
     }
 
     /// Copies all pages of one consistent state over `target`.
-    func copy(to target: SQLiteConnection) throws(SQLiteError) {
+    ///
+    /// - Parameter pagesPerStep: `betweenSteps` runs after so many; negative for a single step.
+    func copy(
+        to target: SQLiteConnection, pagesPerStep: Int32 = -1,
+        betweenSteps: () throws(SQLiteError) -> Void = {}
+    ) throws(SQLiteError) {
+        // Without one read transaction around all steps, every commit would restart the copy.
+        let reading = try prepare("SELECT count(*) FROM sqlite_schema")
+        _ = try reading.step()
+        defer { reading.reset() }
         guard let backup = sqlite3_backup_init(target.handle, "main", handle, "main") else {
             throw target.error(sqlite3_errcode(target.handle))
         }
-        let code = sqlite3_backup_step(backup, -1)
+        var code = sqlite3_backup_step(backup, pagesPerStep)
+        while code == SQLITE_OK {
+            do { try betweenSteps() } catch {
+                sqlite3_backup_finish(backup)
+                throw error
+            }
+            code = sqlite3_backup_step(backup, pagesPerStep)
+        }
         let end = sqlite3_backup_finish(backup)
         guard code == SQLITE_DONE, end == SQLITE_OK else {
             throw target.error(code == SQLITE_DONE ? end : code)
+        }
+    }
+
+    /// Syncs what has been written to the main file, even within a transaction.
+    func syncMainFile() throws(SQLiteError) {
+        var file: UnsafeMutablePointer<sqlite3_file>?
+        try check(sqlite3_file_control(handle, "main", SQLITE_FCNTL_FILE_POINTER, &file))
+        let code = file?.pointee.pMethods?.pointee.xSync(file, SQLITE_SYNC_NORMAL) ?? SQLITE_MISUSE
+        guard code == SQLITE_OK else {
+            throw SQLiteError(code: code, message: String(cString: sqlite3_errstr(code)))
         }
     }
 

@@ -58,7 +58,10 @@ extension StoreFile {
                 path: target, mode: .readWrite, cacheKiB: CatalogueLimits.readerCacheKiB)
             // Synced as a whole below.
             try copy.execute("PRAGMA synchronous = OFF")
-            try source.copy(to: copy)
+            let pages = Int32(CatalogueLimits.snapshotUnsyncedBytesMax / StoreSchema.pageBytes)
+            try source.copy(to: copy, pagesPerStep: pages) { () throws(SQLiteError) in
+                if isChecked { try copy.syncMainFile() }
+            }
             if Mutation.isOn(.snapshotOmitsBodies) { try? copy.execute("DELETE FROM bodies") }
             // One file, without a log beside it.
             try copy.execute("PRAGMA journal_mode = DELETE")

@@ -153,6 +153,24 @@ struct StoreFileTests {
         #expect(!FileManager.default.fileExists(atPath: target))
     }
 
+    @Test func `a copy in steps has none of the commits between them`() throws {
+        let store = try RangeStore.open(path: scratch.file("a"), range: range)
+        var later = try entries(300)[...]
+        _ = try store.apply(Array(later.prefix(100)))
+        later.removeFirst(100)
+        let source = try SQLiteConnection(path: scratch.file("a"), mode: .readOnly, cacheKiB: 8)
+        let copy = try SQLiteConnection(path: scratch.file("b"), mode: .readWrite, cacheKiB: 8)
+        try source.copy(to: copy, pagesPerStep: 2) { () throws(SQLiteError) in
+            try copy.syncMainFile()
+            guard let entry = later.popFirst() else { return }
+            #expect(throws: Never.self) { try store.apply([entry]) }
+        }
+        #expect(store.appliedIndex > 101)
+        #expect(try Registers.read(.applied, on: copy) == 100)
+        #expect(try copy.integer("SELECT count(*) FROM heads") == 100)
+        #expect(try copy.text("PRAGMA quick_check(1)") == "ok")
+    }
+
     @Test func `questions go on while a snapshot is installed`() async throws {
         let source = try RangeStore.open(path: scratch.file("a"), range: range)
         _ = try source.apply(entries(100))

@@ -1,3 +1,4 @@
+import Catalogue
 import Core
 import NIOCore
 import RaftLog
@@ -76,6 +77,8 @@ final class SnapshotFile: Sendable {
         let start = state.withLock { $0.offset }
         guard start + bytes.count <= size else { return false }
         try file.write(bytes, at: start)
+        let step = CatalogueLimits.snapshotUnsyncedBytesMax
+        if (start + bytes.count) / step > start / step { try file.sync() }
         state.withLock { state in
             state.offset += bytes.count
             state.sum.update(bytes)
