@@ -42,6 +42,8 @@ final class CounterDisk: Sendable {
     let isUnreadable = Atomic(false)
     /// What removed rows have left.
     let reusableBytes = Atomic(0)
+    /// Runs on the apply thread before a snapshot is installed.
+    let beforeInstall = Mutex<@Sendable () -> Void>({})
 
     var current: CounterState { state.withLock { $0.later.last ?? $0.durable } }
     var durable: CounterState { state.withLock { $0.durable } }
@@ -130,6 +132,7 @@ final class CounterStore: CatalogueStore {
     }
 
     func install(snapshot path: String) throws(CatalogueError) -> CatalogueSnapshot {
+        disk.beforeInstall.withLock { $0 }()
         let url = URL(fileURLWithPath: path)
         guard let bytes = try? Data(contentsOf: url),
             let next = try? JSONDecoder().decode(CounterState.self, from: bytes)

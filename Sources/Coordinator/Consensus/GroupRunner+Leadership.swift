@@ -58,6 +58,18 @@ extension GroupRunner {
         return now.milliseconds < ackedAt + node.configuration.electionTimeoutMilliseconds
     }
 
+    /// Whether a follower is receiving a snapshot, installing it, or catching up from it. Only this
+    /// node has kept the entries that follow, so another leader would start with a new snapshot.
+    private func hasSnapshotInProgress(now: MonotonicTime) -> Bool {
+        node.status.peers.contains { peer in
+            if peer.isReceivingSnapshot { return true }
+            guard let floor = snapshotFloors[peer.node], isFollowing(peer, now: now) else {
+                return false
+            }
+            return peer.match < floor || !isCaughtUp(peer, now: now)
+        }
+    }
+
     /// Begins to hand the group over to whoever is furthest.
     ///
     /// - Returns: `false` if there is nobody, or nothing to hand over.
@@ -91,6 +103,13 @@ extension GroupRunner {
         }
         leftAt = now
         return true
+    }
+
+    /// Writing a snapshot slows a disk down, and would do the same to the next leader's.
+    ///
+    /// - Returns: Whether a leadership transfer has begun.
+    func leaveSlowDisk(now: MonotonicTime) -> Bool {
+        !hasSnapshotInProgress(now: now) && leaveToOthers(now: now)
     }
 
     /// Follows the lane: a node whose state machine is suspended does not lead.
@@ -152,10 +171,7 @@ extension GroupRunner {
         balance.ledSince = now
         balance.pauseMilliseconds = min(balance.pauseMilliseconds * 2, 600_000)
         let voters = node.membership.voters
-        // Another leader would have to begin a snapshot anew that is under way.
-        guard !voters.isEmpty, !node.status.peers.contains(where: \.isReceivingSnapshot) else {
-            return nil
-        }
+        guard !voters.isEmpty, !hasSnapshotInProgress(now: now) else { return nil }
         let preferred = voters[Int(range.rawValue) % voters.count]
         // A follower whose disk does not keep up would give the leadership back.
         guard let peer = successors(now: now).first(where: { $0.node == preferred }),

@@ -192,7 +192,7 @@ final class HostLoop {
             group.earlierCommit = commit
         }
         guard slowLog.tick(isBehind: isBehind),
-            groups.count(where: { $0.leaveToOthers(now: now) }) > 0
+            groups.count(where: { $0.leaveSlowDisk(now: now) }) > 0
         else { return }
         log.slowUntil.store(now.milliseconds + SlowLog.noteMilliseconds, ordering: .relaxed)
         logger.warning("the disk of the Raft log is slow: transferring leadership")
