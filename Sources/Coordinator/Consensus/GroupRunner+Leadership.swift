@@ -127,7 +127,7 @@ extension GroupRunner {
         _ = beginHandOver(.departure(staying: successors ?? Set(node.membership.voters)), now: now)
     }
 
-    /// Called in every round of the ``StallMonitor`` during a stall, and once after it.
+    /// Called at least in every round of the ``StallMonitor`` during a stall, and once after it.
     func followStall(_ isStalled: Bool, now: MonotonicTime) {
         let time = now.milliseconds
         stalled = isStalled ? stalled ?? StalledMember(now: time) : nil

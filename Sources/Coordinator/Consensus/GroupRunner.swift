@@ -100,6 +100,8 @@ final class GroupRunner {
             effects.uselessFiles.append(snapshot.path)
         }
         received = []
+        // Without waiting for the monitor's next round, in which time it could be elected again.
+        if stalled != nil, !node.isLeader { followStall(true, now: now) }
         failLostProposals(&effects)
         releaseReads(&effects)
         publish(now: now, &effects)
