@@ -160,6 +160,8 @@ extension RaftNode {
     package var commitIndex: LogIndex { commit }
     package var appliedIndex: LogIndex { applied }
     package var durableIndex: LogIndex { durable }
+    /// When the oldest write that is not durable yet was handed out, in milliseconds.
+    package var oldestPendingWriteAt: UInt64? { pendingWrites.first?.at }
     package var lastPosition: LogPosition { log.last }
     /// In effect, committed or not.
     package var membership: Membership { memberships.current }

@@ -9,6 +9,7 @@ from botocore.exceptions import BotoCoreError, ClientError
 from cluster import Cluster, http_get, wait_until
 from cluster_case import ClusterCase
 from frozen_threads import FrozenThreads
+from slow_nodes import slow_disk, with_slow_disks
 from test_exhaustion import no_descriptors
 
 RANGES = {"system", "range-1"}
@@ -130,3 +131,26 @@ class SoleCoordinator(StallCase):
         node.resume()
         wait_until("service", self.serves)
         self.assertEqual(node.log.read_text().count("coordinator stalled"), before)
+
+
+class StalledQuorum(StallCase):
+    @classmethod
+    def make_cluster(cls):
+        return with_slow_disks(super().make_cluster())
+
+    def test_the_leader_stays(self):
+        """with one coordinator down and the leader's disk stalled, reads go on and both others stay ready"""
+        bucket, leader = self.bucket(), self.cluster.leader()
+        self.client.put_object(Bucket=bucket, Key="key", Body=b"value")
+        follower, down = self.others(leader)
+        down.terminate()
+        wait_until("two coordinators serve", self.serves)
+        with slow_disk(leader):
+            self.assertFalse(self.serves())
+            wait_until(
+                "status names the disk",
+                lambda: "is stalled (disk of the Raft log)" in self.cluster.dstnode("status").stdout,
+            )
+            self.assertEqual(self.client.get_object(Bucket=bucket, Key="key")["Body"].read(), b"value")
+            self.assertTrue(leader.is_ready() and follower.is_ready())
+        wait_until("writes resume", self.serves)

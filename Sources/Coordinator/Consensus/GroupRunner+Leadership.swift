@@ -134,9 +134,17 @@ extension GroupRunner {
         let (isLeader, heardAt) = look { ($0.isLeader, $0.leaderHeardAt) }
         let mayLead = stalled?.mayLead(isLeader: isLeader, leaderHeardAt: heardAt, now: time)
         node.mayLead = suspendedAt == nil && mayLead != false
-        guard isStalled, isLeader, suspendedAt == nil else { return }
+    }
+
+    /// Offers a stalled leader's group to the next voter.
+    ///
+    /// - Parameter canVote: Whether this node's log could store a vote in time. If not, the others
+    ///   must have a majority without it.
+    func transferIfStalled(canVote: Bool, now: MonotonicTime) {
+        guard stalled != nil, node.isLeader, suspendedAt == nil else { return }
         let candidates = successors(now: now).sorted { $0.match > $1.match }.map(\.node)
-        if let next = stalled?.successor(among: candidates, now: time) {
+        guard canVote || candidates.count * 2 > node.membership.voters.count else { return }
+        if let next = stalled?.successor(among: candidates, now: now.milliseconds) {
             _ = transfer(to: next, now: now)
         }
     }

@@ -50,6 +50,7 @@ final class HostLoop {
     private var isShortOfRoom = false
     private var roomWait = RoomWait()
     private var slowLog = SlowLog()
+    private var balancingResumesAt: UInt64 = 0
     private var writtenAt: MonotonicTime
     private var heldReplies = HeldReplies()
 
@@ -182,7 +183,24 @@ final class HostLoop {
         turn(now: now, isTick: true, &effects)
     }
 
+    /// An election needs a sync on the candidate and then one on a voter, within its timeout. A
+    /// transfer that cannot get them leaves the group without a leader, which stops reads too.
+    ///
+    /// - Returns: Whether a pending write shows that so many syncs would take too long.
+    func isLogTooSlow(forSyncs count: UInt64, now: MonotonicTime) -> Bool {
+        groups.contains { group in
+            group.look { node in
+                guard let since = node.oldestPendingWriteAt else { return false }
+                let limit = node.configuration.electionTimeoutMilliseconds / count
+                return now.milliseconds >= since + limit
+            }
+        }
+    }
+
     private func checkLogSpeed(now: MonotonicTime) {
+        if isLogTooSlow(forSyncs: 2, now: now) {
+            balancingResumesAt = now.milliseconds + SlowLog.balancingPauseMilliseconds
+        }
         var isBehind = false
         for group in groups {
             let (isLeader, durable, commit) = group.look {
@@ -217,7 +235,7 @@ final class HostLoop {
     }
 
     /// About every second.
-    private func maintain(now: MonotonicTime) {
+    func maintain(now: MonotonicTime) {
         measureFreeSpace(now: now)
         _ = readers.offer { [inbox, handles = groups.map(\.handle)] in
             for handle in handles where !handle.lane.health.isSuspended {
@@ -232,7 +250,9 @@ final class HostLoop {
             }
             group.checkpointIfDue(isPinning: pin == group.range, now: now)
             group.sampleProgress()
-            if isBalancing, let node = group.balanceIfDue(now: now) {
+            if isBalancing, now.milliseconds >= balancingResumesAt,
+                let node = group.balanceIfDue(now: now)
+            {
                 logger.info(
                     "transferring leadership to balance load",
                     metadata: ["group": "\(group.range)", "to": "\(node)"])
@@ -285,6 +305,9 @@ final class HostLoop {
         case .messages(let messages):
             for message in messages {
                 guard let group = group(message.range) else { continue }
+                if case .timeoutNow = message.message.kind, isLogTooSlow(forSyncs: 1, now: now) {
+                    continue
+                }
                 group.node.step(message.message, now: now)
                 group.isDirty = true
                 if let index = group.node.forgotten {

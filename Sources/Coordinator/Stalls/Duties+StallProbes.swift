@@ -22,10 +22,11 @@ extension Duties {
             close(descriptor)
             return nil
         }
-        // ``SlowLog`` acts sooner on a leader. This also names a follower.
-        let log = StallProbe("disk of the Raft log", roundsMax: StallLimits.backgroundRounds) {
+        var log = StallProbe("disk of the Raft log", roundsMax: StallLimits.backgroundRounds) {
             context.consensus.logProgress
         }
+        // ``SlowLog`` does that, once a majority has shown that its disks work.
+        log.movesLeadership = false
         return [descriptors, log] + loops + threads + taskProbes
     }
 

@@ -21,8 +21,11 @@ extension RaftHost {
         let request = HostRequest(
             range: .system, bytes: [], deadline: .distantFuture, begun: now, done: { _ in })
         let follow: @Sendable (HostLoop) -> Void = { [clocks] loop in
+            let now = clocks.monotonic
+            let canVote = !loop.isLogTooSlow(forSyncs: 1, now: now)
             for group in loop.groups {
-                group.followStall(ranges.contains(group.range), now: clocks.monotonic)
+                group.followStall(ranges.contains(group.range), now: now)
+                group.transferIfStalled(canVote: canVote, now: now)
             }
         }
         inbox.post(.control(request, follow))

@@ -7,6 +7,8 @@ struct SlowLog {
     static let lateTicksMax: Int = 5
     /// How long `status` mentions it.
     static let noteMilliseconds: UInt64 = 30_000
+    /// How long leaderships are not balanced after a slow write.
+    static let balancingPauseMilliseconds: UInt64 = 5_000
 
     private var history: UInt16 = 0
 

@@ -51,7 +51,7 @@ final class StallMonitor: Sendable {
         let previous = names.withLock { exchange(&$0, with: current) }
         if current.isEmpty, previous.isEmpty { return }
         let ranges = consensus.ranges.filter { range in
-            stalled.contains { $0.range == nil || $0.range == range }
+            stalled.contains { $0.movesLeadership && ($0.range == nil || $0.range == range) }
         }
         consensus.avoidLeading(Set(ranges))
         if current.isEmpty { return logger.notice("coordinator no longer stalled") }

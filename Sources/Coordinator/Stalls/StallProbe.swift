@@ -11,6 +11,8 @@ struct StallProbe: Sendable {
     let name: String
     /// The only group that needs the component; `nil` if all do.
     let range: RangeID?
+    /// Otherwise a stall is only reported.
+    var movesLeadership: Bool = true
     private let roundsMax: Int
     private let progress: @Sendable () -> UInt64?
     private var last: UInt64?
