@@ -5,6 +5,7 @@ import subprocess
 import threading
 import time
 import urllib.error
+from collections import deque
 from datetime import datetime, timezone
 
 from cluster import http_get
@@ -29,6 +30,7 @@ class PodRunner(threading.Thread):
         self.deleted = threading.Event()
         self.is_ready = self.is_gone = False
         self.exit_codes = []
+        self.failed_probes = deque(maxlen=6)
 
     @property
     def is_serving(self):
@@ -112,9 +114,12 @@ class PodRunner(threading.Thread):
         request = probe["httpGet"]
         (port,) = (port["containerPort"] for port in container["ports"] if port["name"] == request["port"])
         try:
-            return http_get(f"{self.address}:{port}", request["path"], probe["timeoutSeconds"])[0] == 200
-        except (OSError, http.client.HTTPException):
-            return False
+            status, text = http_get(f"{self.address}:{port}", request["path"], probe["timeoutSeconds"])
+        except (OSError, http.client.HTTPException) as error:
+            status, text = None, repr(error)
+        if status != 200 and self.is_serving:
+            self.failed_probes.append(f"{datetime.now(timezone.utc):%T} {self.name}: {text.strip()}")
+        return status == 200
 
     def execute(self, *command, **options):
         return run("docker", "exec", self.container, *command, **options)

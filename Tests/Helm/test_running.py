@@ -33,6 +33,14 @@ class RunningCase(ReleaseCase):
     def serving(self):
         return [pod for pod in self.agent.pods(self.namespace) if pod.is_serving]
 
+    def failed_probes(self):
+        return "\n".join(line for pod in self.agent.pods(self.namespace) for line in list(pod.failed_probes))
+
+    def endpoints(self):
+        pods = self.serving()
+        self.assertTrue(pods, f"no pod is ready:\n{self.failed_probes()}")
+        return pods
+
     def pod(self, suffix):
         """The newest with such a name."""
         found = [pod for pod in self.agent.pods(self.namespace) if pod.name.startswith(f"{NAME}-{suffix}")]
@@ -41,7 +49,7 @@ class RunningCase(ReleaseCase):
 
     def traffic(self):
         root = self.secret(f"{NAME}-root")
-        traffic = Traffic(self.serving, root["root-access-key"], root["root-secret-key"])
+        traffic = Traffic(self.endpoints, root["root-access-key"], root["root-secret-key"])
         traffic.write(30)
         return traffic
 
@@ -81,7 +89,7 @@ class RollingUpdate(RunningCase):
         with traffic.running():
             self.upgrade("--wait", settings={"SCRUB_INTERVAL": "14d"})
         self.assertEqual([pod.exit_codes for pod in old], [[0]] * 3)
-        self.assertEqual(min(counts), 2)
+        self.assertEqual(min(counts), 2, self.failed_probes())
         self.smoke_test()
         traffic.read_all()
         self.assertCountEqual([node["zone"] for node in self.members("storage")], set(ZONES.values()))
@@ -222,7 +230,7 @@ class Options(RunningCase):
         declared = {"keys": [{"access_key": "app", "secret_env": "APP_SECRET"}]}
         variable = {"name": "APP_SECRET", "valueFrom": {"secretKeyRef": {"name": "app", "key": "secret"}}}
         self.upgrade("--wait", provisioning=declared, extraEnv=[variable])
-        traffic = Traffic(self.serving, "app", secret)
+        traffic = Traffic(self.endpoints, "app", secret)
         traffic.write(10)
         bucket = {"name": "logs", "versioning": True, "quota": {"objects": 10_000_000}}
         self.upgrade("--wait", provisioning=declared | {"buckets": [bucket]})
