@@ -13,7 +13,7 @@ import tempfile
 import urllib.request
 from pathlib import Path
 
-from cluster import wait_until
+from cluster import scratch, wait_until
 from engine import run
 
 CONTROLLERS = (
@@ -55,7 +55,7 @@ def free_port(host):
 class ControlPlane:
     def __init__(self):
         self.tools = Path(os.environ["KUBERNETES_PREFIX"]) / "bin"
-        self.directory = Path(tempfile.mkdtemp(prefix="dst-helm-"))
+        self.directory = Path(tempfile.mkdtemp(prefix="dst-helm-", dir=scratch()))
         self.logs = Path(os.environ.get("DST_TEST_LOGS", self.directory)) / "helm"
         self.logs.mkdir(parents=True, exist_ok=True)
         self.processes = []

@@ -41,8 +41,18 @@ build_and_simulate() {
     together simulation_tests 'unit_tests; fuzz_tests'
 }
 
+# The rolling update needs prompt elections, and so prompt syncs. On a disk that the pods share with other
+# suites, a burst of writes delays the syncs of all three by seconds. Their volumes take about 1 GB.
+helm_beside_other_suites() {
+    local directory=${TMPDIR:-/tmp}
+    if [ -w /dev/shm ] && [ "$(df --block-size=G --output=avail /dev/shm | tr -dc 0-9)" -ge 4 ]; then
+        directory=/dev/shm
+    fi
+    DST_TEST_DIR=${DST_TEST_DIR:-$directory} helm_suite quick
+}
+
 deployment_suites() {
-    together 'compose_suite quick slow; monitoring_suite quick slow' 'upgrade_suite; helm_suite quick' \
+    together 'compose_suite quick slow; monitoring_suite quick slow' 'upgrade_suite; helm_beside_other_suites' \
         'JOBS=2 cloud_suite quick slow'
 }
 
@@ -79,7 +89,7 @@ wait_for_libraries() {
 
 seeds_and_containers() {
     at_idle_priority "core_seeds; together 'cluster_seeds 0 $QUICK_SEEDS' 'cluster_seeds $QUICK_SEEDS $MORE_SEEDS'"
-    helm_suite quick
+    helm_beside_other_suites
     compose_suite quick slow
     monitoring_suite quick slow
 }
