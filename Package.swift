@@ -96,7 +96,6 @@ let asn1 = product("SwiftASN1", "swift-asn1")
 let logging = product("Logging", "swift-log")
 let metrics = product("Metrics", "swift-metrics")
 let coreMetrics = product("CoreMetrics", "swift-metrics")
-let grdb = product("GRDB", "GRDB.swift")
 let collections = product("DequeModule", "swift-collections")
 let lifecycle = product("ServiceLifecycle", "swift-service-lifecycle")
 let unixSignals = product("UnixSignals", "swift-service-lifecycle")
@@ -133,7 +132,6 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-asn1", exact: "1.7.4"),
         .package(url: "https://github.com/apple/swift-log", exact: "1.16.2"),
         .package(url: "https://github.com/apple/swift-metrics", exact: "2.13.0"),
-        .package(url: "https://github.com/groue/GRDB.swift", exact: "7.10.0"),
         .package(url: "https://github.com/apple/swift-collections", exact: "1.6.0"),
         .package(url: "https://github.com/swift-server/swift-service-lifecycle", exact: "2.13.0"),
         .package(url: "https://github.com/hummingbird-project/hummingbird", exact: "2.28.1"),
@@ -213,10 +211,11 @@ let package = Package(
         module("Discovery", ["Core", "Cloud", nioCore, nioPosix, logging]),
 
         // 2: what is on disk.
+        module("SQLite", ["CSQLite", "Core"]),
         module("RaftLog", ["Core", "Raft"]),
-        module("ChunkStore", ["CCore", "Core", grdb]),
+        module("ChunkStore", ["CCore", "Core", "SQLite"]),
         module("Backup", ["Core", "S3Base", "S3Client", "Cloud", nioCore]),
-        module("Catalogue", ["Core", "Messages", "Placement", grdb]),
+        module("Catalogue", ["Core", "Messages", "Placement", "SQLite"]),
 
         // 3: operations on objects, without HTTP and without sockets; and how a node follows the
         // catalogue.
@@ -318,7 +317,7 @@ let package = Package(
             dependencies: [
                 "CCore", "CTasks", "Core", "Messages", "Raft", "RaftLog", "Catalogue", "ChunkStore",
                 "ClusterView", "Wire", "Coordinator", "StorageNode", "ObjectStore", "ClusterClient",
-                "Placement", "Migration", "Delivery", collections, grdb, logging, lifecycle,
+                "Placement", "Migration", "Delivery", collections, "SQLite", logging, lifecycle,
                 nioCore, protobuf,
             ],
             swiftSettings: settings + (isTested || isFuzzed ? [] : [uncheckedAccess])),
@@ -364,7 +363,7 @@ let package = Package(
         tests("EventSinks", ["EventSinks", "Delivery", "Messages"]),
         tests("Discovery", ["Discovery", "Cloud", "Core", nioCore, nioPosix, logging]),
         tests("RaftLog", ["RaftLog", "Simulation"]),
-        tests("ChunkStore", ["ChunkStore", "Simulation", grdb]),
+        tests("ChunkStore", ["ChunkStore", "Simulation", "SQLite"]),
         tests("Catalogue", ["Catalogue", "IAM", "Simulation"]),
         tests(
             "Jobs",
@@ -398,7 +397,7 @@ let package = Package(
                 "StorageNode", "ChunkStore", "ClusterView", "Core", "Messages", "Wire",
                 "ErasureCoding", "Placement", nioPosix, logging,
             ]),
-        tests("Simulation", ["Simulation", "Core", "Messages", "Wire", grdb, nioCore]),
+        tests("Simulation", ["Simulation", "Core", "Messages", "Wire", "SQLite", nioCore]),
         tests(
             "NodeConfiguration", ["NodeConfiguration", "Backup", "Core", "Vault", "Wire", logging]),
         tests("MinIO", ["MinIO", "AdminAPI", "Catalogue", "Core", "IAM", "Messages", "S3"]),

@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// Imported versions, which take any place in a key's history below those that clients wrote.
 extension BucketChange {

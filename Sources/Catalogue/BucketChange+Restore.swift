@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// A version from a backup, at the position that it had there.
 extension BucketChange {

@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// A new object, from a PUT or a completed upload.
 extension BucketChange {

@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// One command at work on the versions of one bucket. It reads the bucket's row once, and keeps
 /// usage, tags and the garbage queue in step with each row that it adds, moves or removes.

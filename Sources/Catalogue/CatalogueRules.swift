@@ -1,4 +1,5 @@
 import Core
+import SQLite
 
 /// The rules by which commands change a store, counted by versions: an entry must do the same on
 /// every replica, also while their programs differ.

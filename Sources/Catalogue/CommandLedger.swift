@@ -1,5 +1,6 @@
 import Core
 import Foundation
+import SQLite
 
 /// Remembers commands and their first results, so that a repeated command is applied once.
 ///

@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// A range's copy of the erasure policy, and its queue of conversion tasks. The tables are created
 /// with the first policy or coded chunk, so other ranges pay nothing for them.

@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// The table `damaged`: one row for each damaged version, and for each damaged part of an upload
 /// in progress. It exists from ``FeatureVersion/recovery`` on.

@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// The rows of one bucket in a snapshot: each key's versions from the newest to the oldest, then
 /// the open uploads. A restore resumes by a row's number, so the order must stay the same. Blocks.

@@ -1,3 +1,5 @@
+import SQLite
+
 /// What becomes of the space that deleted rows leave in a store's file.
 package enum FileSpace: Hashable, Sendable {
     /// It stays in the file, for new rows of the same range.

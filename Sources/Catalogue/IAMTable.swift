@@ -1,5 +1,6 @@
 import Core
 import Messages
+import SQLite
 
 /// The IAM entities of all accounts. Each row has a revision of its own, so the table is also their
 /// change feed. A deleted entity keeps a row of 0 bytes for a while.

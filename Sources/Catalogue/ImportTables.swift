@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// The tables that migrations add to a range. The first BeginImport creates them, or the first
 /// replica that needs an alias.

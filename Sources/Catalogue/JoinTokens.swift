@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// The rows of join tokens: few, so that going through all of them costs nothing.
 struct JoinTokens {

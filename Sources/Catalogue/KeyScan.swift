@@ -1,4 +1,5 @@
 import Core
+import SQLite
 
 /// Byte strings in their order.
 enum ByteOrder {

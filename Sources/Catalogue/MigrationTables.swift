@@ -1,5 +1,6 @@
 import Core
 import Messages
+import SQLite
 import SwiftProtobuf
 
 /// The running or last migration. The tables are created with the first one.

@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// The table of all chunks that a row of the range names: an object's, a part's, or the garbage
 /// queue's. It answers whether a chunk that a storage node holds is anybody's.

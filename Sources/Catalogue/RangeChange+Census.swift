@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// Why a row of the repair queue exists, as stored in `repair_index`.
 enum RepairOrigin: Int64 {

@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// Replaces a chunk with the same bytes in another layout. Only the body's list of chunks changes,
 /// so object lock, quotas and conditions on the head do not apply.

@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// Keeps this invariant: a version with a chunk whose layout differs from the range's policy has a
 /// task, for its key or its bucket, that will still visit it.

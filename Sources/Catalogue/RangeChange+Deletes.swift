@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// Deletes by clients and by lifecycle rules.
 extension RangeChange {

@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// Changes to the head or the tags of a version. Its body stays as the row has it.
 extension RangeChange {

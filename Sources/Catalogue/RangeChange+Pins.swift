@@ -1,5 +1,6 @@
 import Foundation
 import Messages
+import SQLite
 
 /// Garbage pins. A pin keeps the rows that are queued after it out of the garbage list, so the
 /// chunks that a backup names stay on the storage nodes.

@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// Fences, and what the workers report done.
 extension RangeChange {

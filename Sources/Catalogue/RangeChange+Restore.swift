@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// Fills a bucket with the rows of a backup. Gateways serve no request for it meanwhile, so rows
 /// need not come in the order of a key's history, and none enters the change log.

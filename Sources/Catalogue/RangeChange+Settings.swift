@@ -1,4 +1,5 @@
 import Messages
+import SQLite
 
 /// Versioning and object lock of a bucket. The bucket need not exist in the system range yet.
 extension RangeChange {

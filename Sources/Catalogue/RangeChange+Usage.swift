@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// Usage and quotas of buckets. Before feature version 3 nothing is counted or refused.
 extension RangeChange {

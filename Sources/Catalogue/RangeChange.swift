@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// One command at work: objects, and the queues that every change feeds. Everything is checked
 /// before anything is written.

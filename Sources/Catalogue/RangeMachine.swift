@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// The rules of a range of the object index: decodes, checks limits, remembers commands; what each
 /// command does is in the files beside this one.

@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// The census and its findings. Before the feature version that creates their tables, there are
 /// none.

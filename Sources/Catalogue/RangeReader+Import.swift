@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// Queries about what clients have changed during a migration. Outside one they find nothing.
 extension RangeReader {

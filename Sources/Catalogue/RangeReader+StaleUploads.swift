@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// Uploads that were begun and left alone.
 extension RangeReader {

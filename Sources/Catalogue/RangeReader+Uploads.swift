@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// Uploads, parts, and the garbage that refers to them.
 extension RangeReader {

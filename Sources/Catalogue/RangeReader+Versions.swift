@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// Reads of single objects, and listings of versions.
 extension RangeReader {

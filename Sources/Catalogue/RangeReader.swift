@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// Answers questions about a range from one committed state.
 struct RangeReader {

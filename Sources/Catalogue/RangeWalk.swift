@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// One page of a walk over a range: the parts of uploads in progress, then the versions of the
 /// objects and their parts. A page may end inside an object or a body, so its size does not depend

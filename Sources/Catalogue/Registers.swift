@@ -1,3 +1,5 @@
+import SQLite
+
 /// Small numbers that most commands change: kept in memory, written once per batch.
 struct Registers {
     /// Position of a number in the table; positions are never used again.

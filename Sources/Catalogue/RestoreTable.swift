@@ -1,4 +1,5 @@
 import Messages
+import SQLite
 
 /// The state of each bucket that a restore has created. The first one creates the table.
 ///

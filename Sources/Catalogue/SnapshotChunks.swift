@@ -1,5 +1,6 @@
 import Core
 import Messages
+import SQLite
 
 /// Lists the chunks that a range's snapshot references, ordered by the time in their ids.
 ///

@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// Reads a backup's snapshot of the system range for a restore. The file may be removed once it
 /// is open. Blocks.

@@ -1,5 +1,6 @@
 import Core
 import Messages
+import SQLite
 import Synchronization
 
 /// Digests a bounded span of one table, or the schema and the registers.

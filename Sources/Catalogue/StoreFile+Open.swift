@@ -1,4 +1,5 @@
 import Core
+import SQLite
 
 /// Opening, copying back, closing.
 extension StoreFile {

@@ -1,4 +1,5 @@
 import Core
+import SQLite
 
 extension CatalogueSnapshot {
     /// Checks the structure of a snapshot file. Blocks: O(bytes).

@@ -1,3 +1,4 @@
+import SQLite
 import Synchronization
 
 /// The part that all stores share: one SQLite file in WAL mode, one connection that writes, a few

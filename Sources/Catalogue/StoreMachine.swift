@@ -1,5 +1,6 @@
 import Core
 import Messages
+import SQLite
 
 /// The rules of one kind of store: what a command does and what a question finds. Stateless; all
 /// state is in the file.

@@ -1,3 +1,5 @@
+import SQLite
+
 /// Tables that every store has, and what tells one store's file from another's.
 enum StoreSchema {
     static let pageBytes = 4096

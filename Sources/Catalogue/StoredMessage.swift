@@ -1,3 +1,4 @@
+import SQLite
 import SwiftProtobuf
 
 /// Decodes what a store wrote itself: anything else there is damage.

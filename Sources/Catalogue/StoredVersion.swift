@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// One version of an object, or a delete marker: a row of `heads` or of `versions`.
 struct StoredVersion {

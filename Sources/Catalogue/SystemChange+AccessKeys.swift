@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// Access keys: creation, state, expiry and last use.
 extension SystemChange {

@@ -1,5 +1,6 @@
 import Core
 import Messages
+import SQLite
 
 /// The records of backups. The one that is running holds the cluster's backup lease.
 extension SystemChange {

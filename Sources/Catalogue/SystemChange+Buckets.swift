@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// Creation and deletion of buckets.
 extension SystemChange {

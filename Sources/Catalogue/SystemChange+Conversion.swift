@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// Pause, rate and lease of the conversion job. They take no revision: gateways poll them.
 extension SystemChange {

@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// Documents: the policies and other settings of buckets, and the policies of access keys. Their
 /// content is opaque here.

@@ -1,5 +1,6 @@
 import Core
 import Messages
+import SQLite
 
 /// The erasure coding policy, and the pools of partitions that it needs.
 extension SystemChange {

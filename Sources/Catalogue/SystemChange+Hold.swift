@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// The hold, and the timelines that begin with one.
 extension SystemChange {

@@ -1,5 +1,6 @@
 import Core
 import Messages
+import SQLite
 
 /// IAM entities. Gateways check names and references, on the revision that a command names.
 extension SystemChange {

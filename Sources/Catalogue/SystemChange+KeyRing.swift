@@ -1,4 +1,5 @@
 import Messages
+import SQLite
 
 /// The wrapped key ring. It is stored in the cluster's row, so the change feed carries it only
 /// when that row changes.

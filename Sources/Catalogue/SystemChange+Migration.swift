@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// The migration's record, its lease, and what the lease's holder writes.
 extension SystemChange {

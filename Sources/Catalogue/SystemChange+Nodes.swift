@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// Nodes and what they are to the cluster.
 extension SystemChange {

@@ -1,5 +1,6 @@
 import Core
 import Messages
+import SQLite
 
 /// Restores the accounts, targets and bucket names of a complete backup.
 extension SystemChange {

@@ -1,5 +1,6 @@
 import Core
 import Messages
+import SQLite
 
 /// The settings of a running cluster.
 extension SystemChange {

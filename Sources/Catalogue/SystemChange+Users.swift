@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// Users, and the keys that are created for them or with a policy.
 ///

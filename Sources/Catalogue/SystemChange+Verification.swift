@@ -1,5 +1,6 @@
 import Foundation
 import Messages
+import SQLite
 
 /// Requests for a census, and the marks that reveal a storage node's disk as an older copy.
 extension SystemChange {

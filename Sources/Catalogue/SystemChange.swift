@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// One command of the system range at work. Everything is checked before anything is written; each
 /// command that changes something takes the next revision.

@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// The rules of the system range; what each command does is in the files beside this one.
 struct SystemMachine: StoreMachine {

@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 import SwiftProtobuf
 
 /// Answers questions about the system range from one committed state.

@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// Reads and writes `bucket_usage`, which exists from feature version 3.
 struct UsageTable {

@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// Reads the versions of a key from `heads`, `versions` and `tags`, each by one index search.
 ///

@@ -1,5 +1,5 @@
 import Core
-import GRDB
+import SQLite
 
 /// Chunks that live in a segment by the index, or by how much they change.
 struct SegmentUsage: Hashable, Sendable {
@@ -77,14 +77,14 @@ extension ChunkIndex {
     ///   and old tombstones may name places behind them, until a batch has all ends.
     func prepareSums() throws -> Bool {
         let isTrusted = try pool.write { db in
-            try db.execute(sql: Self.schema)
-            try db.execute(sql: Self.tailsSchema)
+            try db.execute(Self.schema)
+            try db.execute(Self.tailsSchema)
             return try Self.isTrusted(in: db)
         }
         if isTrusted, try areSumsSound() { return true }
         try pool.write { db in
             try db.execute(
-                sql: "DELETE FROM trust; DELETE FROM segment_sums; DELETE FROM partition_sums")
+                "DELETE FROM trust; DELETE FROM segment_sums; DELETE FROM partition_sums")
             try Self.add(try Self.count(in: db), in: db)
         }
         return false
@@ -97,30 +97,28 @@ extension ChunkIndex {
         return try sums.agree && marks().segments.allSatisfy { sums.segments[$0.segment] != nil }
     }
 
-    static func isTrusted(in db: Database) throws -> Bool {
-        try Int.fetchOne(db, sql: "SELECT id FROM trust") != nil
+    static func isTrusted(in db: SQLiteConnection) throws -> Bool {
+        try db.integer("SELECT id FROM trust") != nil
     }
 
-    static func trust(in db: Database) throws {
-        try db.execute(sql: "INSERT OR REPLACE INTO trust VALUES (1)")
+    static func trust(in db: SQLiteConnection) throws {
+        try db.execute("INSERT OR REPLACE INTO trust VALUES (1)")
     }
 
     static let countQuery =
         "SELECT segment, offset, header, bytes, high FROM chunks WHERE segment > 0"
 
     func sums() throws -> ChunkSums {
-        try pool.unsafeRead { db in
+        try pool.read { db in
             var sums = ChunkSums()
-            let segments = try Row.fetchCursor(
-                db, sql: "SELECT number, chunks, bytes, behind FROM segment_sums")
-            while let row = try segments.next() {
+            var row = try db.prepare("SELECT number, chunks, bytes, behind FROM segment_sums")
+            while try row.step() {
                 sums.segments[try Self.integer(row, 0)] = SegmentUsage(
                     chunkCount: try Self.integer(row, 1), bytes: try Self.integer(row, 2),
                     end: try Self.integer(row, 3))
             }
-            let partitions = try Row.fetchCursor(
-                db, sql: "SELECT number, chunks FROM partition_sums")
-            while let row = try partitions.next() {
+            row = try db.prepare("SELECT number, chunks FROM partition_sums")
+            while try row.step() {
                 guard let partition = PartitionID(rawValue: try Self.integer(row, 0)) else {
                     throw Self.damage("chunk index is corrupt: invalid partition number")
                 }
@@ -131,48 +129,45 @@ extension ChunkIndex {
     }
 
     /// Counts what is stored, row by row: a second for five million.
-    func count() throws -> ChunkSums { try pool.unsafeRead { db in try Self.count(in: db) } }
+    func count() throws -> ChunkSums { try pool.read { db in try Self.count(in: db) } }
 
     /// Added up here: SQLite would sort all rows for it, in a temporary file of 18 bytes for each,
     /// and a node with many chunks could not start where there is little room for such files.
-    private static func count(in db: Database) throws -> ChunkSums {
+    private static func count(in db: SQLiteConnection) throws -> ChunkSums {
         var sums = ChunkSums()
         try eachStored(in: db, countQuery) { sums.add($0, in: $1) }
         return sums
     }
 
     private static func eachStored(
-        in db: Database, _ query: String, _ body: (ChunkID, Extent) -> Void
+        in db: SQLiteConnection, _ query: String, _ body: (ChunkID, Extent) -> Void
     ) throws {
-        let rows = try Row.fetchCursor(db, sql: query)
-        while let row = try rows.next() {
+        let row = try db.prepare(query)
+        while try row.step() {
             guard case .stored(let location) = try entry(row) else { continue }
             // Its partition is all that is asked for.
             body(ChunkID(high: unsigned(try integer(row, 4)), low: 0), location.extent)
         }
     }
 
-    static func add(_ change: ChunkSums, in db: Database) throws {
+    static func add(_ change: ChunkSums, in db: SQLiteConnection) throws {
         for (number, usage) in change.segments.sorted(by: { $0.key < $1.key }) {
-            let statement = try db.cachedStatement(
-                sql: """
-                    INSERT INTO segment_sums VALUES (?, ?, ?, ?) ON CONFLICT (number) DO UPDATE
-                    SET chunks = chunks + excluded.chunks, bytes = bytes + excluded.bytes,
-                        behind = max(behind, excluded.behind)
-                    """)
-            statement.setUncheckedArguments([
-                Int64(number), usage.chunkCount, usage.bytes, usage.end,
-            ])
-            try statement.execute()
+            let statement = try db.statement(
+                """
+                INSERT INTO segment_sums VALUES (?, ?, ?, ?) ON CONFLICT (number) DO UPDATE
+                SET chunks = chunks + excluded.chunks, bytes = bytes + excluded.bytes,
+                    behind = max(behind, excluded.behind)
+                """)
+            try statement.bind(1, Int64(number)).bind(2, usage.chunkCount).bind(3, usage.bytes)
+                .bind(4, usage.end).run()
         }
         for (partition, count) in change.partitions.sorted(by: { $0.key < $1.key }) {
-            let statement = try db.cachedStatement(
-                sql: """
-                    INSERT INTO partition_sums VALUES (?, ?) ON CONFLICT (number) DO UPDATE
-                    SET chunks = chunks + excluded.chunks
-                    """)
-            statement.setUncheckedArguments([Int64(partition.rawValue), count])
-            try statement.execute()
+            let statement = try db.statement(
+                """
+                INSERT INTO partition_sums VALUES (?, ?) ON CONFLICT (number) DO UPDATE
+                SET chunks = chunks + excluded.chunks
+                """)
+            try statement.bind(1, Int64(partition.rawValue)).bind(2, count).run()
         }
     }
 
@@ -184,21 +179,21 @@ extension ChunkIndex {
     func forget(segment: UInt32, willLose: () -> Void = {}) throws -> Int {
         try pool.write { db in
             let isTrusted = try Self.isTrusted(in: db)
-            let count =
-                try Int.fetchOne(
-                    db, sql: "SELECT chunks FROM segment_sums WHERE number = ?",
-                    arguments: [segment]) ?? 0
+            let query = "SELECT chunks FROM segment_sums WHERE number = \(segment)"
+            let count: Int = try db.prepare(query).rows { try Self.integer($0, 0) }.first ?? 0
             if count != 0 {
                 willLose()
                 var change = ChunkSums()
                 try Self.eachStored(in: db, Self.countQuery + " AND segment = \(segment)") {
                     change.remove($0, from: $1)
                 }
-                try db.execute(sql: "DELETE FROM chunks WHERE segment = ?", arguments: [segment])
+                try db.statement("DELETE FROM chunks WHERE segment = ?")
+                    .bind(1, Int64(segment)).run()
                 try Self.add(change, in: db)
             }
             for table in ["segment_sums", "segments", "segment_tails"] {
-                try db.execute(sql: "DELETE FROM \(table) WHERE number = ?", arguments: [segment])
+                try db.prepare("DELETE FROM \(table) WHERE number = ?")
+                    .bind(1, Int64(segment)).run()
             }
             if isTrusted { try Self.trust(in: db) }
             return count

@@ -1,5 +1,5 @@
 import Core
-import GRDB
+import SQLite
 
 /// The tail of a segment is the chunk that was written furthest into it. A file that was truncated
 /// and extended again, or overwritten by an older copy, has its size but not its tail.
@@ -12,50 +12,49 @@ extension ChunkIndex {
             low INTEGER NOT NULL)
         """
 
-    static func raiseTails(_ entries: [(ChunkID, ChunkEntry)], in db: Database) throws {
+    static func raiseTails(_ entries: [(ChunkID, ChunkEntry)], in db: SQLiteConnection) throws {
         var tails: [UInt32: (offset: Int, chunk: ChunkID)] = [:]
         for case (let chunk, .stored(let location)) in entries
         where location.offset > tails[location.segment]?.offset ?? 0 {
             tails[location.segment] = (location.offset, chunk)
         }
         for (number, tail) in tails.sorted(by: { $0.key < $1.key }) {
-            try db.cachedStatement(
-                sql: """
-                    INSERT INTO segment_tails VALUES (?, ?, ?, ?) ON CONFLICT (number) DO UPDATE
-                    SET offset = excluded.offset, high = excluded.high, low = excluded.low
-                    WHERE excluded.offset >= offset
-                    """
-            ).execute(arguments: [
-                number, tail.offset, signed(tail.chunk.high), signed(tail.chunk.low),
-            ])
+            try db.statement(
+                """
+                INSERT INTO segment_tails VALUES (?, ?, ?, ?) ON CONFLICT (number) DO UPDATE
+                SET offset = excluded.offset, high = excluded.high, low = excluded.low
+                WHERE excluded.offset >= offset
+                """
+            ).bind(1, Int64(number)).bind(2, tail.offset).bind(3, signed(tail.chunk.high)).bind(
+                4, signed(tail.chunk.low)
+            ).run()
         }
     }
 
     /// Without the segments whose tail has been deleted.
     func tails() throws -> [UInt32: ChunkLocation] {
-        try pool.unsafeRead { db in
-            let rows = try Row.fetchAll(
-                db,
-                sql: """
-                    SELECT c.segment, c.offset, c.header, c.bytes
-                    FROM segment_tails t CROSS JOIN chunks c ON c.high = t.high AND c.low = t.low
-                    WHERE c.segment = t.number AND c.offset = t.offset
-                    """)
-            let locations = try rows.compactMap { try Self.entry($0).location }
+        try pool.read { db in
+            let query = try db.prepare(
+                """
+                SELECT c.segment, c.offset, c.header, c.bytes
+                FROM segment_tails t CROSS JOIN chunks c ON c.high = t.high AND c.low = t.low
+                WHERE c.segment = t.number AND c.offset = t.offset
+                """)
+            let locations = try query.rows(Self.entry).compactMap(\.location)
             return Dictionary(locations.map { ($0.segment, $0) }, uniquingKeysWith: { $1 })
         }
     }
 
     /// The chunks of one segment, by offset. Goes through all rows.
     func chunks(inSegment number: UInt32) throws -> [(chunk: ChunkID, location: ChunkLocation)] {
-        try pool.unsafeRead { db in
-            let rows = try Row.fetchCursor(
-                db,
-                sql: """
-                    SELECT segment, offset, header, bytes, high, low FROM chunks WHERE segment = ?
-                    """, arguments: [number])
+        try pool.read { db in
+            let row = try db.prepare(
+                """
+                SELECT segment, offset, header, bytes, high, low FROM chunks WHERE segment = ?
+                """
+            ).bind(1, Int64(number))
             var chunks: [(chunk: ChunkID, location: ChunkLocation)] = []
-            while let row = try rows.next() {
+            while try row.step() {
                 guard let location = try Self.entry(row).location else { continue }
                 let chunk = ChunkID(
                     high: Self.unsigned(try Self.integer(row, 4)),
@@ -69,10 +68,10 @@ extension ChunkIndex {
     /// The file ends at `bytes`, and no chunk lies beyond that any more.
     func shorten(segment: UInt32, to bytes: Int) throws {
         try pool.write { db in
-            try db.execute(
-                sql: "UPDATE segment_sums SET behind = min(behind, ?) WHERE number = ?",
-                arguments: [bytes, segment])
-            try db.execute(sql: "DELETE FROM segment_tails WHERE number = ?", arguments: [segment])
+            try db.statement("UPDATE segment_sums SET behind = min(behind, ?) WHERE number = ?")
+                .bind(1, bytes).bind(2, Int64(segment)).run()
+            try db.statement("DELETE FROM segment_tails WHERE number = ?")
+                .bind(1, Int64(segment)).run()
         }
     }
 }

@@ -1,6 +1,6 @@
 import Core
 import Foundation
-import GRDB
+import SQLite
 
 /// What the index says of a chunk.
 enum ChunkEntry: Hashable, Sendable {
@@ -43,77 +43,65 @@ final class ChunkIndex: Sendable {
     /// For a fragment, the column `header` also holds its slot plus one, in this unit. Rows of
     /// copies and the schema thus stay as older binaries expect them.
     private static let slotUnit = 1 << 16
-    let pool: DatabasePool
+    let pool: SQLitePool
 
     /// ``prepareSums()`` comes before all that writes.
     ///
     /// - Throws: An error of SQLite; the caller makes a new index.
     init(path: String) throws {
-        var configuration = Configuration()
-        configuration.maximumReaderCount =
-            ChunkStoreLimits.readThreadCount + ChunkStoreLimits.repairThreadCount + 4
-        configuration.prepareDatabase { db in
-            try db.execute(sql: "PRAGMA synchronous = NORMAL")
-            try db.execute(sql: "PRAGMA cache_size = -2048")
-            try db.execute(sql: "PRAGMA journal_size_limit = 67108864")
-        }
-        pool = try DatabasePool(path: path, configuration: configuration)
+        pool = try SQLitePool(
+            path: path,
+            readerCountMax: ChunkStoreLimits.readThreadCount + ChunkStoreLimits.repairThreadCount
+                + 4, cacheKiB: 2048)
         try pool.write { db in
-            let version = try Int.fetchOne(db, sql: "PRAGMA user_version") ?? 0
+            let version = try db.integer("PRAGMA user_version") ?? 0
             if version == Self.version { return }
             // Another version's index is made anew from the segments.
             guard version == 0 else { throw IndexOfOtherVersion() }
             try db.execute(
-                sql: """
-                    CREATE TABLE chunks (
-                        high INTEGER NOT NULL, low INTEGER NOT NULL, segment INTEGER NOT NULL,
-                        offset INTEGER NOT NULL, header INTEGER NOT NULL, bytes INTEGER NOT NULL,
-                        PRIMARY KEY (high, low)) WITHOUT ROWID;
-                    CREATE TABLE segments (
-                        number INTEGER PRIMARY KEY, identity BLOB NOT NULL, mark INTEGER NOT NULL);
-                    CREATE TABLE tombstones (
-                        id INTEGER PRIMARY KEY CHECK (id = 1), file INTEGER NOT NULL,
-                        offset INTEGER NOT NULL);
-                    INSERT INTO tombstones VALUES (1, 0, 0);
-                    PRAGMA user_version = \(Self.version);
-                    """)
+                """
+                CREATE TABLE chunks (
+                    high INTEGER NOT NULL, low INTEGER NOT NULL, segment INTEGER NOT NULL,
+                    offset INTEGER NOT NULL, header INTEGER NOT NULL, bytes INTEGER NOT NULL,
+                    PRIMARY KEY (high, low)) WITHOUT ROWID;
+                CREATE TABLE segments (
+                    number INTEGER PRIMARY KEY, identity BLOB NOT NULL, mark INTEGER NOT NULL);
+                CREATE TABLE tombstones (
+                    id INTEGER PRIMARY KEY CHECK (id = 1), file INTEGER NOT NULL,
+                    offset INTEGER NOT NULL);
+                INSERT INTO tombstones VALUES (1, 0, 0);
+                PRAGMA user_version = \(Self.version);
+                """)
         }
-        _ = try pool.read { db in try Row.fetchOne(db, sql: "SELECT * FROM chunks LIMIT 1") }
+        _ = try pool.read { try $0.integer("SELECT * FROM chunks LIMIT 1") }
     }
 
     struct IndexOfOtherVersion: Error {}
 
-    func close() throws { try pool.close() }
+    func close() { pool.close() }
 
     // MARK: Reading
 
     func entry(of chunk: ChunkID) throws -> ChunkEntry? {
-        try pool.unsafeRead { db in try Self.entry(of: chunk, in: db) }
+        try pool.read { db in try Self.entry(of: chunk, in: db) }
     }
 
     func entries(of chunks: [ChunkID]) throws -> [ChunkEntry?] {
-        // One transaction and one statement: each costs more than a look-up.
+        // One transaction: it costs more than a look-up.
         try pool.read { db in
-            let statement = try db.cachedStatement(sql: Self.entryQuery)
-            return try chunks.map { try Self.entry(of: $0, by: statement) }
+            try db.transaction { try chunks.map { try Self.entry(of: $0, in: db) } }
         }
     }
 
-    private static let entryQuery =
-        "SELECT segment, offset, header, bytes FROM chunks WHERE high = ? AND low = ?"
-
-    private static func entry(of chunk: ChunkID, in db: Database) throws -> ChunkEntry? {
-        try entry(of: chunk, by: try db.cachedStatement(sql: entryQuery))
+    private static func entry(of chunk: ChunkID, in db: SQLiteConnection) throws -> ChunkEntry? {
+        let row = try db.statement(
+            "SELECT segment, offset, header, bytes FROM chunks WHERE high = ? AND low = ?"
+        ).bind(1, signed(chunk.high)).bind(2, signed(chunk.low))
+        defer { row.reset() }
+        return try row.step() ? entry(row) : nil
     }
 
-    private static func entry(of chunk: ChunkID, by statement: Statement) throws -> ChunkEntry? {
-        statement.setUncheckedArguments([signed(chunk.high), signed(chunk.low)])
-        // The row is a view of the statement, which the cursor resets when it goes.
-        let cursor = try Row.fetchCursor(statement)
-        return try withExtendedLifetime(cursor) { try cursor.next().map(entry) }
-    }
-
-    static func entry(_ row: Row) throws -> ChunkEntry {
+    static func entry(_ row: SQLiteStatement) throws -> ChunkEntry {
         let segment: UInt32 = try integer(row, 0)
         if segment == 0 { return .deleted(try integer(row, 1)) }
         let header: Int = try integer(row, 2)
@@ -130,10 +118,9 @@ final class ChunkIndex: Sendable {
 
     /// SQLite notices damage of what holds its pages together, and none of what is in them.
     static func integer<Value: FixedWidthInteger>(
-        _ row: Row, _ column: Int
+        _ row: SQLiteStatement, _ column: Int32
     ) throws -> Value {
-        let stored: DatabaseValue = row[column]
-        guard let value = Int64.fromDatabaseValue(stored).flatMap(Value.init(exactly:)) else {
+        guard row.isInteger(column), let value = Value(exactly: row.integer(column)) else {
             throw damage("chunk index is corrupt: a column is not an integer in the expected range")
         }
         return value
@@ -150,12 +137,8 @@ final class ChunkIndex: Sendable {
     ///
     /// - Throws: What SQLite finds wrong.
     func check() throws {
-        let answer = try pool.unsafeRead { db in
-            try String.fetchOne(db, sql: "PRAGMA quick_check(1)") ?? "no answer"
-        }
-        guard answer == "ok" else {
-            throw DatabaseError(resultCode: .SQLITE_CORRUPT, message: answer)
-        }
+        let answer = try pool.read { try $0.text("PRAGMA quick_check(1)") } ?? "no answer"
+        guard answer == "ok" else { throw SQLiteError.damage(answer) }
     }
 
     /// Chunks that are stored, in order.
@@ -166,47 +149,39 @@ final class ChunkIndex: Sendable {
         let end = first.high | (1 << 48 - 1)
         let after = after.map { max($0, first) }
         let start = after ?? first
-        return try pool.unsafeRead { db in
-            let statement = try db.cachedStatement(
-                sql: """
-                    SELECT high, low FROM chunks
-                    WHERE (high, low) \(after == nil ? ">=" : ">") (?, ?) AND high <= ?
-                    AND segment > 0 ORDER BY high, low LIMIT ?
-                    """)
-            statement.setUncheckedArguments([
-                Self.signed(start.high), Self.signed(start.low), Self.signed(end), limit,
-            ])
-            var chunks: [ChunkID] = []
-            let rows = try Row.fetchCursor(statement)
-            while let row = try rows.next() {
-                chunks.append(
+        let query: StaticString =
+            after == nil
+            ? """
+            SELECT high, low FROM chunks WHERE (high, low) >= (?, ?) AND high <= ?
+            AND segment > 0 ORDER BY high, low LIMIT ?
+            """
+            : """
+            SELECT high, low FROM chunks WHERE (high, low) > (?, ?) AND high <= ?
+            AND segment > 0 ORDER BY high, low LIMIT ?
+            """
+        return try pool.read { db in
+            try db.statement(query).bind(1, Self.signed(start.high)).bind(2, Self.signed(start.low))
+                .bind(3, Self.signed(end)).bind(4, limit).rows { row in
                     ChunkID(
                         high: Self.unsigned(try Self.integer(row, 0)),
-                        low: Self.unsigned(try Self.integer(row, 1))))
-            }
-            return chunks
+                        low: Self.unsigned(try Self.integer(row, 1)))
+                }
         }
     }
 
     func marks() throws -> (segments: [SegmentMark], tombstones: TombstonePosition) {
-        try pool.unsafeRead { db in
-            let rows = try Row.fetchAll(db, sql: "SELECT number, identity, mark FROM segments")
-            let marks = try rows.compactMap { row -> SegmentMark? in
-                let identity = Data.fromDatabaseValue(row[1])
-                return try identity.flatMap(StorageIdentity.init(bytes:)).map {
+        try pool.read { db in
+            let marks = try db.prepare("SELECT number, identity, mark FROM segments").rows { row in
+                try StorageIdentity(bytes: row.data(1)).map {
                     SegmentMark(
                         segment: try Self.integer(row, 0), identity: $0,
                         offset: try Self.integer(row, 2))
                 }
             }
-            let position = try Row.fetchOne(db, sql: "SELECT file, offset FROM tombstones")
-            return (
-                marks,
-                try position.map {
-                    TombstonePosition(
-                        file: try Self.integer($0, 0), offset: try Self.integer($0, 1))
-                } ?? .start
-            )
+            let positions = try db.prepare("SELECT file, offset FROM tombstones LIMIT 1").rows {
+                TombstonePosition(file: try Self.integer($0, 0), offset: try Self.integer($0, 1))
+            }
+            return (marks.compactMap { $0 }, positions.first ?? .start)
         }
     }
 
@@ -227,51 +202,42 @@ final class ChunkIndex: Sendable {
             try Self.add(change, in: db)
             try Self.raiseTails(batch.entries, in: db)
             for mark in batch.marks {
-                try db.execute(
-                    sql: "INSERT OR REPLACE INTO segments VALUES (?, ?, ?)",
-                    arguments: [mark.segment, Data(mark.identity.bytes), mark.offset])
+                try db.statement("INSERT OR REPLACE INTO segments VALUES (?, ?, ?)")
+                    .bind(1, Int64(mark.segment)).bind(2, mark.identity.bytes).bind(3, mark.offset)
+                    .run()
             }
             for segment in batch.removedSegments {
                 for table in ["segments", "segment_tails"] {
-                    try db.execute(
-                        sql: "DELETE FROM \(table) WHERE number = ?", arguments: [segment])
+                    try db.prepare("DELETE FROM \(table) WHERE number = ?")
+                        .bind(1, Int64(segment)).run()
                 }
                 // Were there any chunks in it, the next start would find them lost.
-                try db.execute(
-                    sql: "DELETE FROM segment_sums WHERE number = ? AND chunks = 0",
-                    arguments: [segment])
+                try db.statement("DELETE FROM segment_sums WHERE number = ? AND chunks = 0")
+                    .bind(1, Int64(segment)).run()
             }
             if let position = batch.tombstones {
-                try db.execute(
-                    sql: "UPDATE tombstones SET file = ?, offset = ?",
-                    arguments: [position.file, position.offset])
+                try db.statement("UPDATE tombstones SET file = ?, offset = ?")
+                    .bind(1, Int64(position.file)).bind(2, position.offset).run()
             }
             if isTrusted { try Self.trust(in: db) }
         }
     }
 
-    private static func put(_ chunk: ChunkID, _ entry: ChunkEntry, in db: Database) throws {
-        let statement = try db.cachedStatement(
-            sql: "INSERT OR REPLACE INTO chunks VALUES (?, ?, ?, ?, ?, ?)")
+    private static func put(_ chunk: ChunkID, _ entry: ChunkEntry, in db: SQLiteConnection) throws {
+        let insert: StaticString = "INSERT OR REPLACE INTO chunks VALUES (?, ?, ?, ?, ?, ?)"
+        let statement: SQLiteStatement
         switch entry {
         case .stored(let location):
             let header = location.headerBytes + (location.slot.map { ($0 + 1) * slotUnit } ?? 0)
-            statement.setUncheckedArguments([
-                signed(chunk.high), signed(chunk.low), Int64(location.segment), location.offset,
-                header, location.payloadBytes,
-            ])
+            statement = try db.statement(insert).bind(3, Int64(location.segment))
+                .bind(4, location.offset).bind(5, header).bind(6, location.payloadBytes)
         case .deleted(let milliseconds):
-            statement.setUncheckedArguments([
-                signed(chunk.high), signed(chunk.low), 0, milliseconds, 0, 0,
-            ])
+            statement = try db.statement(insert).bind(3, 0).bind(4, milliseconds).bind(5, 0)
+                .bind(6, 0)
         case .dropped:
-            let statement = try db.cachedStatement(
-                sql: "DELETE FROM chunks WHERE high = ? AND low = ?")
-            statement.setUncheckedArguments([signed(chunk.high), signed(chunk.low)])
-            try statement.execute()
-            return
+            statement = try db.statement("DELETE FROM chunks WHERE high = ? AND low = ?")
         }
-        try statement.execute()
+        try statement.bind(1, signed(chunk.high)).bind(2, signed(chunk.low)).run()
     }
 
     /// Forgets tombstones that are old enough.
@@ -279,25 +245,22 @@ final class ChunkIndex: Sendable {
     /// - Parameter cutoff: Milliseconds since 1970; younger ones stay.
     func forgetTombstones(_ chunks: ArraySlice<ChunkID>, before cutoff: Int64) throws {
         try pool.write { db in
-            let statement = try db.cachedStatement(
-                sql: """
-                    DELETE FROM chunks
-                    WHERE high = ? AND low = ? AND segment = 0 AND offset < ?
-                    """)
+            let statement = try db.statement(
+                """
+                DELETE FROM chunks
+                WHERE high = ? AND low = ? AND segment = 0 AND offset < ?
+                """)
             for chunk in chunks {
-                statement.setUncheckedArguments([
-                    Self.signed(chunk.high), Self.signed(chunk.low), cutoff,
-                ])
-                try statement.execute()
+                try statement.bind(1, Self.signed(chunk.high)).bind(2, Self.signed(chunk.low)).bind(
+                    3, cutoff
+                ).run()
             }
         }
     }
 
     /// Everything written so far is on stable storage when this returns: from here on a power loss
     /// leaves this state or a later one.
-    func makeDurable() throws {
-        _ = try pool.writeWithoutTransaction { db in try db.checkpoint(.full) }
-    }
+    func makeDurable() throws { try pool.checkpoint() }
 
     // MARK: Order
 

@@ -336,7 +336,7 @@ package final class ChunkStore: Sendable {
         }
         maintenanceThread.stop()
         for thread in readThreads + repairThreads { await thread.drain() }
-        try? index.close()
+        index.close()
     }
 
     /// Runs `job` on the maintenance thread and waits for it.

@@ -1,6 +1,7 @@
+import CSQLite
 import Core
 import Foundation
-import GRDB
+import SQLite
 
 /// Opens a store: reads what is on the disk and brings the index up to it.
 ///
@@ -169,7 +170,7 @@ struct Recovery {
                 // Opening removes an empty tombstone file, and a power cut may keep the index from
                 // moving past it.
                 isLost = position.offset > SegmentHeader.byteCount
-                try index.close()
+                index.close()
             } catch {
                 guard isDamage(error) || error is ChunkIndex.IndexOfOtherVersion else {
                     throw error
@@ -189,13 +190,13 @@ struct Recovery {
     /// without room or rights.
     static func isDamage(_ error: any Error) -> Bool {
         if error is ChunkIndex.ImpossibleRow { return true }
-        guard let error = error as? DatabaseError else { return false }
-        if error.extendedResultCode == .SQLITE_IOERR_READ { return true }
-        return [.SQLITE_CORRUPT, .SQLITE_NOTADB, .SQLITE_ERROR].contains(error.resultCode)
+        guard let error = error as? SQLiteError else { return false }
+        return error.isDamage || error.code == SQLITE_IOERR_READ
+            || error.code & 0xFF == SQLITE_ERROR
     }
 
     static func isFull(_ error: any Error) -> Bool {
-        (error as? DatabaseError)?.resultCode == .SQLITE_FULL
+        (error as? SQLiteError)?.isFull == true
     }
 }
 

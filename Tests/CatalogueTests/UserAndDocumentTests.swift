@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 import Testing
 
 @testable import Catalogue

@@ -267,7 +267,7 @@ import Testing
         #expect(test.store.problems.contains { $0.contains(id.hex) })
         // A crash does not make it torn, hence gone: it was acknowledged.
         test.store.flush()
-        try test.store.index.close()
+        test.store.index.close()
         try test.reopen()
         #expect(throws: ChunkStoreError.corrupt(id)) { try test.store.readAll(id) }
         // A good copy takes its place.

@@ -273,7 +273,7 @@ import Testing
         for number in 0..<10 as Range<UInt64> {
             _ = try await store.write(chunk(number), owner: [], payload: [1])
         }
-        try store.index.close()
+        store.index.close()
         // Recent chunks are found without it, and what it would have to answer is an error.
         #expect(try store.readAll(chunk(3)) == [1])
         #expect(throws: ChunkStoreError.self) { try store.readAll(chunk(99)) }

@@ -1,6 +1,6 @@
 import Core
 import Foundation
-import GRDB
+import SQLite
 import Testing
 
 @testable import ChunkStore
@@ -35,12 +35,12 @@ struct IndexDamageTests {
     func `a place that can't be stops the store, not the process`(_ rot: String) async throws {
         for isDelete in [false, true] {
             var test = try await filled()
-            try await DatabaseQueue(path: test.indexPath).write { db in
+            try test.openIndex().write { db in
                 try db.execute(
-                    sql: """
-                        UPDATE chunks SET \(rot) WHERE (high, low) =
-                            (SELECT high, low FROM chunks ORDER BY high, low LIMIT 1)
-                        """)
+                    """
+                    UPDATE chunks SET \(rot) WHERE (high, low) =
+                        (SELECT high, low FROM chunks ORDER BY high, low LIMIT 1)
+                    """)
             }
             let store = test.store
             let victim = Self.chunks[0]
@@ -60,8 +60,9 @@ struct IndexDamageTests {
     /// once it had some millions of chunks.
     @Test func `a start sorts nothing in temporary files`() async throws {
         let test = try await filled()
-        let plan = try await DatabaseQueue(path: test.indexPath).read { db in
-            try Row.fetchAll(db, sql: "EXPLAIN QUERY PLAN " + ChunkIndex.countQuery).description
+        let plan = try test.openIndex().read { db in
+            try db.prepare("EXPLAIN QUERY PLAN " + ChunkIndex.countQuery).rows { $0.text(3) }
+                .joined()
         }
         #expect(plan.contains("SCAN") && !plan.contains("TEMP"))
         await test.store.close()
@@ -71,8 +72,8 @@ struct IndexDamageTests {
         var test = try await filled()
         let usage = test.store.usage
         await test.store.close()
-        try await DatabaseQueue(path: test.indexPath).write { db in
-            try db.execute(sql: "UPDATE segment_sums SET chunks = chunks - 1")
+        try test.openIndex().write { db in
+            try db.execute("UPDATE segment_sums SET chunks = chunks - 1")
         }
         try test.reopen()
         #expect(test.store.usage == usage)
@@ -86,9 +87,9 @@ struct IndexDamageTests {
         await test.store.maintain()
         let usage = test.store.usage
         await test.store.close()
-        try await DatabaseQueue(path: test.indexPath).write { db in
-            try db.execute(sql: "UPDATE segment_sums SET number = number + 64 WHERE number = 1")
-            #expect(db.changesCount == 1)
+        try test.openIndex().write { db in
+            try db.execute("UPDATE segment_sums SET number = number + 64 WHERE number = 1")
+            #expect(db.changeCount == 1)
         }
         try test.reopen()
         #expect(test.store.usage == usage)
@@ -105,9 +106,7 @@ struct IndexDamageTests {
         var test = try await filled(with: Self.chunks.reversed())
         await test.store.close()
         // A page that the write-ahead log has as well is not read from the file.
-        try await DatabaseQueue(path: test.indexPath).writeWithoutTransaction { db in
-            _ = try db.checkpoint(.truncate)
-        }
+        try test.openIndex().checkpoint()
         var bytes = try Data(contentsOf: URL(fileURLWithPath: test.indexPath))
         // The last one with rows of chunks: to open an index reads the first.
         let leaf = 0x0A as UInt8
@@ -124,5 +123,11 @@ struct IndexDamageTests {
         await store.close()
         try test.reopen()
         try await checkMadeAnew(test)
+    }
+}
+
+extension TestStore {
+    func openIndex() throws -> SQLitePool {
+        try SQLitePool(path: indexPath, readerCountMax: 1, cacheKiB: 64)
     }
 }

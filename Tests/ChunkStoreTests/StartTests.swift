@@ -1,5 +1,5 @@
 import Core
-import GRDB
+import SQLite
 import Testing
 
 @testable import ChunkStore
@@ -49,12 +49,12 @@ import Testing
         var test = try await filled()
         let usage = test.store.usage
         // Whoever reads this one stops.
-        try await DatabaseQueue(path: test.indexPath).write { db in
+        try test.openIndex().write { db in
             try db.execute(
-                sql: """
-                    UPDATE chunks SET segment = 'x' WHERE (high, low) =
-                        (SELECT high, low FROM chunks WHERE segment > 0 LIMIT 1)
-                    """)
+                """
+                UPDATE chunks SET segment = 'x' WHERE (high, low) =
+                    (SELECT high, low FROM chunks WHERE segment > 0 LIMIT 1)
+                """)
         }
         try test.reopen()
         #expect(test.store.usage == usage)
@@ -76,16 +76,16 @@ import Testing
     @Test func `an index without sums is taken over`() async throws {
         var test = try await filled()
         let usage = test.store.usage
-        try await DatabaseQueue(path: test.indexPath).write { db in
+        try test.openIndex().write { db in
             try db.execute(
-                sql: """
-                    DROP TRIGGER chunk_put;
-                    DROP TRIGGER chunk_gone;
-                    DROP TRIGGER position_moved;
-                    DROP TABLE segment_sums;
-                    DROP TABLE partition_sums;
-                    DROP TABLE trust;
-                    """)
+                """
+                DROP TRIGGER chunk_put;
+                DROP TRIGGER chunk_gone;
+                DROP TRIGGER position_moved;
+                DROP TABLE segment_sums;
+                DROP TABLE partition_sums;
+                DROP TABLE trust;
+                """)
         }
         // The one time that all are read.
         test.disk.makeUnreadable("deleted-00000001", page: 0)
@@ -99,12 +99,12 @@ import Testing
 
     @Test func `what a program without sums has written is counted`() async throws {
         var test = try await filled()
-        try await DatabaseQueue(path: test.indexPath).write { db in
+        try test.openIndex().write { db in
             try db.execute(
-                sql: """
-                    INSERT OR REPLACE INTO chunks
-                    SELECT high, low, 0, 1000000, 0, 0 FROM chunks WHERE segment > 0 LIMIT 3
-                    """)
+                """
+                INSERT OR REPLACE INTO chunks
+                SELECT high, low, 0, 1000000, 0, 0 FROM chunks WHERE segment > 0 LIMIT 3
+                """)
         }
         for _ in 0..<2 {
             try test.reopen()

@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// Appends a bucket's changes to the queues of its consumers, in the transaction of the change.
 extension BucketChange {

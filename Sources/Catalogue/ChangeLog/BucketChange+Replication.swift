@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// The replication state of versions, and the scan that queues those without a change record.
 extension BucketChange {

@@ -1,5 +1,6 @@
 import Foundation
 import Messages
+import SQLite
 
 /// The tables of the change log. The first consumer of a range creates them.
 struct ChangeLogTables {

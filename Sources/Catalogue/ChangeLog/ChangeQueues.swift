@@ -1,5 +1,6 @@
 import Core
 import Messages
+import SQLite
 
 /// One command at work on the consumers' queues. It keeps their counters in step with the rows.
 struct ChangeQueues {

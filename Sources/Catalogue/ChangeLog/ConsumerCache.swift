@@ -1,4 +1,5 @@
 import Messages
+import SQLite
 
 /// The consumers that the writer has decoded. Like the registers, their counters change in memory
 /// and are written once per batch, so that a change costs one insert for each consumer.

@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// Adds and removes the consumers of buckets.
 extension RangeChange {

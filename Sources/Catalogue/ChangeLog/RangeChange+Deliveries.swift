@@ -1,5 +1,6 @@
 import Foundation
 import Messages
+import SQLite
 
 /// What the gateway that delivers a queue reports, and what operators ask of it.
 extension RangeChange {

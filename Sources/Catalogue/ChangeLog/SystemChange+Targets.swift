@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// The targets of notifications and replication. The first one creates the table.
 struct TargetTable {

@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 
 /// Changes that another site has replicated.
 extension RangeChange {

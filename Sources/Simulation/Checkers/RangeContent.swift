@@ -1,8 +1,8 @@
+import CSQLite
 import Core
 import Foundation
-import GRDB
-import GRDBSQLite
 import Messages
+import SQLite
 
 /// What a coordinator's file of a range holds, read past the code that keeps it.
 struct RangeContent {
@@ -55,39 +55,35 @@ struct RangeContent {
     /// - Returns: `nil` where it has no tables: the disk failed while they were made.
     /// - Throws: What SQLite says.
     init?(_ range: RangeID, path: String, like other: RangeContent? = nil) throws {
-        var configuration = GRDB.Configuration()
-        configuration.readonly = true
-        let file = try DatabaseQueue(path: path, configuration: configuration)
-        try file.read { db in
-            // GRDB notes each column that a statement reads, for observers that nobody has here.
-            sqlite3_set_authorizer(db.sqliteConnection, nil, nil)
+        let db = try SQLiteConnection(path: path, mode: .readOnly, cacheKiB: 2048)
+        try db.transaction {
             try digestAll(db)
             if let other, other.digests == digests { return self = other }
             if !digests.isEmpty { try read(range, db) }
         }
-        try file.close()
         if digests.isEmpty { return nil }
     }
 
-    private mutating func read(_ range: RangeID, _ db: Database) throws {
+    private mutating func read(_ range: RangeID, _ db: SQLiteConnection) throws {
         var registers: [Int64: Int64] = [:]
-        for row in try Row.fetchAll(db, sql: "SELECT slot, value FROM registers") {
-            registers[row[0]] = row[1]
+        let row = try db.prepare("SELECT slot, value FROM registers")
+        while try row.step() {
+            registers[row.integer(0)] = row.integer(1)
         }
         applied = registers[Slot.applied] ?? 0
         rules = Int(registers[Slot.rules] ?? 1)
         guard range != .system else { return }
         sweepFence = registers[Slot.sweepFence] ?? 0
-        commands = try Data.fetchAll(db, sql: "SELECT id FROM commands")
+        commands = try blobs("SELECT id FROM commands", db)
         garbageCount = try count("garbage", db)
         repairCount = try count("repairs", db)
         incomplete = Set(
-            try Data.fetchAll(db, sql: "SELECT chunk FROM repairs").compactMap {
+            try blobs("SELECT chunk FROM repairs", db).compactMap {
                 ChunkID(bytes: $0)
             })
-        let totals = try Row.fetchOne(db, sql: "SELECT count(*), total(size) FROM \(objects)")
-        expect(registers[Slot.objectCount], totals?[0] ?? 0, "objects")
-        expect(registers[Slot.objectBytes], Int64((totals?[1] as Double?) ?? 0), "bytes")
+        let bytes = try db.integer("SELECT sum(size) FROM \(objects)")
+        expect(registers[Slot.objectCount], Int64(try count(objects, db)), "objects")
+        expect(registers[Slot.objectBytes], bytes ?? 0, "bytes")
         expect(registers[Slot.uploadCount], Int64(try count("uploads", db)), "uploads")
         expect(registers[Slot.garbageCount], Int64(garbageCount), "garbage entries")
         expect(registers[Slot.repairCount], Int64(repairCount), "repairs")
@@ -96,17 +92,17 @@ struct RangeContent {
         if hasVersions { problems += try VersionInvariants.problems(in: db) }
         for table in ["heads", "uploads"] + (hasVersions ? ["versions", "tags"] : []) {
             let rows = "SELECT count(*) FROM \(table) WHERE bucket IN (SELECT bucket FROM fences)"
-            if let count = try Int.fetchOne(db, sql: rows), count > 0 {
+            if let count = try db.integer(rows), count > 0 {
                 problems.append("\(count) \(table) are in buckets that are closed for ever")
             }
         }
     }
 
     /// Large bodies have rows of their own, of one object each.
-    private mutating func readBodies(_ db: Database) throws {
+    private mutating func readBodies(_ db: SQLiteConnection) throws {
         let rows = "SELECT body_row FROM \(objects) WHERE body_row IS NOT NULL"
-        let used = try Int64.fetchAll(db, sql: rows)
-        let there = Set(try Int64.fetchAll(db, sql: "SELECT row FROM bodies"))
+        let used = try db.prepare(rows).rows { $0.integer(0) }
+        let there = Set(try db.prepare("SELECT row FROM bodies").rows { $0.integer(0) })
         if Set(used).count < used.count { problems.append("two objects share a body") }
         if let row = Set(used).subtracting(there).min() {
             problems.append("an object's body \(row) is not there")
@@ -116,31 +112,30 @@ struct RangeContent {
         }
     }
 
-    private mutating func readChunks(_ db: Database) throws {
+    private mutating func readChunks(_ db: SQLiteConnection) throws {
         let removed = Set(
-            try Data.fetchAll(db, sql: "SELECT upload FROM garbage WHERE upload IS NOT NULL"))
+            try blobs("SELECT upload FROM garbage WHERE upload IS NOT NULL", db))
         let bodies = """
             SELECT coalesce(objects.body, bodies.body) FROM \(objects)
             LEFT JOIN bodies ON bodies.row = objects.body_row WHERE objects.kind = 2
             """
-        for body in try Data.fetchAll(db, sql: bodies) {
+        for body in try blobs(bodies, db) {
             for chunk in try ProtoBody(serializedBytes: body).chunked.chunks {
                 if let id = ChunkID(bytes: chunk.id) { objectChunks[id] = Int(chunk.bytes) }
             }
         }
         referenced.formUnion(objectChunks.keys)
         try readParts(db, removed: removed)
-        for row in try Row.fetchAll(db, sql: "SELECT upload, body FROM parts WHERE kind = 2") {
-            let found = try chunks(row[1])
-            if removed.contains(row[0]) {
+        let row = try db.prepare("SELECT upload, body FROM parts WHERE kind = 2")
+        while try row.step() {
+            let found = try chunks(row.data(1))
+            if removed.contains(row.data(0)) {
                 garbage.formUnion(found)
             } else {
                 referenced.formUnion(found)
             }
         }
-        for bytes in try Data.fetchAll(
-            db, sql: "SELECT chunks FROM garbage WHERE chunks IS NOT NULL")
-        {
+        for bytes in try blobs("SELECT chunks FROM garbage WHERE chunks IS NOT NULL", db) {
             for start in stride(from: 0, to: bytes.count, by: ChunkID.byteCount) {
                 if let id = ChunkID(bytes: bytes.dropFirst(start).prefix(ChunkID.byteCount)) {
                     garbage.insert(id)
@@ -148,7 +143,7 @@ struct RangeContent {
             }
         }
         let named = Set(
-            try Data.fetchAll(db, sql: "SELECT chunk FROM named").compactMap(Self.chunk(named:)))
+            try blobs("SELECT chunk FROM named", db).compactMap(Self.chunk(named:)))
         let all = referenced.union(garbage)
         if let chunk = all.subtracting(named).min() {
             problems.append("chunk \(chunk) is used, but not in the table of named chunks")
@@ -162,17 +157,17 @@ struct RangeContent {
     }
 
     /// Parts are those of an upload under way, of an object, or of what is being removed.
-    private mutating func readParts(_ db: Database, removed: Set<Data>) throws {
+    private mutating func readParts(_ db: SQLiteConnection, removed: Set<Data>) throws {
         let bodies = """
             SELECT coalesce(objects.body, bodies.body) FROM \(objects)
             LEFT JOIN bodies ON bodies.row = objects.body_row WHERE objects.kind = 3
             """
-        let completed = try Data.fetchAll(db, sql: bodies).map {
+        let completed = try blobs(bodies, db).map {
             try ProtoBody(serializedBytes: $0).multipart.upload
         }
         let known = removed.union(completed)
-            .union(try Data.fetchAll(db, sql: "SELECT upload FROM uploads"))
-        let found = Set(try Data.fetchAll(db, sql: "SELECT DISTINCT upload FROM parts"))
+            .union(try blobs("SELECT upload FROM uploads", db))
+        let found = Set(try blobs("SELECT DISTINCT upload FROM parts", db))
         if !removed.isDisjoint(with: completed) {
             problems.append("the parts of an object are queued for removal")
         }
@@ -192,8 +187,15 @@ struct RangeContent {
         return ChunkID(bytes: Array(bytes[4..<6] + bytes[..<4] + bytes[6...]))
     }
 
-    private func count(_ table: String, _ db: Database) throws -> Int {
-        try Int.fetchOne(db, sql: "SELECT count(*) FROM \(table)") ?? 0
+    private func count(_ table: String, _ db: SQLiteConnection) throws -> Int {
+        Int(try db.integer("SELECT count(*) FROM \(table)") ?? 0)
+    }
+
+    private func blobs(_ query: String, _ db: SQLiteConnection) throws -> [Data] {
+        try db.prepare(query).rows { row in
+            guard !row.isNothing(0) else { throw SQLiteError.damage("NULL in \(query)") }
+            return row.data(0)
+        }
     }
 
     private mutating func expect(_ told: Int64?, _ counted: Int64, _ what: String) {
@@ -204,35 +206,21 @@ struct RangeContent {
 
     // MARK: The digest
 
-    private mutating func digestAll(_ db: Database) throws {
-        let tables = try String.fetchAll(
-            db,
-            sql: """
-                SELECT name FROM sqlite_schema
-                WHERE type = 'table' AND name NOT LIKE 'sqlite%' ORDER BY name
-                """)
+    private mutating func digestAll(_ db: SQLiteConnection) throws {
+        let tables = try db.prepare(
+            """
+            SELECT name FROM sqlite_schema
+            WHERE type = 'table' AND name NOT LIKE 'sqlite%' ORDER BY name
+            """
+        ).rows { $0.text(0) }
         for table in tables {
             digests[table] = try Self.digest(of: table, db)
         }
     }
 
-    /// A sum: the same for the same rows in any order, whatever the file looks like. Past GRDB, and
-    /// of the bytes where SQLite has them: else this would be most of a look's time.
-    private static func digest(of table: String, _ db: Database) throws -> UInt64 {
-        var statement: OpaquePointer?
-        defer { sqlite3_finalize(statement) }
-        let query = "SELECT * FROM \(table)"
-        var code = sqlite3_prepare_v2(db.sqliteConnection, query, -1, &statement, nil)
-        var sum: UInt64 = 0
-        while code == SQLITE_OK || code == SQLITE_ROW {
-            code = sqlite3_step(statement)
-            if code == SQLITE_ROW { sum &+= digest(ofRowIn: statement) }
-        }
-        guard code == SQLITE_DONE else {
-            throw DatabaseError(
-                resultCode: ResultCode(rawValue: code), message: db.lastErrorMessage, sql: query)
-        }
-        return sum
+    /// A sum: the same for the same rows in any order, whatever the file looks like.
+    private static func digest(of table: String, _ db: SQLiteConnection) throws -> UInt64 {
+        try db.prepare("SELECT * FROM \(table)").rows { digest(ofRowIn: $0.handle) }.reduce(0, &+)
     }
 
     private static func digest(ofRowIn statement: OpaquePointer?) -> UInt64 {

@@ -1,4 +1,4 @@
-import GRDBSQLite
+import CSQLite
 
 /// Locks of the memory that the connections to one write-ahead log share, among the connections of
 /// this process: the files of a simulation are nobody else's, and asking the kernel for each lock

@@ -1,4 +1,4 @@
-import GRDBSQLite
+import CSQLite
 
 /// Reading, writing and syncing: what is remembered and what can be made to fail.
 ///

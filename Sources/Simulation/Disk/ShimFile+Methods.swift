@@ -1,4 +1,4 @@
-import GRDBSQLite
+import CSQLite
 
 /// The functions of an open file, as SQLite finds them: content goes to ``ShimFile``, locks and the
 /// rest straight to the file below. SQLite calls none of them without a file.

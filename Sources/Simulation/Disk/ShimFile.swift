@@ -1,4 +1,4 @@
-import GRDBSQLite
+import CSQLite
 
 /// An open file as SQLite holds it: our header, and behind it the file of the VFS below, in memory
 /// that SQLite allocates as one piece.

@@ -1,5 +1,5 @@
+import CSQLite
 import Core
-import GRDBSQLite
 import Synchronization
 
 /// SQLite's files as a disk sees them: real files, of which it is known what was synced, so that a

@@ -1,6 +1,6 @@
+import CSQLite
 import Core
 import Foundation
-import GRDBSQLite
 
 /// The table of functions through which SQLite finds files: it opens them as ``ShimFile``, draws
 /// random numbers from the seed, and passes everything else to the VFS below.

@@ -1,6 +1,6 @@
 import Foundation
-import GRDB
 import Messages
+import SQLite
 
 /// What must hold between a range's tables of versions, tags and usage, recounted from the rows.
 enum VersionInvariants {
@@ -31,8 +31,8 @@ enum VersionInvariants {
         let id: Data
     }
 
-    static func problems(in db: Database) throws -> [String] {
-        var problems = try violations.filter { try Row.fetchOne(db, sql: $0.value) != nil }
+    static func problems(in db: SQLiteConnection) throws -> [String] {
+        var problems = try violations.filter { try db.prepare($0.value).step() }
             .map(\.key)
         var tagCounts: [Address: Int] = [:]
         var aliases: [Address: Int64] = [:]
@@ -40,9 +40,12 @@ enum VersionInvariants {
             SELECT bucket, key, NULL, head FROM heads
             UNION ALL SELECT bucket, key, id, head FROM versions
             """
-        for row in try Row.fetchAll(db, sql: versions) {
-            let state = try ProtoHeadState(serializedBytes: row[3] as Data? ?? Data())
-            let address = Address(bucket: row[0], key: row[1], id: row[2] ?? state.version)
+        var row = try db.prepare(versions)
+        while try row.step() {
+            let state = try ProtoHeadState(serializedBytes: row.data(3))
+            let address = Address(
+                bucket: row.integer(0), key: row.data(1),
+                id: row.isNothing(2) ? state.version : row.data(2))
             if tagCounts.updateValue(Int(state.tagCount), forKey: address) != nil {
                 problems.append("two versions of a key have the same id")
             }
@@ -54,9 +57,10 @@ enum VersionInvariants {
             problems.append("the table of aliases differs from the imported versions")
         }
         var stored: [Address: Int] = [:]
-        for row in try Row.fetchAll(db, sql: "SELECT bucket, key, id, value FROM tags") {
-            stored[Address(bucket: row[0], key: row[1], id: row[2])] =
-                try ProtoTagSet(serializedBytes: row[3] as Data).tags.count
+        row = try db.prepare("SELECT bucket, key, id, value FROM tags")
+        while try row.step() {
+            stored[Address(bucket: row.integer(0), key: row.data(1), id: row.data(2))] =
+                try ProtoTagSet(serializedBytes: row.data(3)).tags.count
         }
         if stored != tagCounts.filter({ $0.value > 0 }) {
             problems.append("the table of tags differs from the versions' tag counts")
@@ -64,13 +68,12 @@ enum VersionInvariants {
         return problems
     }
 
-    private static func storedAliases(in db: Database) throws -> [Address: Int64] {
-        guard try db.tableExists("version_aliases") else { return [:] }
-        let rows = try Row.fetchAll(
-            db, sql: "SELECT bucket, key, id, position FROM version_aliases")
-        return Dictionary(
-            uniqueKeysWithValues: rows.map {
-                (Address(bucket: $0[0], key: $0[1], id: $0[2]), $0[3])
-            })
+    private static func storedAliases(in db: SQLiteConnection) throws -> [Address: Int64] {
+        let table = "SELECT 1 FROM sqlite_schema WHERE name = 'version_aliases'"
+        guard try db.prepare(table).step() else { return [:] }
+        let aliases = try db.prepare("SELECT bucket, key, id, position FROM version_aliases").rows {
+            (Address(bucket: $0.integer(0), key: $0.data(1), id: $0.data(2)), $0.integer(3))
+        }
+        return Dictionary(uniqueKeysWithValues: aliases)
     }
 }

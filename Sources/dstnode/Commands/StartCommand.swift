@@ -4,6 +4,7 @@ import Foundation
 import Logging
 import NIOPosix
 import NodeConfiguration
+import SQLite
 import UnixSignals
 
 /// `dstnode start`: one node, in one role or in all three.

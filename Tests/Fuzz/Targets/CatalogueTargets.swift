@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import SQLite
 import SwiftProtobuf
 
 @testable import Catalogue

@@ -72,7 +72,7 @@ private func open(_ disk: MemoryChunkDisk) throws -> Opened {
     let recovery = try Recovery(
         disk: disk, indexPath: indexPath, tombstoneFileBytes: ChunkImage.tombstoneBytes,
         clocks: FuzzClocks())
-    defer { try? recovery.index.close() }
+    defer { recovery.index.close() }
     let sums = try recovery.index.count()
     // Files of tombstones that hold none are made anew.
     let segments = disk.list().filter { SegmentHeader.number(ofFile: $0) != nil }

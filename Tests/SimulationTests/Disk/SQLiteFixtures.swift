@@ -1,6 +1,6 @@
+import CSQLite
 import Core
 import Foundation
-import GRDBSQLite
 import Testing
 
 @testable import Simulation

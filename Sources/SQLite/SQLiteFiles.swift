@@ -1,6 +1,6 @@
+import CSQLite
 import Core
 import Foundation
-import GRDBSQLite
 
 /// How SQLite opens files, for the whole process.
 package enum SQLiteFiles {

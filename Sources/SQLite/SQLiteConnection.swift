@@ -1,33 +1,35 @@
-import GRDBSQLite
+import CSQLite
 
 /// What SQLite said.
-struct SQLiteError: Error, Equatable {
-    let code: Int32
-    let message: String
+package struct SQLiteError: Error, Equatable, CustomStringConvertible {
+    package let code: Int32
+    package let message: String
+
+    static let closed = SQLiteError(code: SQLITE_MISUSE, message: "the database is closed")
+
+    package var description: String { "SQLite error \(code & 0xFF): \(message)" }
 
     /// A row that cannot be what was written.
-    static func damage(_ detail: String) -> SQLiteError {
+    package static func damage(_ detail: String) -> SQLiteError {
         SQLiteError(code: SQLITE_CORRUPT, message: detail)
     }
 
-    var isFull: Bool { code & 0xFF == SQLITE_FULL }
-    var isDamage: Bool { code & 0xFF == SQLITE_CORRUPT || code & 0xFF == SQLITE_NOTADB }
+    package var isFull: Bool { code & 0xFF == SQLITE_FULL }
+    package var isDamage: Bool { code & 0xFF == SQLITE_CORRUPT || code & 0xFF == SQLITE_NOTADB }
     /// While applying, where all is checked first: a row or table is there that should not be, or
     /// the reverse.
-    var isInconsistency: Bool { code & 0xFF == SQLITE_CONSTRAINT || message.hasPrefix("no such ") }
+    package var isInconsistency: Bool {
+        code & 0xFF == SQLITE_CONSTRAINT || message.hasPrefix("no such ")
+    }
 }
 
 /// One connection to one file, confined to whoever holds its lock: opened without SQLite's own
 /// mutexes.
 ///
-/// The library and its version are GRDB's (as the chunk store uses them), but not its connections:
-/// those cost more per statement than the statements here themselves (dispatch queues, `query_only`
-/// switched to and fro, transactions around each read, rows copied to `Data`).
-///
 /// Unchecked: every connection lies in a `Mutex` and is used under its lock only (`Mutex` itself
 /// cannot lend it to a closure that it is given).
-final class SQLiteConnection: @unchecked Sendable {
-    enum Mode { case readWrite, readOnly }
+package final class SQLiteConnection: @unchecked Sendable {
+    package enum Mode { case readWrite, readOnly }
 
     private let handle: OpaquePointer
     /// Pages in the write-ahead log after the last commit of this connection.
@@ -35,9 +37,9 @@ final class SQLiteConnection: @unchecked Sendable {
     /// By the address of the SQL literal.
     private var statements: [UnsafePointer<UInt8>: SQLiteStatement] = [:]
     /// A lower bound of the feature version of the file, which only rises.
-    var knownRules: Int64 = 0
+    package var knownRules: Int64 = 0
 
-    init(path: String, mode: Mode, cacheKiB: Int) throws(SQLiteError) {
+    package init(path: String, mode: Mode, cacheKiB: Int) throws(SQLiteError) {
         var handle: OpaquePointer?
         let flags =
             mode == .readWrite
@@ -65,13 +67,13 @@ final class SQLiteConnection: @unchecked Sendable {
     }
 
     /// Runs SQL text that answers nothing of interest; not for hot paths.
-    func execute(_ sql: String) throws(SQLiteError) {
+    package func execute(_ sql: String) throws(SQLiteError) {
         try check(sqlite3_exec(handle, sql, nil, nil, nil))
     }
 
     /// The prepared statement of a literal, reset and ready to be bound. Each literal in the source
     /// is prepared once per connection.
-    func statement(_ sql: StaticString) throws(SQLiteError) -> SQLiteStatement {
+    package func statement(_ sql: StaticString) throws(SQLiteError) -> SQLiteStatement {
         if let found = statements[sql.utf8Start] {
             found.reset()
             return found
@@ -82,36 +84,76 @@ final class SQLiteConnection: @unchecked Sendable {
     }
 
     /// A statement used once.
-    func prepare(_ sql: String) throws(SQLiteError) -> SQLiteStatement {
+    package func prepare(_ sql: String) throws(SQLiteError) -> SQLiteStatement {
         try SQLiteStatement(sql, on: handle, isKept: false)
     }
 
     /// The first column of the first row; `nil` without a row.
-    func integer(_ sql: String) throws(SQLiteError) -> Int64? {
+    package func integer(_ sql: String) throws(SQLiteError) -> Int64? {
         let statement = try prepare(sql)
         return try statement.step() ? statement.integer(0) : nil
     }
 
-    func text(_ sql: String) throws(SQLiteError) -> String? {
+    package func text(_ sql: String) throws(SQLiteError) -> String? {
         let statement = try prepare(sql)
         return try statement.step() ? statement.text(0) : nil
     }
 
+    /// Commits if `body` returns, and rolls back if it or the commit throws.
+    package func transaction<Value>(
+        _ begin: StaticString = "BEGIN", _ body: () throws -> Value
+    ) throws -> Value {
+        try statement(begin).run()
+        do {
+            let value = try body()
+            resetStatements()
+            try statement("COMMIT").run()
+            return value
+        } catch {
+            resetStatements()
+            // After some errors, SQLite has already rolled back.
+            if isInTransaction { try execute("ROLLBACK") }
+            throw error
+        }
+    }
+
+    /// A statement that has not reached its last row keeps its snapshot open.
+    func resetStatements() {
+        var statement: OpaquePointer? = sqlite3_next_stmt(handle, nil)
+        while statement != nil {
+            if sqlite3_stmt_busy(statement) != 0 { sqlite3_reset(statement) }
+            statement = sqlite3_next_stmt(handle, statement)
+        }
+    }
+
+    func enableWriteAheadLog() throws(SQLiteError) {
+        // To the end, since the commit that follows the row may fail.
+        try execute("PRAGMA journal_mode = WAL")
+        guard try text("PRAGMA journal_mode") == "wal" else {
+            throw SQLiteError(code: SQLITE_ERROR, message: "cannot enable the write-ahead log")
+        }
+    }
+
+    /// Waits for readers of older snapshots, copies the whole log into the file and syncs it.
+    func checkpointFully() throws(SQLiteError) {
+        try check(sqlite3_wal_checkpoint_v2(handle, nil, SQLITE_CHECKPOINT_FULL, nil, nil))
+    }
+
     /// Whether the open file is no longer the one at its path.
-    var hasMoved: Bool {
+    package var hasMoved: Bool {
         var moved: Int32 = 0
         return sqlite3_file_control(handle, "main", SQLITE_FCNTL_HAS_MOVED, &moved) == SQLITE_OK
             && moved != 0
     }
 
-    var isInTransaction: Bool { sqlite3_get_autocommit(handle) == 0 }
+    package var isInTransaction: Bool { sqlite3_get_autocommit(handle) == 0 }
 
     /// Rows that the last statement inserted, changed or deleted.
-    var changeCount: Int { Int(sqlite3_changes(handle)) }
+    package var changeCount: Int { Int(sqlite3_changes(handle)) }
 
     /// Counts the write-ahead log's pages, and leaves copying them back to us (this replaces
     /// SQLite's automatic checkpoints, which would sync the disk in the middle of an apply).
-    func ownCheckpoints() {
+    package func ownCheckpoints() {
         sqlite3_wal_hook(
             handle,
             { context, _, _, pages in
@@ -120,12 +162,12 @@ final class SQLiteConnection: @unchecked Sendable {
             }, logPages)
     }
 
-    var writeAheadPages: Int { Int(logPages.pointee) }
+    package var writeAheadPages: Int { Int(logPages.pointee) }
 
     /// Copies what it can of the write-ahead log into the file without waiting for anybody.
     ///
     /// - Returns: Whether all of the log is in the file now, synced.
-    func checkpointPassively() throws(SQLiteError) -> Bool {
+    package func checkpointPassively() throws(SQLiteError) -> Bool {
         var pages: Int32 = 0
         var copied: Int32 = 0
         let code = sqlite3_wal_checkpoint_v2(
@@ -138,7 +180,7 @@ final class SQLiteConnection: @unchecked Sendable {
     /// Copies all pages of one consistent state over `target`.
     ///
     /// - Parameter pagesPerStep: `betweenSteps` runs after so many; negative for a single step.
-    func copy(
+    package func copy(
         to target: SQLiteConnection, pagesPerStep: Int32 = -1,
         betweenSteps: () throws(SQLiteError) -> Void = {}
     ) throws(SQLiteError) {
@@ -164,7 +206,7 @@ final class SQLiteConnection: @unchecked Sendable {
     }
 
     /// Syncs what has been written to the main file, even within a transaction.
-    func syncMainFile() throws(SQLiteError) {
+    package func syncMainFile() throws(SQLiteError) {
         var file: UnsafeMutablePointer<sqlite3_file>?
         try check(sqlite3_file_control(handle, "main", SQLITE_FCNTL_FILE_POINTER, &file))
         let code = file?.pointee.pMethods?.pointee.xSync(file, SQLITE_SYNC_NORMAL) ?? SQLITE_MISUSE

@@ -1,10 +1,9 @@
+import CSQLite
 import Foundation
-import GRDBSQLite
-import Messages
 
 /// A prepared statement. Parameters count from 1, columns from 0, as SQLite has it.
-final class SQLiteStatement {
-    private let handle: OpaquePointer
+package final class SQLiteStatement {
+    package let handle: OpaquePointer
     private let connection: OpaquePointer
 
     init(_ sql: String, on connection: OpaquePointer, isKept: Bool) throws(SQLiteError) {
@@ -21,10 +20,10 @@ final class SQLiteStatement {
 
     deinit { sqlite3_finalize(handle) }
 
-    func reset() { sqlite3_reset(handle) }
+    package func reset() { sqlite3_reset(handle) }
 
     /// - Returns: Whether there is a row.
-    func step() throws(SQLiteError) -> Bool {
+    package func step() throws(SQLiteError) -> Bool {
         switch sqlite3_step(handle) {
         case SQLITE_ROW: return true
         case SQLITE_DONE:
@@ -38,23 +37,31 @@ final class SQLiteStatement {
     }
 
     /// Runs to the end; for statements without rows.
-    func run() throws(SQLiteError) {
+    package func run() throws(SQLiteError) {
         while try step() {}
+    }
+
+    /// Runs to the end, and decodes each row.
+    package func rows<Row>(_ decode: (SQLiteStatement) throws -> Row) throws -> [Row] {
+        defer { reset() }
+        var rows: [Row] = []
+        while try step() { rows.append(try decode(self)) }
+        return rows
     }
 
     // MARK: Parameters
 
     @discardableResult
-    func bind(_ index: Int32, _ value: Int64) -> Self {
+    package func bind(_ index: Int32, _ value: Int64) -> Self {
         sqlite3_bind_int64(handle, index, value)
         return self
     }
 
     @discardableResult
-    func bind(_ index: Int32, _ value: Int) -> Self { bind(index, Int64(value)) }
+    package func bind(_ index: Int32, _ value: Int) -> Self { bind(index, Int64(value)) }
 
     @discardableResult
-    func bind(_ index: Int32, _ text: String) -> Self {
+    package func bind(_ index: Int32, _ text: String) -> Self {
         var text = text
         text.withUTF8 { bytes in
             bytes.withMemoryRebound(to: CChar.self) { bytes in
@@ -70,19 +77,19 @@ final class SQLiteStatement {
     }
 
     @discardableResult
-    func bind(_ index: Int32, _ bytes: [UInt8]) -> Self {
+    package func bind(_ index: Int32, _ bytes: [UInt8]) -> Self {
         bytes.withUnsafeBytes { bind(index, $0) }
         return self
     }
 
     @discardableResult
-    func bind(_ index: Int32, _ bytes: Data) -> Self {
+    package func bind(_ index: Int32, _ bytes: Data) -> Self {
         bytes.withUnsafeBytes { bind(index, $0) }
         return self
     }
 
     @discardableResult
-    func bindNothing(_ index: Int32) -> Self {
+    package func bindNothing(_ index: Int32) -> Self {
         sqlite3_bind_null(handle, index)
         return self
     }
@@ -97,85 +104,47 @@ final class SQLiteStatement {
     }
 
     /// SQLite copies what is bound.
-    private static var copied: sqlite3_destructor_type {
+    package static var copied: sqlite3_destructor_type {
         unsafeBitCast(-1, to: sqlite3_destructor_type.self)
     }
 
     // MARK: Columns
 
-    func integer(_ column: Int32) -> Int64 { sqlite3_column_int64(handle, column) }
+    package func integer(_ column: Int32) -> Int64 { sqlite3_column_int64(handle, column) }
 
     /// What no write leaves negative.
-    func unsigned(_ column: Int32) throws(SQLiteError) -> UInt64 {
+    package func unsigned(_ column: Int32) throws(SQLiteError) -> UInt64 {
         guard let value = UInt64(exactly: integer(column)) else {
             throw .damage("a number is negative")
         }
         return value
     }
 
-    func isNothing(_ column: Int32) -> Bool {
+    package func isNothing(_ column: Int32) -> Bool {
         sqlite3_column_type(handle, column) == SQLITE_NULL
     }
 
+    package func isInteger(_ column: Int32) -> Bool {
+        sqlite3_column_type(handle, column) == SQLITE_INTEGER
+    }
+
     /// The column's bytes, valid until the next step.
-    func withBytes<Value>(_ column: Int32, _ body: (UnsafeRawBufferPointer) -> Value) -> Value {
+    @inlinable
+    package func withBytes<Value>(_ column: Int32, _ body: (UnsafeRawBufferPointer) -> Value)
+        -> Value
+    {
         let pointer = sqlite3_column_blob(handle, column)
         let count = Int(sqlite3_column_bytes(handle, column))
         return body(UnsafeRawBufferPointer(start: pointer, count: pointer == nil ? 0 : count))
     }
 
-    func bytes(_ column: Int32) -> [UInt8] { withBytes(column) { Array($0) } }
+    package func bytes(_ column: Int32) -> [UInt8] { withBytes(column) { Array($0) } }
 
-    func data(_ column: Int32) -> Data { withBytes(column) { Data($0) } }
+    package func data(_ column: Int32) -> Data { withBytes(column) { Data($0) } }
 
-    func text(_ column: Int32) -> String {
+    package func text(_ column: Int32) -> String {
         withBytes(column) { String(decoding: $0, as: UTF8.self) }
     }
 
-    // MARK: Any statement, for digests
-
-    var columnCount: Int32 { sqlite3_column_count(handle) }
-
-    /// Appends a form of the column that differs where type or value differ.
-    func appendCanonical(_ column: Int32, to content: inout [UInt8]) {
-        func append(_ number: UInt64) {
-            withUnsafeBytes(of: number.bigEndian) { content.append(contentsOf: $0) }
-        }
-        let type = sqlite3_column_type(handle, column)
-        content.append(UInt8(truncatingIfNeeded: type))
-        switch type {
-        case SQLITE_INTEGER: append(UInt64(bitPattern: integer(column)))
-        case SQLITE_FLOAT: append(sqlite3_column_double(handle, column).bitPattern)
-        default:
-            withBytes(column) { bytes in
-                append(UInt64(bytes.count))
-                content.append(contentsOf: bytes)
-            }
-        }
-    }
-
-    func keyColumn(_ column: Int32) -> ProtoKeyColumn {
-        .with {
-            switch sqlite3_column_type(handle, column) {
-            case SQLITE_INTEGER: $0.integer = integer(column)
-            case SQLITE_FLOAT: $0.real = sqlite3_column_double(handle, column)
-            case SQLITE_TEXT: $0.text = data(column)
-            case SQLITE_BLOB: $0.blob = data(column)
-            default: break
-            }
-        }
-    }
-
-    func bind(_ index: Int32, _ column: ProtoKeyColumn) {
-        switch column.value {
-        case .integer(let value): bind(index, value)
-        case .real(let value): sqlite3_bind_double(handle, index, value)
-        case .blob(let bytes): bind(index, bytes)
-        case nil: bindNothing(index)
-        case .text(let bytes):
-            // Not through String, which would repair invalid UTF-8.
-            let text = bytes.map { CChar(truncatingIfNeeded: $0) } + [0]
-            sqlite3_bind_text(handle, index, text, Int32(bytes.count), Self.copied)
-        }
-    }
+    package var columnCount: Int32 { sqlite3_column_count(handle) }
 }
