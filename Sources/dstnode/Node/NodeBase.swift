@@ -15,7 +15,7 @@ import Wire
 /// What every node has, whatever its role: its directory and identity, its certificates, its
 /// connections to others.
 struct NodeBase: Sendable {
-    static let version = "0.3.0"
+    static let version = "0.4.0"
     /// What was built; "unknown" where whoever built it did not say.
     static let commit = String(cString: dst_commit())
     /// How long calls in flight may take to end when the node stops.
