@@ -132,9 +132,10 @@ extension WireConnection {
 
     private func checkRoom(for bytes: Int) throws(WireFailure) {
         if state != .ready { throw WireFailure(.unavailable, "the node is stopping") }
-        if streams.count >= settings.streamsMax || settings.isOverloaded() {
+        if streams.count >= settings.streamsMax {
             throw WireFailure(.overloaded, "too many calls on one connection")
         }
+        if settings.isOverloaded() { throw WireFailure(.overloaded, "injected overload") }
         if messageBytesInFlight + bytes > WireLimits.messageBytesInFlightMax {
             throw WireFailure(.overloaded, "too many bytes in calls on one connection")
         }

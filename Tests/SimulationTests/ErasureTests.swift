@@ -15,6 +15,12 @@ import Testing
         #expect(report.operations.contains("fragments written: "), "\(report)")
     }
 
+    @Test func `the archive is erasure-coded although many calls are refused`() throws {
+        let scenario = try #require(Scenario.named("erasure-sweep"))
+        let report = try WorldTrial(seed: 8_800_123, scenario, milliseconds: 1_000).play()
+        #expect(report.operations.contains("fragments written: "), "\(report)")
+    }
+
     /// Of 2+1, whose parity is slot 0 / 2 + slot 1 / 3.
     private func stored(_ fragments: [(slot: Int, byte: UInt8)]) throws -> StoredFragments {
         var stored = StoredFragments(profile: try #require(ErasureProfile("2+1")))

@@ -13,6 +13,7 @@ final class ErasureWorkload: @unchecked Sendable {
     static let stepMilliseconds: UInt64 = 900_000
     static let archiveName = "archive"
     private static let archiveCount = 12
+    private static let archiveWritesMax = 1_000
 
     unowned let world: ClusterWorld
     let script: ErasureScript
@@ -95,7 +96,16 @@ final class ErasureWorkload: @unchecked Sendable {
 
     // MARK: Steps
 
+    /// Without injected overload. Gateways avoid a node that refused a write, so with frequent
+    /// refusals nearly every chunk would fall back to copies.
     func writeOne() throws {
+        guard archive.writeCount < Self.archiveWritesMax else {
+            throw Broken(
+                text: "liveness: too few of \(archive.writeCount) writes were erasure-coded")
+        }
+        let refusedOneIn = world.network.weather.refusedOneIn
+        world.network.weather.refusedOneIn = 0
+        defer { world.network.weather.refusedOneIn = refusedOneIn }
         try run("a write to the archive has ended") { [archive] in
             await archive.writeOne()
             return true
