@@ -49,6 +49,7 @@ import Core
             .strayIgnoresFailed: "a stray that its holder could not fetch stays",
             .strayNotOffered: "a stray that is the only copy is fetched from here",
             .strayByOldMap: "a stray stays where its partition has begun to move back",
+            .emptyNotCompared: "a partition with no local chunk is compared too",
             .badCopyGoesFirst: "a copy that is here and bad does not count",
         ]
     }

@@ -6,7 +6,7 @@ import Core
     package struct KnownMutation: Sendable {
         package var mutation: Mutation
         package var scenario: String
-        /// Whether any few runs detect it. CI checks only these.
+        /// Whether any few runs detect it.
         package var isQuick: Bool
 
         /// Whether worlds of one core alone notice it: those are short.
@@ -124,7 +124,7 @@ import Core
             ],
             "mixed": [.swapAnswers, .sweepAsksOneRange, .sweepForgetsRest, .newAddressUnseen],
             "moves": [.strayWhileArriving, .listEndsAtDeleted, .movesKeepEpoch, .gatewayKeepsMap],
-            "neglect": [.scrubTrustsHeader, .emptyNotCompared, .scrubReadsOnePage],
+            "neglect": [.scrubTrustsHeader, .scrubReadsOnePage],
             "objects": [.partsNotNamed, .blocksByOffset, .partKeepsChunk, .lookAheadLost],
             "outage": [
                 .lostHolderCancelsMove, .fullHolderEndsMove, .garbageWaitsForLost, .ledTermStays,

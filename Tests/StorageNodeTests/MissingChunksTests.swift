@@ -1,0 +1,27 @@
+import Core
+import Testing
+
+@testable import StorageNode
+
+@Suite struct MissingChunksTests {
+    /// In a cluster the census repairs such a chunk too, so simulations do not depend on this.
+    @Test func `a partition with no local chunk is compared too`() async throws {
+        try await CodedCluster.run { cluster in
+            let chunk = try await cluster.put([nil, 1, 2, 3, 4])
+            let node = cluster.nodes[0]
+            var care = StorageNode.Care()
+            (care.firstComparison, care.youth) = (.milliseconds(1), .milliseconds(1))
+            let missing = MissingChunks(
+                me: cluster.ids[0], store: node.store, gate: node.gate, puller: node, care: care,
+                census: CensusRequests(clocks: node.clocks), isCurrent: { true },
+                found: ChunkCount(), clocks: node.clocks, logger: cluster.logger)
+            let comparing = Task { try await missing.run() }
+            for _ in 0..<3_000 where missing.found.chunks == 0 {
+                try await Task.sleep(for: .milliseconds(10))
+            }
+            comparing.cancel()
+            await #expect(throws: CancellationError.self) { try await comparing.value }
+            #expect(cluster.slots(chunk) == [0, 1, 2, 3, 4, nil])
+        }
+    }
+}
