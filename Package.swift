@@ -5,28 +5,17 @@ import PackageDescription
 /// them, instead of the tests that do.
 let isFuzzed = Context.environment["DST_FUZZ"] != nil
 
-/// Set by scripts/test alone, in release builds. Warnings are errors there; a user's newer compiler must
-/// not stop a build.
-let isTested = Context.environment["DST_TESTS"] != nil
+/// The trait that compiles in the deliberate bugs of ``Mutation``, for `scripts/test mutations`.
+let mutations = "DST_MUTATIONS"
 
-/// Assertions count, although the code is optimized.
+/// Tests link the modules of the release binary, so those are testable.
 let instruments: [SwiftSetting] =
-    if isFuzzed {
-        [
-            .unsafeFlags([
-                "-sanitize=fuzzer,address", "-assert-config", "Debug", "-enable-testing",
-            ])
-        ]
-    } else if isTested {
-        [.unsafeFlags(["-assert-config", "Debug", "-enable-testing"])]
-    } else {
-        []
-    }
-
-/// Bugs that tests switch on by name (``Mutation``).
-let mutations: [SwiftSetting] =
-    isTested
-    ? [.define("DST_MUTATIONS")] : [.define("DST_MUTATIONS", .when(configuration: .debug))]
+    [
+        .unsafeFlags(["-enable-testing"]),
+        // Failed preconditions print their message, which the mutation tests look for.
+        .unsafeFlags(["-assert-config", "Debug"], .when(traits: [mutations])),
+    ]
+    + (isFuzzed ? [.unsafeFlags(["-sanitize=fuzzer,address", "-assert-config", "Debug"])] : [])
 
 /// The program that users have brings Swift's libraries, so that it runs where there are none. Said here
 /// and not by `--static-swift-stdlib`, which compiles all dependencies in a way that tests can't use.
@@ -38,7 +27,7 @@ let unexported = ["-Xlinker", "--no-export-dynamic"]
 let wrappedOpen = ["-Xlinker", "--wrap=open"]
 
 /// For the ground that simulated nodes stand on, never for nodes: a twentieth of a world's time goes
-/// into looking for overlapping accesses there. Builds for tests look for them everywhere.
+/// into looking for overlapping accesses there. Debug builds look for them everywhere.
 let uncheckedAccess = SwiftSetting.unsafeFlags(
     ["-enforce-exclusivity=unchecked"], .when(configuration: .release))
 
@@ -46,29 +35,36 @@ let uncheckedAccess = SwiftSetting.unsafeFlags(
 let commit: [CSetting] =
     Context.environment["DST_COMMIT"].map { [.define("DST_COMMIT", to: $0)] } ?? []
 
-let language: [SwiftSetting] =
-    [.swiftLanguageMode(.v6), .enableUpcomingFeature("ExistentialAny")] + mutations
-    + (isTested ? [.treatAllWarnings(as: .error)] : [])
+let language: [SwiftSetting] = [.swiftLanguageMode(.v6), .enableUpcomingFeature("ExistentialAny")]
 
 let settings: [SwiftSetting] = language + instruments
 
 /// Without optimization, the driver would start a second compiler for the module file.
-let noOptimization = SwiftSetting.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"])
+let noOptimization = SwiftSetting.unsafeFlags(
+    ["-Onone", "-no-emit-module-separately-wmo"], .when(configuration: .release))
+
+/// These handle neither requests nor bytes in bulk, and compile in a third of the time this way.
+let unoptimized: Set<String> = [
+    "AdminAPI", "AdminServer", "CLI", "Cloud", "Discovery", "IAMAPI", "Jobs", "MinIO",
+    "NodeAssembly", "NodeConfiguration", "OIDC", "Provisioning", "SystemMessageTypes", "Vault",
+]
 
 /// Tests themselves run once: to optimize them takes longer than it saves.
-let testSettings: [SwiftSetting] = language + (isTested ? [noOptimization] : [])
+let testSettings: [SwiftSetting] = language + [noOptimization]
 
 func product(_ name: String, _ package: String) -> Target.Dependency {
     .product(name: name, package: package)
 }
 
 func module(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
-    .target(name: name, dependencies: dependencies, swiftSettings: settings)
+    .target(
+        name: name, dependencies: dependencies,
+        swiftSettings: settings + (unoptimized.contains(name) && !isFuzzed ? [noOptimization] : []))
 }
 
 func tests(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
     .testTarget(
-        name: name + "Tests", dependencies: dependencies,
+        name: name + "Tests", dependencies: dependencies + ["CTestDefaults"],
         exclude: name == "Raft"
             ? ["Scripts"]
             : name == "Cloud"
@@ -121,12 +117,13 @@ let package = Package(
     name: "dstorage",
     platforms: [.macOS(.v15)],
     products: [.executable(name: "dstnode", targets: ["dstnode"])],
+    traits: [.trait(name: mutations, description: "Deliberate bugs, to test the tests.")],
     // Exact versions, so that every build compiles the code that was tested.
     dependencies: [
         .package(url: "https://github.com/apple/swift-nio", exact: "2.101.2"),
         .package(url: "https://github.com/apple/swift-nio-ssl", exact: "2.37.6"),
         .package(url: "https://github.com/apple/swift-nio-extras", exact: "1.35.2"),
-        .package(url: "https://github.com/apple/swift-protobuf", exact: "1.39.0"),
+        .package(url: "https://github.com/apple/swift-protobuf", exact: "1.39.0", traits: []),
         .package(url: "https://github.com/apple/swift-crypto", exact: "4.5.2"),
         .package(url: "https://github.com/apple/swift-certificates", exact: "1.21.1"),
         .package(url: "https://github.com/apple/swift-asn1", exact: "1.7.4"),
@@ -134,8 +131,9 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-metrics", exact: "2.13.0"),
         .package(url: "https://github.com/apple/swift-collections", exact: "1.6.0"),
         .package(url: "https://github.com/swift-server/swift-service-lifecycle", exact: "2.13.0"),
-        .package(url: "https://github.com/hummingbird-project/hummingbird", exact: "2.28.1"),
-        .package(url: "https://github.com/apple/swift-http-types", exact: "1.8.0"),
+        .package(
+            url: "https://github.com/hummingbird-project/hummingbird", exact: "2.28.1", traits: []),
+        .package(url: "https://github.com/apple/swift-http-types", exact: "1.8.0", traits: []),
         .package(url: "https://github.com/swift-server/async-http-client", exact: "1.37.0"),
         .package(url: "https://github.com/apple/swift-argument-parser", exact: "1.8.2"),
         .package(
@@ -159,9 +157,7 @@ let package = Package(
     targets: [
         // 0: the floor. Everything may use it; it uses libraries only.
         .target(name: "CAllocator"),
-        .target(
-            name: "CCore", dependencies: ["CLibCrypto", crypto],
-            linkerSettings: isTested || isFuzzed ? [] : [.unsafeFlags(wrappedOpen, isStandalone)]),
+        .target(name: "CCore", dependencies: ["CLibCrypto", crypto]),
         .target(name: "CTasks", dependencies: ["CCore"]),
         // Of the program alone: it changes with each commit, and what needs it is built anew.
         .target(name: "CBuild", cSettings: commit),
@@ -177,12 +173,12 @@ let package = Package(
         module("Core", ["CCore", "CLibCrypto"]),
 
         // 1: pure rules, and the doors to the network.
-        // Without the flags of test builds, so that those reuse it from the release build.
+        module("MessageTypes", [protobuf]),
+        module("SystemMessageTypes", ["MessageTypes", protobuf]),
         .target(
-            name: "MessageTypes", dependencies: [protobuf],
-            swiftSettings: isFuzzed ? settings : []),
-        .target(
-            name: "Messages", dependencies: ["Core", "MessageTypes", protobuf], exclude: ["Protos"],
+            name: "Messages",
+            dependencies: ["Core", "MessageTypes", "SystemMessageTypes", protobuf],
+            exclude: ["Protos"],
             swiftSettings: settings),
         module("AdminAPI", []),
         module("Raft", ["Core", collections]),
@@ -320,7 +316,7 @@ let package = Package(
                 "Placement", "Migration", "Delivery", collections, "SQLite", logging, lifecycle,
                 nioCore, protobuf,
             ],
-            swiftSettings: settings + (isTested || isFuzzed ? [] : [uncheckedAccess])),
+            swiftSettings: settings + (isFuzzed ? [] : [uncheckedAccess])),
         module(
             "NodeConfiguration",
             [
@@ -329,23 +325,41 @@ let package = Package(
             ]),
 
         // 6: the program.
+        module(
+            "Telemetry",
+            [
+                "Audit", "Cloud", "Core", "NodeConfiguration", "S3Client", asyncHTTPClient,
+                coreMetrics, logging, nioCore, nioSSL,
+            ]),
+        module(
+            "Benchmark",
+            ["Core", "S3Base", "S3Client", "Wire", histogram, nioCore, nioPosix, nioSSL]),
+        module(
+            "NodeAssembly",
+            [
+                "AdminAPI", "Audit", "Backup", "CAllocator", "ChunkStore", "Cloud", "ClusterView",
+                "Coordinator", "Core", "Delivery", "Discovery", "Gateway", "HTTPServer", "Jobs",
+                "Messages", "NodeConfiguration", "S3", "SQLite", "StorageNode", "Telemetry",
+                "Vault", "Wire", lifecycle, logging, nioCore, nioPosix, nioSSL, unixSignals,
+            ]),
+        module(
+            "CLI",
+            [
+                "Access", "AdminAPI", "AdminServer", "Backup", "Benchmark", "CTasks", "Catalogue",
+                "Cloud", "ClusterView", "Coordinator", "Core", "Discovery", "EventSinks", "IAM",
+                "Jobs", "Messages", "MinIO", "NodeAssembly", "NodeConfiguration", "ObjectStore",
+                "Provisioning", "Replication", "S3", "S3Client", "Simulation", "Telemetry", "Vault",
+                "Wire", argumentParser, asyncHTTPClient, logging, nioCore, nioHTTP1, nioPosix,
+                nioSSL, unixSignals,
+            ]),
         .executableTarget(
             name: "dstnode",
-            dependencies: [
-                "Access", "ObjectStore",
-                "CAllocator", "CBuild", "CSQLite", "CTasks", "Core", "Messages", "Raft",
-                "Catalogue", "ChunkStore", "Wire", "ClusterView", "Cloud", "Discovery", "Gateway",
-                "Coordinator", "StorageNode", "Simulation", "S3", "S3Base", "S3Client", "IAM",
-                "NodeConfiguration", "AdminAPI", "Backup", "HTTPServer", "Audit", "Jobs",
-                "AdminServer", "Vault", "Provisioning", "MinIO", argumentParser, asyncHTTPClient,
-                histogram, "Delivery", "EventSinks", "Replication",
-                lifecycle, unixSignals,
-                logging, metrics, coreMetrics, nioCore, nioPosix, nioHTTP1, nioSSL,
-            ] + pinnedOnly,
-            swiftSettings: settings
-                + (isTested ? [] : [.unsafeFlags(standalone, isStandalone)]),
-            linkerSettings: isTested ? [] : [.unsafeFlags(standalone + unexported, isStandalone)]),
+            dependencies: ["CAllocator", "CBuild", "CLI", "CSQLite", "NodeAssembly", "Telemetry"]
+                + pinnedOnly,
+            swiftSettings: settings + [.unsafeFlags(standalone, isStandalone)],
+            linkerSettings: [.unsafeFlags(standalone + unexported + wrappedOpen, isStandalone)]),
 
+        .target(name: "CTestDefaults", path: "Tests/CTestDefaults"),
         tests("Core", ["Core"]),
         tests("Raft", ["Raft", "Simulation"]),
         tests("Placement", ["Placement"]),
@@ -380,7 +394,7 @@ let package = Package(
         // What two test targets need: the catalogue as a dictionary.
         .target(
             name: "ObjectStoreModel", dependencies: ["Core", "Messages", "ObjectStore", nioCore],
-            path: "Tests/ObjectStoreModel", swiftSettings: settings),
+            path: "Tests/ObjectStoreModel", swiftSettings: settings + [noOptimization]),
         tests("ObjectStore", ["ObjectStore", "ObjectStoreModel", "Catalogue", "Migration"]),
         tests(
             "Gateway",
@@ -412,7 +426,8 @@ let package = Package(
         tests(
             "Node",
             [
-                "dstnode", "NodeConfiguration", "Core", "ChunkStore", "Cloud", "ClusterView",
+                "Benchmark", "CLI", "NodeAssembly", "Telemetry",
+                "NodeConfiguration", "Core", "ChunkStore", "Cloud", "ClusterView",
                 "Coordinator", "Discovery", "Gateway", "RaftLog", "Wire", argumentParser, logging,
                 coreMetrics,
             ]),
@@ -442,31 +457,17 @@ if isFuzzed {
 } else {
     package.targets.append(
         .testTarget(
-            name: "FuzzTests", dependencies: fuzzed, path: "Tests/Fuzz",
+            name: "FuzzTests", dependencies: fuzzed + ["CTestDefaults"], path: "Tests/Fuzz",
             exclude: ["README.md", "CFuzzer", "Program"], swiftSettings: testSettings))
 }
 
-// Two modules are re-exported, but SwiftPM rebuilds a target only when a direct dependency changes.
+// Some modules are re-exported, but SwiftPM rebuilds a target only when a direct dependency changes.
 for target in package.targets {
     let names = target.dependencies.compactMap { dependency -> String? in
         if case .byNameItem(let name, _) = dependency { name } else { nil }
     }
     if names.contains("S3"), !names.contains("S3Base") { target.dependencies.append("S3Base") }
-    if names.contains("Messages") { target.dependencies.append("MessageTypes") }
-}
-
-// Simulations spend little time in these, so optimizing them for tests costs more than it saves.
-if isTested {
-    let unoptimized: Set<String> = [
-        "Access", "AdminServer", "Audit", "ClusterClient", "HTTPServer", "Jobs", "AdminAPI",
-        "Backup", "Cloud", "Discovery", "Gateway", "NodeConfiguration", "ObjectStoreModel",
-        "Notifications", "Provisioning", "S3", "S3Base", "S3Client", "S3Lifecycle", "Vault",
-        "dstnode", "Delivery", "ObjectStore", "EventSinks", "Catalogue", "StorageNode",
-        "IAM", "IAMAPI", "OIDC", "MinIO", "Migration", "Replication",
-    ]
-    for target in package.targets where unoptimized.contains(target.name) {
-        target.swiftSettings?.append(noOptimization)
-    }
+    if names.contains("Messages") { target.dependencies += ["MessageTypes", "SystemMessageTypes"] }
 }
 
 // Set by scripts/check: one module's tests are built and linked without the others.

@@ -32,7 +32,7 @@ extension RangeChange {
         _ bucket: UInt64, _ change: (UsageTable) throws(SQLiteError) -> BucketUsage.Change
     ) throws(SQLiteError) {
         let refusal = try charge(bucket, change)
-        assert(refusal == nil)
+        Invariant.check(refusal == nil)
     }
 
     func raiseRules(_ command: ProtoRaiseRules) throws(SQLiteError) -> RangeResult {

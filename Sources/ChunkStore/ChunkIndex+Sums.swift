@@ -180,7 +180,9 @@ extension ChunkIndex {
         try pool.write { db in
             let isTrusted = try Self.isTrusted(in: db)
             let query = "SELECT chunks FROM segment_sums WHERE number = \(segment)"
-            let count: Int = try db.prepare(query).rows { try Self.integer($0, 0) }.first ?? 0
+            let row = try db.prepare(query)
+            let count: Int = try row.step() ? Self.integer(row, 0) : 0
+            row.reset()
             if count != 0 {
                 willLose()
                 var change = ChunkSums()

@@ -96,7 +96,7 @@ struct ExtentHeader: Equatable, Sendable {
         }
         let checksum = writer.bytes.withUnsafeBytes { CRC32C.of($0.part(4..<$0.count)) }
         writer.put(checksum, at: 0)
-        assert(writer.bytes.count == headerBytes)
+        Invariant.check(writer.bytes.count == headerBytes)
         return writer.bytes
     }
 

@@ -161,8 +161,8 @@ private final class SystemChunkFile: ChunkFile {
     }
 
     func writePages(_ pages: UnsafeRawBufferPointer, at offset: Int) throws(DiskError) {
-        assert(Int(bitPattern: pages.baseAddress) % ChunkStoreLimits.alignment == 0)
-        assert(pages.count % ChunkStoreLimits.alignment == 0)
+        Invariant.check(Int(bitPattern: pages.baseAddress) % ChunkStoreLimits.alignment == 0)
+        Invariant.check(pages.count % ChunkStoreLimits.alignment == 0)
         let done = try writePast(pages, at: offset)
         if done == pages.count { return }
         // The file system does not do it, or stopped half-way: by the page cache, then.

@@ -191,8 +191,9 @@ struct Recovery {
     static func isDamage(_ error: any Error) -> Bool {
         if error is ChunkIndex.ImpossibleRow { return true }
         guard let error = error as? SQLiteError else { return false }
-        return error.isDamage || error.code == SQLITE_IOERR_READ
-            || error.code & 0xFF == SQLITE_ERROR
+        // SQLITE_IOERR_READ, a macro that Swift cannot import.
+        let readFailed: Int32 = SQLITE_IOERR | 1 << 8
+        return error.isDamage || error.code == readFailed || error.code & 0xFF == SQLITE_ERROR
     }
 
     static func isFull(_ error: any Error) -> Bool {

@@ -128,7 +128,7 @@ struct SegmentTable: Sendable {
     /// The chunk is not in the extent any more.
     mutating func release(_ extent: Extent, of chunk: ChunkID) {
         guard var segment = segments[extent.segment] else { return }
-        assert(segment.liveCount > 0 && segment.liveBytes >= extent.bytes, "released once")
+        Invariant.check(segment.liveCount > 0 && segment.liveBytes >= extent.bytes, "released once")
         // Where the index said more than there was of another chunk, less is left for this one.
         let bytes = min(extent.bytes, segment.liveBytes)
         let count = min(1, segment.liveCount)

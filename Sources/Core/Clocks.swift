@@ -77,6 +77,12 @@ package struct SystemClocks: Clocks {
 }
 
 extension Duration {
+    /// Saturates at about 285 years.
+    package var wholeNanoseconds: Int64 {
+        min(components.seconds, 9_000_000_000) * 1_000_000_000 + components.attoseconds
+            / 1_000_000_000
+    }
+
     /// 0 or more.
     package var wholeMilliseconds: UInt64 {
         let (seconds, attoseconds) = components

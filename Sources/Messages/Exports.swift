@@ -1,1 +1,2 @@
 @_exported import MessageTypes
+@_exported import SystemMessageTypes

@@ -215,7 +215,7 @@ extension ObjectService {
         guard let first, first.readableBytes > 0 else {
             throw .damaged("a stored body is empty although its object is not")
         }
-        assert(first.readableBytes <= stepBytes)
+        Invariant.check(first.readableBytes <= stepBytes)
         guard first.readableBytes < range.count else {
             return ObjectBody(
                 length: range.count, first: first, rest: nil, reservation: reservation)

@@ -65,7 +65,7 @@ package struct WriteQuorum: Hashable, Sendable {
             guard acked.count >= ackedCountMin else { return .none }
             return commit()
         }
-        assert(acked.isDisjoint(with: failed))
+        Invariant.check(acked.isDisjoint(with: failed))
         if acked.count + pendingCount < ackedCountMin {
             isDecided = true
             return .lost

@@ -1,3 +1,4 @@
+import Core
 import DequeModule
 
 /// What of the log is in memory: the terms of all entries since the last compaction, and the
@@ -70,7 +71,7 @@ struct LogTail: Hashable, Sendable {
 
     mutating func append(_ entry: RaftEntry) {
         precondition(entry.index == last.index.next, "the log has no gaps")
-        assert(entry.term >= last.term, "terms grow along the log")
+        Invariant.check(entry.term >= last.term, "terms grow along the log")
         if entry.term != last.term { runs.append(entry.position) }
         entries.append(entry)
         byteCount += entry.byteCount

@@ -1,3 +1,5 @@
+import Core
+
 /// The memberships in the log, oldest first. The last one is in effect, committed or not
 /// (thesis 4.1); when its entry is cut off, the one before is again.
 struct MembershipHistory: Hashable, Sendable {
@@ -23,7 +25,7 @@ struct MembershipHistory: Hashable, Sendable {
     }
 
     mutating func append(_ membership: Membership, at index: LogIndex) {
-        assert(index > currentIndex)
+        Invariant.check(index > currentIndex)
         items.append(Item(index: index, membership: membership))
     }
 

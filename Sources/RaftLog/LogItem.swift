@@ -97,7 +97,7 @@ extension LogItem {
         case .removal(let range):
             Self.encodeHeader(Kind.removal, 0, range, to: &writer)
         }
-        assert(writer.count - start == byteCount)
+        Invariant.check(writer.count - start == byteCount)
         writer.set(UInt32(writer.count - start - Self.headerBytes), at: start + 8)
         writer.set(Self.checksum(writer.bytes, start..<writer.count), at: start + 12)
     }

@@ -2,7 +2,7 @@ import Foundation
 import Synchronization
 import Testing
 
-@testable import dstnode
+@testable import Telemetry
 
 struct RotatingFileTests {
     private func withPath(_ body: (String) throws -> Void) throws {

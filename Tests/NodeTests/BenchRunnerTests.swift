@@ -6,7 +6,8 @@ import S3
 import Synchronization
 import Testing
 
-@testable import dstnode
+@testable import Benchmark
+@testable import CLI
 
 /// Keeps what is put, by path; forgets what is deleted. Answers as S3 does where it matters here.
 private final class TinyStore: Sendable {

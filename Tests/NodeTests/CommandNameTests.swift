@@ -1,7 +1,7 @@
 import ArgumentParser
 import Testing
 
-@testable import dstnode
+@testable import CLI
 
 /// ArgumentParser derives a missing name by reflection, which takes about 1 ms at each start.
 @Test func `every command states its name`() {

@@ -4,7 +4,7 @@ import Logging
 import Synchronization
 import Testing
 
-@testable import dstnode
+@testable import NodeAssembly
 
 private final class HandClocks: Clocks {
     private let milliseconds = Mutex<UInt64>(0)

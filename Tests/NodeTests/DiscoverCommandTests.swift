@@ -3,7 +3,8 @@ import Discovery
 import NodeConfiguration
 import Testing
 
-@testable import dstnode
+@testable import CLI
+@testable import NodeAssembly
 
 @Suite struct DiscoverCommandTests {
     private func found() -> Discovered {

@@ -3,7 +3,7 @@ import Foundation
 import Synchronization
 import Testing
 
-@testable import dstnode
+@testable import NodeAssembly
 
 private final class HandClocks: Clocks {
     private let milliseconds = Mutex<UInt64>(1_000)

@@ -1,7 +1,7 @@
 import Core
 import Testing
 
-@testable import dstnode
+@testable import NodeAssembly
 
 struct DiskRulesTests {
     private let rules = DiskRules(requiresMounts: true, systemDevices: [1])

@@ -8,7 +8,8 @@ import Testing
 import Wire
 
 @testable import ClusterView
-@testable import dstnode
+@testable import CLI
+@testable import NodeAssembly
 
 @Suite struct ExitReasonTests {
     private struct Other: Error {}

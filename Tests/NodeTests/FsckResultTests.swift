@@ -1,7 +1,7 @@
 import AdminAPI
 import Testing
 
-@testable import dstnode
+@testable import CLI
 
 struct FsckResultTests {
     @Test func `copies that an interrupted census had repaired are still findings`() {

@@ -4,7 +4,7 @@ import Logging
 import Synchronization
 import Testing
 
-@testable import dstnode
+@testable import NodeAssembly
 
 /// A hook that records its calls, on a clock that sleeping advances.
 private final class Hook: LaunchHook, Clocks {

@@ -4,7 +4,7 @@ import Logging
 import Synchronization
 import Testing
 
-@testable import dstnode
+@testable import Telemetry
 
 private struct FixedClocks: Clocks {
     var wall: WallTime { WallTime(milliseconds: 1_700_000_000_042) }

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-@testable import dstnode
+@testable import Telemetry
 
 /// Checks the descriptions, and generates docs/reference/metrics.md from them.
 /// Tests/Integration/test_metrics.py compares that page with what running nodes export.

@@ -1,7 +1,7 @@
 import CoreMetrics
 import Testing
 
-@testable import dstnode
+@testable import Telemetry
 
 @Suite struct MetricRegistryTests {
     @Test func `series are written as Prometheus reads them`() {

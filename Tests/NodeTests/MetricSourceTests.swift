@@ -2,7 +2,8 @@ import AdminAPI
 import Coordinator
 import Testing
 
-@testable import dstnode
+@testable import NodeAssembly
+@testable import Telemetry
 
 /// Conversions of what other modules report into samples.
 @Suite struct MetricSourceTests {

@@ -1,7 +1,7 @@
 import AdminAPI
 import Testing
 
-@testable import dstnode
+@testable import CLI
 
 struct MigrationGoalTests {
     private func outcome(

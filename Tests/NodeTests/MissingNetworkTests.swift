@@ -2,7 +2,8 @@ import Core
 import NodeConfiguration
 import Testing
 
-@testable import dstnode
+@testable import CLI
+@testable import NodeAssembly
 
 @Suite struct MissingNetworkTests {
     private static let settings = [

@@ -3,7 +3,7 @@ import Foundation
 import Logging
 import Testing
 
-@testable import dstnode
+@testable import NodeAssembly
 
 /// The other end: a datagram socket as a service manager has it.
 private final class Listener {

@@ -3,7 +3,7 @@ import Foundation
 import Synchronization
 import Testing
 
-@testable import dstnode
+@testable import NodeAssembly
 
 @Suite(.timeLimit(.minutes(1))) struct OwnWatchdogTests {
     /// Ten seconds pass with each look.

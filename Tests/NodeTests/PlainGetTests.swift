@@ -2,7 +2,7 @@ import Core
 import Foundation
 import Testing
 
-@testable import dstnode
+@testable import CLI
 
 /// A server on the loopback interface that answers one connection with what it was told.
 private final class OneAnswer: Sendable {

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-@testable import dstnode
+@testable import NodeAssembly
 
 @Suite struct ProcessArgumentsTests {
     @Test func eachEndsWithAZeroByte() {

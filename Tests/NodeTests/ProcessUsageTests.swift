@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-@testable import dstnode
+@testable import Benchmark
 
 @Suite struct ProcessUsageTests {
     @Test func `CPU time is unknown if a process exits during the measurement`() throws {

@@ -1,7 +1,7 @@
 import NIOCore
 import Testing
 
-@testable import dstnode
+@testable import Benchmark
 
 @Suite struct ResponseScannerTests {
     private static let answers: [(text: String, isHead: Bool, expected: ResponseScanner.Response)] =

@@ -2,7 +2,7 @@ import Core
 import Foundation
 import Testing
 
-@testable import dstnode
+@testable import NodeAssembly
 
 private func at(_ seconds: Double) -> MonotonicTime {
     MonotonicTime(milliseconds: 1_000_000 + UInt64(seconds * 1000))

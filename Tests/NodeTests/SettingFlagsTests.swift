@@ -2,7 +2,7 @@ import ArgumentParser
 import NodeConfiguration
 import Testing
 
-@testable import dstnode
+@testable import CLI
 
 @Suite struct SettingFlagsTests {
     @Test(arguments: Setting.allCases)

@@ -3,7 +3,7 @@ import Logging
 import Synchronization
 import Testing
 
-@testable import dstnode
+@testable import NodeAssembly
 
 /// The catalogue, the secret and the time.
 private final class Fixture: TokenRegistry, TokenStore, Clocks {

@@ -1,7 +1,7 @@
 import AdminAPI
 import Testing
 
-@testable import dstnode
+@testable import CLI
 
 struct ZoneTextTests {
     /// One letter for the zone of each voter, and of each storage node.

@@ -106,7 +106,10 @@ import Testing
     /// They are elsewhere in each process, and so is the order of what is hashed by them: a seed
     /// would not play the same world twice.
     @Test func `what worlds play does not go by addresses in memory`() throws {
-        let unplayed = ["Sources/HTTPServer/", "Sources/Wire/PortListener", "Sources/dstnode/"]
+        let unplayed = [
+            "Sources/HTTPServer/", "Sources/Wire/PortListener", "Sources/NodeAssembly/",
+            "Sources/Telemetry/", "Sources/Benchmark/",
+        ]
         try check(["Sources"], "name it by an id or a number") { line in
             !line.code.has("ObjectIdentifier") || unplayed.contains(where: line.place.contains)
         }
@@ -127,7 +130,7 @@ import Testing
     }
 
     @Test func `modules don't print`() throws {
-        for module in try SourceTree.modules() where module != "dstnode" {
+        for module in try SourceTree.modules() where module != "CLI" {
             try check(["Sources/\(module)"], "prints") { line in
                 !line.code.trimmingCharacters(in: .whitespaces).hasPrefix("print(")
             }

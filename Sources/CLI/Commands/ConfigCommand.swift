@@ -1,0 +1,34 @@
+import ArgumentParser
+import Core
+import NodeAssembly
+import NodeConfiguration
+
+/// `dstnode config check`: what would be in force, and where it comes from.
+struct ConfigCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "config", abstract: "Inspect a node's settings.",
+        subcommands: [Check.self])
+
+    struct Check: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "check",
+            abstract: "Validate the settings and print each effective value with its source.")
+
+        @OptionGroup var flags: SettingFlags
+
+        func run() throws {
+            let loaded = try flags.load()
+            Terminal.say(loaded.report)
+            for warning in loaded.warnings { Terminal.complain("warning: \(warning)") }
+            guard !loaded.configuration.disks.paths.isEmpty else { return }
+            let survey = DiskSurvey(loaded.configuration)
+            for line in survey.problems { Terminal.complain("warning: \(line.printable)") }
+            do {
+                try survey.checkConflicts()
+            } catch {
+                Terminal.complain("\(error)".printable)
+                throw ExitReason(error).exitCode
+            }
+        }
+    }
+}

@@ -1,0 +1,120 @@
+import ArgumentParser
+import Core
+import Simulation
+import Telemetry
+
+/// `dstnode simulate`: whole clusters in one thread from a seed, in bad weather, or one core alone.
+struct SimulateCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "simulate",
+        abstract: "Run deterministic simulation tests with fault injection.",
+        subcommands: subcommands,
+        defaultSubcommand: SimulateClusterCommand.self)
+
+    private static var subcommands: [any ParsableCommand.Type] {
+        let always: [any ParsableCommand.Type] = [
+            SimulateClusterCommand.self, SimulateWorldCommand.self, Raft.self, Formation.self,
+            Wire.self,
+        ]
+        #if DST_MUTATIONS
+            return always + [SimulateMutationsCommand.self]
+        #else
+            return always
+        #endif
+    }
+
+    struct Raft: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "raft",
+            abstract:
+                "Simulate Raft groups with lost messages, network partitions, crashes and torn writes.",
+            discussion: CoreOptions.discussion)
+
+        @OptionGroup var options: CoreOptions
+
+        func run() async throws { try await options.play(RaftWorld.self) }
+    }
+
+    struct Formation: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "formation",
+            abstract: "Simulate cluster formation on an unreliable network.",
+            discussion: CoreOptions.discussion)
+
+        @OptionGroup var options: CoreOptions
+
+        func run() async throws { try await options.play(FormationWorld.self) }
+    }
+
+    struct Wire: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "wire",
+            abstract: "Simulate RPCs between nodes while connections break and processes crash.",
+            discussion: CoreOptions.discussion)
+
+        @OptionGroup var options: CoreOptions
+
+        func run() async throws {
+            try DeterministicProcess.ensure()
+            try await options.play(WireWorld.self)
+        }
+    }
+}
+
+/// How many worlds of one core, and which.
+struct CoreOptions: ParsableArguments {
+    static let discussion = "A seed replays exactly: --first SEED --seeds 1."
+
+    /// Seeds that one task plays before the next takes over; small enough for progress.
+    private static let batch: UInt64 = 50
+
+    @Option(help: "Number of simulation runs.")
+    var seeds: UInt64 = 1000
+    @Option(help: "The first seed.")
+    var first: UInt64 = 0
+    @Option(help: "Threads.")
+    var threads = 2
+
+    func validate() throws {
+        guard seeds > 0, threads > 0, first <= .max - seeds else {
+            throw ValidationError("--seeds and --threads must be at least 1")
+        }
+    }
+
+    func play<World: CoreWorld>(_ world: World.Type) async throws {
+        let end = first + seeds
+        var report = CoreReport<World.Counts>()
+        try await withThrowingTaskGroup(of: CoreReport<World.Counts>.self) { group in
+            var next = first
+            func start() {
+                let range = next..<min(end, next + Self.batch)
+                next = range.upperBound
+                group.addTask { Self.play(world, range) }
+            }
+            for _ in 0..<threads where next < end { start() }
+            while let part = try await group.next() {
+                report += part
+                Terminal.progress("\(report.seeds) of \(seeds) seeds")
+                if report.violations.isEmpty, next < end { start() }
+            }
+        }
+        Terminal.endProgress()
+        Terminal.say("\(report)")
+        if let violation = report.violations.first {
+            Terminal.complain("error: commit \(BuildInfo.commit), \(violation)")
+            throw ExitCode(1)
+        }
+    }
+
+    /// Up to the first that fails.
+    private static func play<World: CoreWorld>(
+        _ world: World.Type, _ seeds: Range<UInt64>
+    ) -> CoreReport<World.Counts> {
+        var report = CoreReport<World.Counts>()
+        for seed in seeds where report.violations.isEmpty {
+            let words = "error: commit \(BuildInfo.commit), seed \(seed): the process crashed"
+            report += LastWords.say(words) { CoreReport(of: world, seeds: seed..<seed + 1) }
+        }
+        return report
+    }
+}

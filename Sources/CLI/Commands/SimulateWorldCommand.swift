@@ -1,0 +1,48 @@
+import ArgumentParser
+import Core
+import Simulation
+import Telemetry
+
+/// `dstnode simulate world`: what `simulate cluster` starts for each of its seeds.
+struct SimulateWorldCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "world",
+        abstract: "Simulate one cluster in this process, for a debugger or a profiler.")
+
+    @OptionGroup var options: WorldOptions
+    /// Of the ``WorldProcess`` that this is.
+    @Option(help: .private)
+    var directory: String?
+
+    func run() throws {
+        try DeterministicProcess.ensure()
+        let trial = options.trial(seed: options.seed)
+        let process = directory.map(WorldProcess.init)
+        try process?.begin(trial)
+        do {
+            let report = try trial.play(in: directory ?? ClusterWorld.defaultDirectory)
+            Terminal.say("\(report)")
+            try process?.tell(.well(report, passCount: passCount))
+        } catch let violation as WorldViolation {
+            Terminal.complain("\(violation)")
+            try process?.tell(.broken(violation.text))
+            if process == nil { Self.complain(of: trial, violation.text) }
+            throw ExitCode(1)
+        }
+    }
+
+    /// The last line of a failure: all that somebody else needs to see it too.
+    static func complain(of trial: WorldTrial, _ failure: String) {
+        Terminal.complain(
+            "error: commit \(BuildInfo.commit), seed \(trial.seed), "
+                + "scenario \(trial.scenario.name): \(failure)")
+    }
+
+    private var passCount: Int {
+        #if DST_MUTATIONS
+            Mutation.passCount
+        #else
+            0
+        #endif
+    }
+}

@@ -1,0 +1,116 @@
+import AdminAPI
+import ArgumentParser
+import Core
+import Telemetry
+
+/// `dstnode user`: users, through the admin API of a gateway.
+struct UserCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "user", abstract: "Create, list, limit, disable, enable and delete users.",
+        discussion: """
+            A user is an account: it owns the buckets that it creates, and has no access to others \
+            unless it is granted. Give it a key with `dstnode key create --user NAME`.
+            """,
+        subcommands: [Create.self, List.self, Limit.self, Disable.self, Enable.self, Delete.self])
+
+    struct Create: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "create", abstract: "Create a user.")
+
+        @Argument(help: "\(UserName.rule).") var name: String
+        @Option(help: ArgumentHelp("Lets ACL grants name the user.", valueName: "address"))
+        var email: String?
+        @Flag(help: "Accept the name of a deleted user, with all that is still granted to it.")
+        var reuseName = false
+        @Flag(help: "Print JSON.")
+        var json = false
+        @OptionGroup var options: ClientOptions
+
+        func validate() throws { try UserCommand.check(name) }
+
+        func run() async throws {
+            let user = try await options.client().jsonOfNewRoute(
+                "POST", AdminPaths.users,
+                body: NewUser(name: name, email: email, reuseName: reuseName), as: UserReport.self)
+            if json { try Terminal.sayJSON(user) }
+        }
+    }
+
+    struct List: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "list", abstract: "List the users.")
+
+        @Flag(help: "Print JSON.")
+        var json = false
+        @OptionGroup var options: ClientOptions
+
+        func run() async throws {
+            let list = try await options.client().jsonOfNewRoute(
+                "GET", AdminPaths.usersWithUsage, as: UserList.self)
+            if json { return try Terminal.sayJSON(list) }
+            var table = TextTable([
+                "USER", "STATE", "CREATED", "KEYS", "BUCKETS", "EMAIL", "ID", "STORED", "LIMITS",
+            ])
+            for user in list.users {
+                table.append([
+                    user.name, user.isEnabled ? "enabled" : "disabled",
+                    user.createdMilliseconds.map { Timestamp.iso8601(WallTime(milliseconds: $0)) }
+                        ?? "-",
+                    "\(user.keyCount)", "\(user.bucketCount)", user.email ?? "-",
+                    user.accountId ?? "-", user.storedText, user.limitsText,
+                ])
+            }
+            Terminal.say(table.text)
+        }
+    }
+
+    struct Disable: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "disable",
+            abstract: "Disable a user: the requests of all its keys are refused.")
+
+        @Argument(help: "The user.") var name: String
+        @OptionGroup var options: ClientOptions
+
+        func validate() throws { try UserCommand.check(name) }
+
+        func run() async throws {
+            try await options.client().sendToNewRoute("POST", AdminPaths.user(name) + "/disable")
+        }
+    }
+
+    struct Enable: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "enable", abstract: "Enable a disabled user.")
+
+        @Argument(help: "The user.") var name: String
+        @OptionGroup var options: ClientOptions
+
+        func validate() throws { try UserCommand.check(name) }
+
+        func run() async throws {
+            try await options.client().sendToNewRoute("POST", AdminPaths.user(name) + "/enable")
+        }
+    }
+
+    struct Delete: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "delete",
+            abstract: "Delete a user that owns no buckets, with all its keys.")
+
+        @Argument(help: "The user.") var name: String
+        @OptionGroup var options: ClientOptions
+
+        func validate() throws { try UserCommand.check(name) }
+
+        func run() async throws {
+            try await options.client().sendToNewRoute("DELETE", AdminPaths.user(name))
+        }
+    }
+
+    static func check(_ name: String) throws {
+        guard UserName.isValid(name) else {
+            throw ValidationError("'\(name.printable)' is not a user name; use \(UserName.rule)")
+        }
+    }
+}

@@ -1,0 +1,63 @@
+import Core
+import Foundation
+import NodeConfiguration
+
+/// Opens the data directory of `NODE_TYPE=all`.
+package enum AllInOneDirectory {
+    /// The directory cannot be used until an operator acts.
+    struct Refusal: Error, CustomStringConvertible {
+        let description: String
+    }
+
+    /// Locks the directory of each role, and creates those that are missing.
+    static func open(for configuration: NodeConfiguration) throws -> [NodeRole: DataDirectory] {
+        let layout = AllInOneLayout(path: configuration.dataPath)
+        try checkContents(of: layout)
+        if configuration.isStandalone, layout.holdsData, !layout.hasJoined(.coordinator) {
+            throw Refusal(
+                description: "\(layout.path) holds data, but its catalogue in "
+                    + "\(layout.path(of: .coordinator)) is missing: put that directory back, run "
+                    + "`dstnode restore`, or set SEED_NODES if the cluster has other nodes")
+        }
+        if configuration.disks.paths.isEmpty, layout.exists, !layout.hasIdentity(.storage),
+            try DataDirectory.files(in: layout.path).contains(where: DiskFacts.isDataDirectory)
+        {
+            throw Refusal(
+                description: "\(layout.path) is one disk of a node with DATA_PATHS: set DATA_PATHS "
+                    + "to all disks of this node")
+        }
+        var random = SystemRandomNumberGenerator()
+        var directories: [NodeRole: DataDirectory] = [:]
+        for role in NodeRole.allCases where role != .storage || configuration.disks.paths.isEmpty {
+            directories[role] = try DataDirectory.open(
+                path: layout.path(of: role), role: role, using: &random)
+        }
+        return directories
+    }
+
+    /// Refuses a directory that belongs to a single role or to other software. Changes nothing.
+    package static func checkContents(of layout: AllInOneLayout) throws {
+        let path = layout.path
+        var status = stat()
+        guard stat(path, &status) == 0 else { return }
+        guard status.st_mode & S_IFMT == S_IFDIR else {
+            throw DataDirectoryError.notDirectory(path: path)
+        }
+        guard access(path, R_OK | X_OK) == 0 else { throw DataDirectoryError.readOnly(path: path) }
+        if let role = try DataDirectory.read(path)?.role.rawValue {
+            throw Refusal(
+                description: "the data directory \(path) belongs to a \(role) node, not to a node "
+                    + "with all roles: set NODE_TYPE=\(role), or give another DATA_PATH")
+        }
+        guard !layout.exists else { return }
+        guard access(path, W_OK) == 0 else { throw DataDirectoryError.readOnly(path: path) }
+        let own = NodeRole.allCases.map(\.rawValue) + [AllInOneLayout.secretsName]
+        // Hidden files, such as .gitkeep, are common in a directory that is meant to be empty.
+        let foreign = try DataDirectory.files(in: path).first {
+            !own.contains($0) && !DataDirectory.isOurs($0) && !$0.hasPrefix(".")
+                && !DiskFacts.isDataDirectory($0)
+                && !BucketDirectories.holdsNoFile("\(path)/\($0)")
+        }
+        if let foreign { throw DataDirectoryError.foreign(path: path, found: foreign) }
+    }
+}

@@ -1,0 +1,90 @@
+import Core
+import Foundation
+
+/// Why a disk, or the list of disks, cannot be used. The text includes the remedy.
+package struct DiskProblem: Error, Equatable, CustomStringConvertible {
+    package let description: String
+
+    init(_ description: String) { self.description = description }
+
+    static let unresponsive = DiskProblem("it does not respond")
+}
+
+/// What is at one entry of `DATA_PATHS`.
+struct DiskFacts: Sendable, Equatable {
+    typealias Inspection = Result<DiskFacts, DiskProblem>
+
+    var path: String
+    /// Without symbolic links.
+    var realPath: String
+    var device: UInt64
+    var inode: UInt64
+    /// The file systems on which its own is mounted.
+    var outerDevices: Set<UInt64> = []
+    /// The storage node's data directory; `nil` on a blank disk.
+    var directory: String?
+    var identity: NodeIdentity?
+    /// Saved by `ZONE=auto`.
+    var zone: String?
+
+    private static let prefix = "storage-"
+
+    /// Files are opened by path. With a name that no other disk has, a late write fails after an
+    /// unmount, and reaches neither the file system below nor a replacement.
+    func newDirectory() -> String {
+        "\(path)/\(Self.prefix)\(Hex.encode(UInt32.random(in: .min ... .max).bigEndianBytes))"
+    }
+
+    static func isDataDirectory(_ name: String) -> Bool {
+        name.hasPrefix(prefix) && Hex.decode(String(name.dropFirst(prefix.count)))?.count == 4
+    }
+
+    /// Writes nothing. Blocks, on a hung disk indefinitely.
+    static func inspect(_ path: String) -> Inspection {
+        var status = stat()
+        guard stat(path, &status) == 0, let resolved = realpath(path, nil) else {
+            return .failure(
+                DiskProblem(
+                    errno == ENOENT
+                        ? "it does not exist: mount the disk, or create the directory on it"
+                        : "it cannot be read (\(String(cString: strerror(errno)))): check the disk")
+            )
+        }
+        defer { free(resolved) }
+        guard status.st_mode & S_IFMT == S_IFDIR else {
+            return .failure(DiskProblem("it is not a directory: name the disk's mount point"))
+        }
+        var facts = DiskFacts(
+            path: path, realPath: String(cString: resolved), device: UInt64(status.st_dev),
+            inode: UInt64(status.st_ino))
+        let parts = facts.realPath.split(separator: "/")
+        let ancestors = parts.indices.map { "/" + parts[..<$0].joined(separator: "/") }
+        facts.outerDevices = Set(ancestors.compactMap(Container.device)).subtracting([facts.device])
+        do {
+            facts.directory = try findDirectory(in: path)
+            facts.identity = try facts.directory.flatMap { try DataDirectory.read($0) }
+            facts.zone = facts.directory.flatMap(AutomaticZone.read)
+            return .success(facts)
+        } catch {
+            return .failure(DiskProblem("\(error)"))
+        }
+    }
+
+    /// Also finds the directories of a storage node and of an `all` node without `DATA_PATHS`.
+    private static func findDirectory(in path: String) throws -> String? {
+        let names = try DataDirectory.files(in: path)
+        let single = [path, path + "/storage"].filter { directory in
+            ["node.json", "store-id"].contains { access("\(directory)/\($0)", F_OK) == 0 }
+        }
+        let found = single + names.filter(isDataDirectory).map { "\(path)/\($0)" }
+        guard found.count <= 1 else {
+            throw DiskProblem(
+                "it holds \(found.count) data directories (\(found.joined(separator: ", "))): "
+                    + "move all but one to other disks")
+        }
+        if found.isEmpty, names.contains(".minio.sys") {
+            throw DataPathCheck.Refusal.minioData(path: path)
+        }
+        return found.first
+    }
+}

@@ -1,0 +1,132 @@
+import ClusterView
+import Core
+import NodeConfiguration
+import StorageNode
+import Synchronization
+import Telemetry
+import Wire
+
+/// The disks of a process as its port, its checks and its heartbeats see them. The
+/// ``DiskSupervisor`` changes them. Only ``makeNode(for:on:)`` touches a disk.
+final class DiskSet: Sendable {
+    /// One entry of `DATA_PATHS`.
+    struct Disk: Sendable {
+        let path: String
+        var run: DiskRun?
+        /// Its current run has been ready.
+        var isServing = false
+        /// Why it does not serve; `nil` also while it first starts.
+        var problem: DiskProblem?
+        var isRemoved = false
+
+        var isStarting: Bool { !isServing && !isRemoved && problem == nil }
+    }
+
+    private struct State {
+        var disks: [Disk]
+        var hasStarted = false
+        /// The one disk that peers of release 0.2.0, which name no node, can reach.
+        var unnamedTarget: NodeID?
+    }
+
+    let host: NodeHost
+    let survey: DiskSurvey
+    let shared: SharedProcess?
+    /// Whether each disk keeps the result of `ZONE=auto`.
+    let savesZone: Bool
+    private let catalogueDevice: UInt64?
+    private let repairRate: RepairBudget.Rate
+    private let state: Mutex<State>
+
+    init(_ host: NodeHost, survey: DiskSurvey, shared: SharedProcess?, savesZone: Bool = false) {
+        self.host = host
+        self.survey = survey
+        self.shared = shared
+        self.savesZone = savesZone
+        catalogueDevice = survey.catalogueDevice
+        repairRate = .init(bytesPerSecond: host.configuration.maintenance.repairBytesPerSecond)
+        state = Mutex(State(disks: survey.disks.map { Disk(path: $0.path) }))
+        host.metrics.add { [weak self] in
+            (self?.all ?? []).filter { !$0.isRemoved }.map {
+                MetricRegistry.Sample("disk.up", [("disk", $0.path)], $0.isServing ? 1 : 0)
+            }
+        }
+    }
+
+    var all: [Disk] { state.withLock { $0.disks } }
+    var runs: [DiskRun] { all.compactMap(\.run) }
+
+    /// Whether every disk has served or was found unavailable. A disk that starts later does not
+    /// make the process unready.
+    var hasStarted: Bool { state.withLock { $0.hasStarted } }
+
+    func update(_ index: Int, _ change: (inout Disk) -> Void) {
+        state.withLock { state in
+            change(&state.disks[index])
+            if !state.disks.contains(where: \.isStarting) { state.hasStarted = true }
+        }
+    }
+
+    func server(for node: NodeID?) -> WireServer? {
+        guard let node = node ?? state.withLock({ $0.unnamedTarget }) ?? runs.first?.node else {
+            return nil
+        }
+        return runs.first { $0.node == node }?.parts?.base.server
+    }
+
+    var metrics: [MetricRegistry] { [host.metrics] + runs.compactMap { $0.parts?.base.metrics } }
+
+    // MARK: Heartbeats
+
+    /// Blocks.
+    func makeNode(for facts: DiskFacts, on base: NodeBase) -> StorageNode {
+        let id = base.directory.identity.node
+        let disk = StorageNode.Disk(
+            machine: host.configuration.machine, path: facts.path, diskCount: survey.disks.count,
+            repairRate: repairRate,
+            admission: { self.obstacle(to: id, on: facts, featureVersion: $0, isRegistered: $1) },
+            notes: {
+                self.reporter == facts.path ? DiskRules.sharingNotes(self.runs.map(\.facts)) : []
+            })
+        return StorageAssembly.node(
+            on: base, disk: disk, sharesCatalogueDisk: facts.device == catalogueDevice
+        ) { [certificates = base.certificates] in
+            (certificates.problem.map { [$0] } ?? []) + self.problems(reportedBy: facts.path)
+        }
+    }
+
+    private func obstacle(
+        to node: NodeID, on facts: DiskFacts, featureVersion: Int, isRegistered: Bool
+    ) -> String? {
+        guard featureVersion >= FeatureVersion.interoperability else {
+            let isReachable = state.withLock { state in
+                if isRegistered, state.unnamedTarget == nil { state.unnamedTarget = node }
+                return state.unnamedTarget == node
+            }
+            return isReachable
+                ? nil
+                : "DATA_PATHS needs feature version \(FeatureVersion.interoperability): upgrade all "
+                    + "nodes, then run `dstnode upgrade finalize`"
+        }
+        // If mount points have changed, the catalogue still has another disk at this path, and
+        // would take a blank one for its replacement.
+        let isEarly =
+            facts.identity?.cluster == nil
+            && all.contains { $0.isStarting && $0.run?.facts.identity?.cluster != nil }
+        return isEarly ? "waiting for the disks that hold data" : nil
+    }
+
+    /// The disk whose heartbeats carry what concerns the whole process.
+    private var reporter: String? { all.first(where: \.isServing)?.path }
+
+    /// - Parameter path: `nil` for the coordinator, which reports while no disk serves.
+    func problems(reportedBy path: String?) -> [String] {
+        guard path == reporter else { return [] }
+        let machine = host.configuration.machine
+        let general = host.problems + [survey.catalogueFault].compactMap { $0 }
+        return general
+            + all.filter { !$0.isRemoved }.compactMap { disk in
+                disk.problem.map { "disk \(machine):\(disk.path) is out of service: \($0)" }
+            }
+    }
+}

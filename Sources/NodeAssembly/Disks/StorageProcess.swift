@@ -1,0 +1,63 @@
+import Core
+import Logging
+import NIOCore
+import NodeConfiguration
+import ServiceLifecycle
+import Telemetry
+import Wire
+
+/// `NODE_TYPE=storage` with `DATA_PATHS`: a storage node for each disk, behind one port. The
+/// process keeps no files of its own, so it depends on no single disk.
+struct StorageProcess: NodeProcess {
+    var host: NodeHost
+    let survey: DiskSurvey
+
+    /// - Parameter configuration: May be that of an `all` node whose catalogue's disk has failed.
+    init(_ configuration: NodeConfiguration, survey: DiskSurvey, group: any EventLoopGroup) throws {
+        var storage = configuration
+        (storage.role, storage.isAllInOne) = (.storage, false)
+        host = try NodeHost(storage, group: group)
+        self.survey = survey
+        if let fault = survey.catalogueFault {
+            host.logger.error("starting only the disks", metadata: ["reason": "\(fault)"])
+        }
+    }
+
+    var cluster: ClusterID? { survey.usable.compactMap { $0.identity?.cluster }.first }
+
+    mutating func run() async throws {
+        let isZoneAutomatic = host.configuration.isZoneAutomatic
+        if isZoneAutomatic {
+            host.configuration.zone = try await AutomaticZone.find(
+                host, kept: survey.usable.compactMap(\.zone).first)
+        }
+        NodeMetrics.registerProcess(in: host.metrics)
+        let disks = DiskSet(host, survey: survey, shared: nil, savesZone: isZoneAutomatic)
+        try await NodeService.run(services: [Port(disks: disks)], logger: host.logger)
+    }
+
+    private struct Port: Service {
+        let disks: DiskSet
+
+        func run() async throws {
+            let (host, checks) = (disks.host, disks.makeChecks())
+            let endpoints = StatusEndpoints(host, checks: checks) {
+                MetricRegistry.text(of: disks.metrics)
+            }
+            var port = host.port(http: endpoints.initializer)
+            port.sharedWire = { disks.server(for: $0) }
+            let listener = try await host.listen(port, as: nil)
+            async let _: Void = host.run(supervising: checks)
+            async let _: Void = DepartureAssembly.run(host, disks.departing)
+            async let _: Void = LaunchWatch.run(host) { await disks.launchObstacle() }
+            do {
+                try await endpoints.run { try await DiskSupervisor(disks: disks).run() }
+            } catch {
+                await listener.close()
+                throw error
+            }
+            await listener.close()
+            host.logger.info("stopped")
+        }
+    }
+}

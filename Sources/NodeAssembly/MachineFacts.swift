@@ -1,0 +1,46 @@
+import Foundation
+import NodeConfiguration
+
+extension ConfigurationSources.Machine {
+    /// This machine.
+    package static func current() -> Self {
+        var name = [CChar](repeating: 0, count: 256)
+        let result = gethostname(&name, name.count - 1)
+        let hostName = result == 0 ? text(of: name) : "localhost"
+        var machine = Self(hostName: hostName, address: outwardAddress())
+        machine.serverArguments = Container.serverArguments
+        machine.isImage = Container.isImage
+        machine.isOnVolume = Container.isOnVolume
+        return machine
+    }
+
+    /// The IPv4 address from which packets leave for other machines: a UDP socket is pointed at a
+    /// documentation address (RFC 5737), which sends nothing, and asked for its own end.
+    private static func outwardAddress() -> String? {
+        let descriptor = socket(AF_INET, Int32(SOCK_DGRAM.rawValue), 0)
+        guard descriptor >= 0 else { return nil }
+        defer { close(descriptor) }
+        var address = sockaddr_in()
+        address.sin_family = sa_family_t(AF_INET)
+        address.sin_port = in_port_t(9).bigEndian
+        inet_pton(AF_INET, "198.51.100.1", &address.sin_addr)
+        var length = socklen_t(MemoryLayout<sockaddr_in>.size)
+        let isPointed = withUnsafeMutablePointer(to: &address) { pointer in
+            pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { generic in
+                connect(descriptor, generic, length) == 0
+                    && getsockname(descriptor, generic, &length) == 0
+            }
+        }
+        guard isPointed else { return nil }
+        var text = [CChar](repeating: 0, count: Int(INET_ADDRSTRLEN))
+        guard inet_ntop(AF_INET, &address.sin_addr, &text, socklen_t(text.count)) != nil else {
+            return nil
+        }
+        return Self.text(of: text)
+    }
+
+    /// Up to the zero byte.
+    private static func text(of characters: [CChar]) -> String {
+        String(decoding: characters.prefix { $0 != 0 }.map(UInt8.init(bitPattern:)), as: UTF8.self)
+    }
+}

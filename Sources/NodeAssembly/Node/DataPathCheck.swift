@@ -1,0 +1,58 @@
+import Foundation
+import Logging
+import NodeConfiguration
+
+/// Checks `DATA_PATH` before anything is written to it.
+package enum DataPathCheck {
+    package enum Refusal: Error, CustomStringConvertible {
+        case minioData(path: String)
+        case owner(path: String)
+
+        package var description: String {
+            switch self {
+            case .minioData(let path):
+                "\(path) holds MinIO's data (.minio.sys), which dstorage cannot read; nothing was "
+                    + "changed. To migrate, keep MinIO running on it, start dstorage on a new, "
+                    + "empty volume, and copy the objects with `dstnode migrate start`: "
+                    + "see docs/deploy/minio.md"
+            case .owner(let path):
+                "the volume at \(path) can't be written by user \(geteuid()), which runs this "
+                    + "container: run `chown -R \(geteuid()):\(getegid())` on the mounted "
+                    + "directory, or run the container as its owner (for root, `user: \"0\"` in "
+                    + "compose or `docker run --user 0`)"
+            }
+        }
+    }
+
+    /// - Throws: ``Refusal``, ``MissingVolume``.
+    static func run(_ loaded: LoadedConfiguration, logger: Logger) throws {
+        let path = loaded.configuration.dataPath
+        try refuseMinIOData(path)
+        let existing = Container.nearestExisting(path)
+        let failure = access(existing, W_OK | X_OK) == 0 ? 0 : errno
+        if Container.isImage, Container.isOnVolume(path) {
+            if failure == EACCES { throw Refusal.owner(path: existing) }
+        } else if Container.isImage, loaded.isFromMinIO(.dataPath) || !FirstProcess.isThis {
+            // Many MinIO services, as for tests, have no volume on purpose.
+            guard failure == 0 else { throw MissingVolume(path: path) }
+            logger.warning(
+                """
+                no volume is mounted at the data directory: all objects are lost when this \
+                container is removed or recreated
+                """, metadata: ["path": "\(path)"])
+        } else {
+            try FirstProcess.checkVolume(path)
+        }
+    }
+
+    /// Also looks one level down, where a server with several drives keeps them.
+    package static func refuseMinIOData(_ path: String) throws(Refusal) {
+        func exists(_ name: String) -> Bool { access("\(path)/\(name)", F_OK) == 0 }
+        // A node that lives here keeps starting, even if a MinIO was started on it by mistake.
+        if exists("node.json") && exists("lock") || AllInOneLayout(path: path).exists { return }
+        let names = ["."] + ((try? FileManager.default.contentsOfDirectory(atPath: path)) ?? [])
+        if names.contains(where: { exists("\($0)/.minio.sys") }) {
+            throw .minioData(path: path)
+        }
+    }
+}

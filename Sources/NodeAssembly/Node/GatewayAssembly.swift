@@ -1,0 +1,81 @@
+import AdminAPI
+import Backup
+import Core
+import Gateway
+import Jobs
+import Messages
+import NodeConfiguration
+import Telemetry
+import Vault
+
+/// Puts a gateway together.
+enum GatewayAssembly {
+    static func run(_ base: NodeBase) async throws {
+        let configuration = base.configuration
+        let directory = base.directory
+        let metrics = base.metrics
+        var settings = Gateway.Configuration(
+            node: node(base), encryptionKeys: configuration.encryptionKeys.map(\.value))
+        settings.vault = try configuration.vault.map { try VaultClient($0, clocks: base.clocks) }
+        settings.region = configuration.region
+        settings.domain = configuration.domain ?? ""
+        settings.websiteDomain = configuration.websiteDomain ?? ""
+        settings.allowsCustomerKeysOverHTTP = configuration.http.allowsCustomerKeysOverHTTP
+        settings.servesConsole = configuration.http.servesConsole
+        settings.memoryBytesMax = configuration.gatewayMemoryBytes
+        settings.inlineBytesMax = configuration.inlineBytesMax
+        settings.rootKey = configuration.rootKey.map { ($0.accessKey, $0.secretKey.value) }
+        settings.sealKeys = base.sealKeys
+        settings.provisioning = configuration.provisioning.value
+        settings.monitorsBackups = true
+        settings.http = base.host.httpOptions
+        let backup = configuration.backup
+        settings.backupSchedule = try backup.target.map {
+            BackupSchedule(
+                target: try $0.target(s3: backup.s3), interval: backup.interval, keep: backup.keep,
+                withData: backup.withData, rate: backup.rate)
+        }
+        let audit = try AuditAssembly.log(base)
+        settings.audit = audit
+        var foundation = Gateway.Foundation(
+            directory: directory.path,
+            pool: base.pool, addresses: base.addresses, clocks: base.clocks,
+            logger: base.logger, seeds: base.seeds,
+            cluster: { directory.identity.cluster },
+            clusterIsKnown: { try directory.join($0) },
+            metrics: metrics, metricsText: { base.shared?.metricsText ?? metrics.text })
+        foundation.processChecks = (base.shared?.checks).map { ($0.health, $0.ready, $0.redundant) }
+        foundation.problems = base.problems
+        let gateway = Gateway(settings, on: foundation)
+        gateway.servePeers(on: base.server)
+        guard let audit else { return try await serve(gateway, on: base) }
+        try await audit.run { try await serve(gateway, on: base) }
+    }
+
+    private static func serve(_ gateway: Gateway, on base: NodeBase) async throws {
+        try await base.serve(
+            NodeChecks(
+                isOpen: { true }, problem: { gateway.problem },
+                unreadiness: { gateway.unreadiness },
+                departing: Departing(depart: { gateway.depart($0) }, keepsIt: { nil })),
+            http: gateway.http
+        ) {
+            async let _: Void = LaunchWatch.run(base.host) { gateway.unreadiness }
+            try await GatewayMetrics.run(gateway, on: base)
+        }
+    }
+
+    private static func node(_ base: NodeBase) -> ProtoNode {
+        .with {
+            $0.id = base.directory.identity.node.data
+            $0.label = base.configuration.label
+            $0.role = .gateway
+            $0.address = base.configuration.advertiseAddress.description
+            $0.zone = base.configuration.zone
+            ($0.machine, $0.disk) = (base.configuration.machine, base.configuration.disk)
+            $0.membership = .member
+            $0.version = BuildInfo.version
+            $0.rules = UInt32(FeatureVersion.current)
+        }
+    }
+}

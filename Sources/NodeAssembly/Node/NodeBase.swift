@@ -1,0 +1,196 @@
+import Cloud
+import ClusterView
+import Core
+import Discovery
+import Foundation
+import HTTPServer
+import Logging
+import NIOCore
+import NIOPosix
+import NodeConfiguration
+import ServiceLifecycle
+import Telemetry
+import Wire
+
+/// What every node has, whatever its role: its directory and identity, its certificates, its
+/// connections to others.
+package struct NodeBase: Sendable {
+    /// How long calls in flight may take to end when the node stops.
+    static let drainTime = TimeAmount.seconds(5)
+
+    var host: NodeHost
+    let directory: DataDirectory
+    let addresses: AddressBook
+    let pool: WirePool
+    let server: WireServer
+    let certificates: NodeCertificates
+    let enrolment: EnrolmentServer
+    /// Of a node that joins by a token; `nil` where it has CLUSTER_SECRET.
+    let certificateKeeper: CertificateKeeper?
+    /// Of `NODE_TYPE=all`; `nil` for a node with a port of its own.
+    let shared: SharedProcess?
+
+    var configuration: NodeConfiguration { host.configuration }
+    var group: any EventLoopGroup { host.group }
+    var logger: Logger { host.logger }
+    var clocks: any Clocks { host.clocks }
+    var clouds: CloudClients { host.clouds }
+    var metrics: MetricRegistry { host.metrics }
+
+    /// Takes the data directory; touches nothing else of the machine.
+    ///
+    /// - Throws: ``DataDirectoryError``, `TrustError`, `CertificateFileError`,
+    ///   `CloudError.badEndpoint`.
+    package init(
+        _ configuration: NodeConfiguration, group: any EventLoopGroup,
+        environment: [String: String] = SettingText.environment, shared: SharedProcess? = nil
+    ) throws {
+        var random = SystemRandomNumberGenerator()
+        let directory =
+            try shared?.directories[configuration.role]
+            ?? DataDirectory.open(
+                path: configuration.dataPath, role: configuration.role, using: &random)
+        let host = try NodeHost(
+            configuration, group: group, environment: environment, directory: directory)
+        try self.init(host, directory: directory, shared: shared)
+    }
+
+    /// Reads files of the directory, and blocks.
+    package init(_ host: NodeHost, directory: DataDirectory, shared: SharedProcess?) throws {
+        self.host = host
+        self.directory = directory
+        self.shared = shared
+        let (configuration, group) = (host.configuration, host.group)
+        let (clocks, logger) = (host.clocks, host.logger)
+        let certificates = try Self.certificates(
+            of: PeerIdentity(node: directory.identity.node, role: configuration.role),
+            configuration, clocks)
+        self.certificates = certificates
+        enrolment = EnrolmentServer(certificates: certificates, logger: logger)
+        let addresses = Self.addressBook(configuration, directory, logger)
+        self.addresses = addresses
+        let cluster: @Sendable () -> ClusterID? = { directory.identity.cluster }
+        var dialling = WirePool.Configuration(
+            certificates: certificates, group: group, logger: logger, cluster: cluster,
+            addressOf: { shared?.address(of: $0) ?? addresses.address(of: $0) })
+        dialling.localNodes = shared?.localNodes
+        pool = WirePool(dialling)
+        server = WireServer(certificates: certificates, logger: logger, cluster: cluster)
+        certificateKeeper =
+            configuration.clusterSecrets.isEmpty
+            ? CertificateKeeper(
+                CertificateKeeper.Configuration(
+                    label: configuration.label, token: configuration.joinToken?.value,
+                    tokenSource: TokenSecret.source(configuration, host.clouds),
+                    file: CredentialFile(path: directory.path(of: "certificate.json"))),
+                certificates: certificates, client: EnrolmentClient(group: group, clocks: clocks),
+                addresses: addresses, clocks: clocks, logger: logger,
+                seeds: { await host.findCandidates() }) : nil
+    }
+
+    /// A process with a coordinator finds the others in its catalogue. A process with DATA_PATHS
+    /// has no file of candidates, so each disk remembers the coordinators.
+    private static func addressBook(
+        _ configuration: NodeConfiguration, _ directory: DataDirectory, _ logger: Logger
+    ) -> AddressBook {
+        guard configuration.role != .coordinator, !configuration.isAllInOne,
+            !configuration.seeds.isEmpty || !configuration.disk.isEmpty
+        else { return AddressBook() }
+        return AddressBook(
+            known: KnownCoordinators(
+                path: directory.path(of: "coordinators.json"),
+                seeds: configuration.seeds.map { "\($0)" }, logger: logger))
+    }
+
+    private static func certificates(
+        of identity: PeerIdentity, _ configuration: NodeConfiguration, _ clocks: any Clocks
+    ) throws -> NodeCertificates {
+        let secrets = configuration.clusterSecrets.map(\.value)
+        if secrets.isEmpty { return NodeCertificates(joining: identity, clocks: clocks) }
+        return try NodeCertificates(identity: identity, secrets: secrets, clocks: clocks)
+    }
+
+    /// What the secrets of access keys are sealed with; a joining node has it with its certificate.
+    var sealKeys: @Sendable () -> [[UInt8]] {
+        let own = AccessKeySeal.keys(of: configuration.clusterSecrets.map(\.value))
+        return { [certificates] in own.isEmpty ? certificates.credential?.sealKeys ?? [] : own }
+    }
+
+    /// Runs `body` while the port is open, then lets calls in flight end and closes everything.
+    /// The service manager is kept informed all the while.
+    ///
+    /// - Parameter http: The role's own HTTP; `nil`: only what every node says of itself.
+    func serve(
+        _ checks: NodeChecks, http: PortListener.Initializer? = nil,
+        _ body: @escaping @Sendable () async throws -> Void
+    ) async throws {
+        if http == nil, shared == nil {
+            let endpoints = StatusEndpoints(host, checks: checks) { metrics.text }
+            return try await serve(checks, http: endpoints.initializer) {
+                try await endpoints.run(during: body)
+            }
+        }
+        let listener =
+            shared == nil ? try await host.listen(ownPort(http), as: directory.identity.node) : nil
+        shared?.add(self, checks: checks, http: http)
+        let supervised = shared?.checks ?? checks
+        try await withThrowingTaskGroup(of: Void.self) { tasks in
+            tasks.addTask { await host.run(supervising: supervised) }
+            if let disk = checks.disk { tasks.addTask { await disk.run() } }
+            if let certificateKeeper { tasks.addTask { await certificateKeeper.run() } }
+            if let departing = checks.departing {
+                tasks.addTask { await DepartureAssembly.run(host, departing) }
+            }
+            if configuration.role == .gateway {
+                // A load balancer takes a connection that was refused elsewhere, but hardly a
+                // request that was sent.
+                tasks.addTask {
+                    try? await gracefulShutdown()
+                    try? await Task.sleep(for: HTTPLimits.noticeTime)
+                    await listener?.stopAccepting()
+                    shared?.stopAcceptingClients()
+                }
+            }
+            defer { tasks.cancelAll() }
+            try await serve(listener, body)
+        }
+    }
+
+    private func ownPort(_ http: PortListener.Initializer?) -> PortListener.Configuration {
+        var listening = host.port(http: http)
+        listening.wire = server
+        if configuration.role == .coordinator { listening.enrolment = enrolment }
+        return listening
+    }
+
+    private func serve(
+        _ listener: PortListener?, _ body: @Sendable () async throws -> Void
+    ) async throws {
+        let result: Result<Void, any Error>
+        do { result = .success(try await body()) } catch { result = .failure(error) }
+        logger.info("stopping")
+        await listener?.stopAccepting()
+        await server.shutdown(deadline: .now() + Self.drainTime)
+        await listener?.close()
+        await pool.shutdown()
+        logger.info("stopped")
+        try result.get()
+    }
+
+    /// Candidates of discovery, as the roles ask for them.
+    var seeds: @Sendable () async -> [String] {
+        guard let shared, configuration.role != .coordinator else {
+            return { [host, addresses] in
+                let found = await host.findCandidates()
+                return addresses.known?.adding(to: found) ?? found
+            }
+        }
+        return { [directory] in await shared.seeds(hasJoined: directory.identity.cluster != nil) }
+    }
+
+    /// What discovery complains of, and what is wrong with the certificates, for the node's
+    /// heartbeats.
+    var problems: @Sendable () -> [String] {
+        { [host, certificates] in host.problems + (certificates.problem.map { [$0] } ?? []) }
+    }
+}

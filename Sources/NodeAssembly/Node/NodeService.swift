@@ -1,0 +1,56 @@
+import ClusterView
+import Core
+import Logging
+import NIOCore
+import NodeConfiguration
+import ServiceLifecycle
+
+/// One node in one role, from opening its port to closing it. Stops gracefully with the service
+/// group around it.
+package struct NodeService: Service {
+    /// What hands over and what is under way gets this long after SIGTERM; then it is cancelled.
+    /// The units' `TimeoutStopSec` is longer.
+    static let gracefulStopMax = Duration.seconds(25)
+
+    let base: NodeBase
+
+    package func run() async throws {
+        guard let shared = base.shared else {
+            return try await CloneCheck(base: base).guarding(runRole)
+        }
+        do {
+            try await runRole()
+        } catch let error as HeartbeatRefused
+            where error.isFinal && base.configuration.role == .storage
+        {
+            base.logger.warning(
+                "the storage role was removed from the cluster: the other roles continue",
+                metadata: ["path": "\(base.directory.path)"])
+            shared.remove(.storage)
+            try await gracefulShutdown()
+        }
+    }
+
+    private func runRole() async throws {
+        switch base.configuration.role {
+        case .coordinator: try await CoordinatorAssembly.run(base)
+        case .storage: try await StorageAssembly.run(base)
+        case .gateway: try await GatewayAssembly.run(base)
+        }
+    }
+
+    /// Runs nodes until SIGTERM or SIGINT, in order of dependence: what is last in the list stops
+    /// first.
+    package static func run(_ bases: [NodeBase], logger: Logger) async throws {
+        try await run(services: bases.map(NodeService.init), logger: logger)
+    }
+
+    static func run(services: [any Service], logger: Logger) async throws {
+        var configuration = ServiceGroupConfiguration(
+            // The default name reflects the whole service, with all of its settings.
+            services: services.map { .init(service: $0, serviceName: "\(type(of: $0))") },
+            gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
+        configuration.maximumGracefulShutdownDuration = gracefulStopMax
+        try await ServiceGroup(configuration: configuration).run()
+    }
+}

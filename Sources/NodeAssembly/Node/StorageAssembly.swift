@@ -1,0 +1,129 @@
+import ChunkStore
+import Coordinator
+import Core
+import Messages
+import NodeConfiguration
+import StorageNode
+import Telemetry
+
+/// Puts a storage node together.
+enum StorageAssembly {
+    static func run(_ base: NodeBase) async throws {
+        let node = node(
+            on: base, sharesCatalogueDisk: base.configuration.isAllInOne, problems: base.problems)
+        let catchUp = CatchUp(node)
+        try await base.serve(
+            NodeChecks(
+                isOpen: { node.isOpen }, disk: DiskProbe(base.directory, clocks: base.clocks),
+                problem: { node.problem }, unreadiness: { await node.unreadiness() },
+                redundancy: { catchUp.obstacle() },
+                departing: Departing(
+                    depart: { node.depart($0) }, keepsIt: { departureObstacle(of: node, base) }))
+        ) {
+            async let _: Void = LaunchWatch.run(base.host) { await node.launchObstacle() }
+            async let _: Void = catchUp.run()
+            try await node.run()
+        }
+    }
+
+    /// A node that never joined, as after an abandoned launch, holds no data.
+    static func departureObstacle(of node: StorageNode, _ base: NodeBase) -> String? {
+        base.directory.identity.cluster == nil ? nil : node.keepsIt
+    }
+
+    /// Creates the node and registers its metrics. Blocks.
+    static func node(
+        on base: NodeBase, disk: StorageNode.Disk? = nil, sharesCatalogueDisk: Bool,
+        problems: @escaping @Sendable () -> [String]
+    ) -> StorageNode {
+        let configuration = base.configuration
+        let directory = base.directory
+        var settings = StorageNode.Configuration(
+            node: directory.identity.node, label: configuration.label,
+            address: configuration.advertiseAddress.description, zone: configuration.zone,
+            version: BuildInfo.version, directory: directory.path,
+            capacityBytes: configuration.capacityBytes)
+        if sharesCatalogueDisk {
+            settings.keptFreeBytes = CatalogueBudget(directory: directory.path).reservedBytes
+        }
+        settings.sweepAge = configuration.sweepAge
+        settings.repairBytesPerSecond = configuration.maintenance.repairBytesPerSecond
+        settings.care?.scrubInterval = configuration.maintenance.scrubInterval
+        settings.care?.scrubBytesPerSecond = configuration.maintenance.scrubBytesPerSecond
+        var foundation = StorageNode.Foundation(
+            pool: base.pool, server: base.server, addresses: base.addresses,
+            clocks: base.clocks, logger: base.logger, seeds: base.seeds,
+            cluster: directory.identity.cluster,
+            clusterIsKnown: { try directory.join($0) })
+        foundation.problems = problems
+        foundation.disk = disk
+        let node = StorageNode(settings, on: foundation)
+        registerMetrics(of: node, on: base)
+        return node
+    }
+
+    private static func registerMetrics(of node: StorageNode, on base: NodeBase) {
+        NodeMetrics.register(base)
+        if let interval = base.configuration.maintenance.scrubInterval {
+            base.metrics.add {
+                [MetricRegistry.Sample("scrub.interval.seconds", [], interval / .seconds(1))]
+            }
+        }
+        base.metrics.add {
+            guard let (usage, counters) = node.figures else { return [] }
+            return samples(usage, counters) + [
+                count("swept", node.sweptChunks), count("scrubbed", node.scrubbedChunks),
+                count("recovered", node.recoveredChunks),
+                MetricRegistry.Sample("sweep.brake.engaged", [], node.isSweepBraked ? 1 : 0),
+            ]
+        }
+        base.metrics.add { RepairMetrics.samples(of: node.repairBudget) }
+        base.metrics.add { [clocks = base.clocks] in
+            let damage = node.damage
+            return [
+                MetricRegistry.Sample("disk.damage.found", [], damage.count, isCounter: true),
+                MetricRegistry.Sample("disk.damage.pending", [], damage.isPending ? 1 : 0),
+            ] + (node.scrubStatus.map { samples($0, now: clocks.wall) } ?? [])
+        }
+    }
+
+    private static func samples(_ scrub: ProtoScrubReply, now: WallTime) -> [MetricRegistry.Sample]
+    {
+        var samples = [
+            MetricRegistry.Sample("chunks.corrupt", [], scrub.corruptChunks),
+            MetricRegistry.Sample("scrub.running", [], scrub.isRunning ? 1 : 0),
+            MetricRegistry.Sample("scrub.progress.ratio", [], Double(scrub.percent ?? 0) / 100),
+        ]
+        if scrub.state.hasLast {
+            let age = max(0, now.milliseconds - scrub.state.last.finishedMs) / 1000
+            samples.append(MetricRegistry.Sample("scrub.last.age.seconds", [], age))
+            samples.append(
+                MetricRegistry.Sample("scrub.last.corrupt", [], scrub.state.last.corrupt))
+        }
+        return samples
+    }
+
+    private static func count(_ name: String, _ value: UInt64) -> MetricRegistry.Sample {
+        MetricRegistry.Sample("chunks.\(name)", [], value, isCounter: true)
+    }
+
+    private static func samples(
+        _ usage: ChunkStoreUsage, _ counters: ChunkStoreCounters
+    ) -> [MetricRegistry.Sample] {
+        [
+            MetricRegistry.Sample("capacity.bytes", [], usage.capacityBytes),
+            MetricRegistry.Sample("used.bytes", [], usage.usedBytes),
+            MetricRegistry.Sample("free.bytes", [], usage.freeBytes),
+            MetricRegistry.Sample("chunks.stored", [], usage.chunkCount),
+            MetricRegistry.Sample("fragments.stored", [], usage.fragmentCount),
+            MetricRegistry.Sample("chunks.segments", [], usage.segmentCount),
+            count("written", counters.chunksWritten),
+            count("written.bytes", counters.bytesWritten),
+            count("read.bytes", counters.bytesRead),
+            count("deleted", counters.chunksDeleted),
+            count("commit.groups", counters.commitGroups),
+            count("syncs", counters.segmentSyncs + counters.tombstoneSyncs),
+            count("corrupt.blocks", counters.corruptBlocks),
+        ]
+    }
+}

@@ -1,0 +1,73 @@
+import Foundation
+import Logging
+import NIOPosix
+import NodeConfiguration
+import SQLite
+import Telemetry
+import UnixSignals
+
+/// Runs a node, in one role or in all three, until it is stopped or fails.
+package enum NodeLauncher {
+    package static func run(_ loaded: LoadedConfiguration, logger: Logger) async throws(ExitReason)
+    {
+        let configuration = loaded.configuration
+        var process: any NodeProcess
+        do {
+            process = try Self.open(loaded, logger: logger)
+        } catch {
+            throw end(error, logger)
+        }
+        let host = process.host
+        let paths = configuration.disks.paths.joined(separator: ",")
+        OpenFiles.raiseLimit(host.logger)
+        SQLiteFiles.waitForDescriptors()
+        for warning in loaded.warnings { host.logger.warning("\(warning)") }
+        host.logger.info(
+            "starting",
+            metadata: [
+                "version": "\(BuildInfo.version)", "commit": "\(BuildInfo.commit)",
+                "path":
+                    "\(paths.isEmpty || configuration.isAllInOne ? configuration.dataPath : paths)",
+                "cluster": "\(process.cluster.map(\.hex) ?? "none yet")",
+            ])
+        process.host.serviceManager = ServiceManager(
+            environment: ProcessInfo.processInfo.environment, clocks: host.clocks,
+            logger: host.logger)
+        if process.host.serviceManager?.watchdog == nil {
+            process.host.watchdog = .ofProcess(clocks: host.clocks, logger: host.logger)
+        }
+        let hangups = await UnixSignalsSequence(trapping: .sighup)
+        let reloads = Task { [https = host.https] in
+            for await _ in hangups { https?.reload() }
+        }
+        defer { reloads.cancel() }
+        do {
+            try await process.run()
+        } catch {
+            throw end(error, host.logger)
+        }
+    }
+
+    private static func open(_ loaded: LoadedConfiguration, logger: Logger) throws
+        -> any NodeProcess
+    {
+        let (configuration, group) = (loaded.configuration, MultiThreadedEventLoopGroup.singleton)
+        let disks = try DiskSurvey.forStart(configuration)
+        if disks?.runsCatalogue != false {
+            try DataPathCheck.run(loaded, logger: logger)
+        }
+        try MissingNetwork.check(loaded)
+        if disks?.runsCatalogue ?? configuration.isAllInOne {
+            return try AllInOneNode(configuration, disks: disks, group: group, logger: logger)
+        }
+        guard let disks else { return try NodeBase(configuration, group: group) }
+        return try StorageProcess(configuration, survey: disks, group: group)
+    }
+
+    /// The log's last line says what is wrong and what to do.
+    private static func end(_ error: any Error, _ logger: Logger) -> ExitReason {
+        let reason = ExitReason(error)
+        logger.critical("\(reason)")
+        return reason
+    }
+}

@@ -1,0 +1,94 @@
+import ChunkStore
+import Cloud
+import ClusterView
+import Coordinator
+import Core
+import Foundation
+import StorageNode
+import Wire
+
+/// What a node that can't go on ends with: the last line of its log, and the code by which a
+/// service manager decides whether to start it again.
+package struct ExitReason: Error, Equatable, CustomStringConvertible {
+    enum Kind: Sendable, Equatable {
+        /// Somebody must change something first: the settings, the disk, the data. 78.
+        case setUp
+        /// It may pass by itself. 75.
+        case passing
+        /// It failed while it ran; another start may do. 1.
+        case failure
+
+        var code: Int32 {
+            switch self {
+            case .setUp: EX_CONFIG
+            case .passing: EX_TEMPFAIL
+            case .failure: EXIT_FAILURE
+            }
+        }
+    }
+
+    let kind: Kind
+    package let description: String
+
+    package var code: Int32 { kind.code }
+
+    package init(_ error: any Error) {
+        switch error {
+        // A process that hangs on its disk ends with that, however often it is killed.
+        case DataDirectoryError.locked: (kind, description) = (.passing, "\(error)")
+        case let error as DataDirectoryError: (kind, description) = (.setUp, "\(error)")
+        case let error as PortListenerError:
+            (kind, description) = (error.mayPass ? .passing : .setUp, "\(error)")
+        case let error as AllInOneDirectory.Refusal: (kind, description) = (.setUp, "\(error)")
+        case is DataPathCheck.Refusal, is ConsolePort.Failure, is DiskProblem:
+            (kind, description) = (.setUp, "\(error)")
+        case let error as NoDiskLeft:
+            (kind, description) = (error.needsOperator ? .setUp : .passing, "\(error)")
+        case let error as MissingVolume: (kind, description) = (.setUp, "\(error)")
+        case let error as TooLittleRoom: (kind, description) = (.setUp, "\(error)")
+        case let error as CertificateFileError: (kind, description) = (.setUp, "\(error)")
+        case let error as AuditSetupError: (kind, description) = (.setUp, "\(error)")
+        case TrustError.badSecret(let what): (kind, description) = (.setUp, what)
+        case FormationError.unreadable(let what): (kind, description) = (.setUp, what)
+        case FormationError.notSaved(let what): (kind, description) = (.failure, what)
+        case let error as HeartbeatRefused:
+            (kind, description) = (error.isFinal ? .setUp : .passing, "\(error)")
+        case let error as DuplicateNode: (kind, description) = (.setUp, "\(error)")
+        case let error as CoordinatorSuperseded: (kind, description) = (.setUp, "\(error)")
+        case let error as RaftHostError: (kind, description) = Self.reason(error)
+        case ChunkStoreError.unusable(let what):
+            (kind, description) = (
+                .setUp, "the chunks in DATA_PATH can't be used: \(what): \(Self.replaceStorageNode)"
+            )
+        case let error as UnknownZone: (kind, description) = (.passing, "\(error)")
+        case let error as MissingNetwork: (kind, description) = (.passing, "\(error)")
+        case let error as CloudError:
+            (kind, description) = (error.isTransient ? .passing : .setUp, "\(error)")
+        case is CancellationError:
+            (kind, description) = (
+                .failure, "the node was stopped before its in-flight requests and writes completed"
+            )
+        default: (kind, description) = (.failure, "the node failed: \(error)")
+        }
+    }
+
+    private static let replaceStorageNode =
+        "check the disk. To replace the node, start it with a new, empty DATA_PATH, and keep this "
+        + "one until `dstnode status` reports no problem: it may hold the only copy of some data"
+
+    private static let replaceCoordinator =
+        "check the disk. If `dstnode status` shows a quorum without this coordinator, start it with "
+        + "a new, empty DATA_PATH. Otherwise keep this one, which may hold the last catalogue, and "
+        + "see `dstnode recover --help`"
+
+    private static func reason(_ error: RaftHostError) -> (Kind, String) {
+        switch error {
+        case .catalogue(_, .unknownRules), .aheadOfLeader: (.setUp, "\(error)")
+        case .logLost, .damaged, .forgotten, .log(.corrupt), .log(.unsupportedVersion),
+            .catalogue(_, .damaged), .catalogue(_, .gap), .catalogue(_, .foreign),
+            .catalogue(_, .unknownSchema):
+            (.setUp, "\(error): \(replaceCoordinator)")
+        case .log, .catalogue, .directory, .stopped: (.failure, "the node failed: \(error)")
+        }
+    }
+}

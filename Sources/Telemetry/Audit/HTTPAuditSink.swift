@@ -1,0 +1,60 @@
+import Audit
+import AsyncHTTPClient
+import Cloud
+import NIOCore
+import NIOSSL
+import S3Client
+
+/// Posts batches of audit records as newline-delimited JSON. Errors never name the URL, which may
+/// hold a credential.
+package struct HTTPAuditSink: AuditSink {
+    private static let timeout = TimeAmount.seconds(10)
+    /// These blame the content. Other errors, such as 401 or 404, may be fixed at the endpoint.
+    private static let rejections: Set<UInt> = [400, 413, 422]
+
+    package let batchDelay = Duration.milliseconds(250)
+    private let url: String
+    private let token: String?
+    private let client: HTTPClient
+
+    /// - Parameter authorities: Trusted in addition to the system's.
+    package init(url: String, token: String?, authorities: [NIOSSLCertificate] = []) {
+        self.url = url
+        self.token = token
+        var tls = TLSConfiguration.makeClientConfiguration()
+        tls.minimumTLSVersion = .tlsv12
+        if !authorities.isEmpty { tls.additionalTrustRoots = [.certificates(authorities)] }
+        // A redirect could send the token to another host.
+        var configuration = HTTPClient.Configuration(
+            tlsConfiguration: tls, redirectConfiguration: .disallow,
+            timeout: .init(connect: Self.timeout, read: Self.timeout))
+        configuration.connectionPool.retryConnectionEstablishment = false
+        client = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
+    }
+
+    package func write(_ lines: ArraySlice<UInt8>) async throws(AuditSinkError) -> Int {
+        var request = HTTPClientRequest(url: url)
+        request.method = .POST
+        request.headers.add(name: "content-type", value: "application/x-ndjson")
+        if let token { request.headers.add(name: "authorization", value: "Bearer \(token)") }
+        request.body = .bytes(ByteBuffer(bytes: lines))
+        let response: HTTPClientResponse
+        do {
+            response = try await client.execute(request, deadline: .now() + Self.timeout)
+        } catch {
+            throw AuditSinkError("cannot reach the endpoint: \(ConnectionFailure.reason(error))")
+        }
+        await response.discardBody()
+        let status = response.status.code
+        guard (200..<300).contains(status) else {
+            throw AuditSinkError(
+                "the endpoint responded with status \(status)",
+                isRejection: Self.rejections.contains(status))
+        }
+        return lines.count
+    }
+
+    package func close() async throws(AuditSinkError) {
+        do { try await client.shutdown() } catch { throw AuditSinkError("\(error)") }
+    }
+}

@@ -1,0 +1,18 @@
+import CAllocator
+import CBuild
+import CLI
+import CSQLite
+import NodeAssembly
+import Telemetry
+
+@main
+enum EntryPoint {
+    static func main() async {
+        dst_allocator_configure()
+        FirstProcess.prepare()
+        let code: Int32 = dst_sqlite_count_no_memory()
+        precondition(code == 0, "nothing has used SQLite yet")
+        BuildInfo.commit = String(cString: dst_commit())
+        await runCommandLine()
+    }
+}

@@ -1,0 +1,1 @@
+// SwiftPM requires a header. The target only has a constructor.
