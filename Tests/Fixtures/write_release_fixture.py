@@ -1,34 +1,45 @@
 #!/usr/bin/env python3
-"""Writes a small stopped cluster with a released binary: write_release_fixture.py DSTNODE
+"""Writes small stopped clusters with a released binary: write_release_fixture.py DSTNODE
 
 Creates release-VERSION.tar.xz (the data directories and a backup), release-VERSION.json (the
 cluster's throw-away secrets and what it holds) and release-VERSION-metrics.txt beside this script.
-Needs release 0.2.0 or later, boto3, GNU tar and xz.
+release-VERSION-all.tar.xz and .json hold one node with NODE_TYPE=all and five disks.
+Needs release 0.3.0 or later, boto3, GNU tar and xz.
 Tests/Integration/test_release_fixture.py opens every fixture with the current binary.
 
 Run it once per release, and never replace the fixture of an earlier one.
 
 Stored data is encrypted and does not compress, and every part but the last has at least 5 MiB.
 So the completed multipart object has one part, and the open upload holds only its last part: the
-test adds the first.
+test adds the first. For the same reason, DST_TEST_CODED_BYTES_MIN lets a small chunk be erasure-coded.
 """
 
 import json
+import os
+import secrets
 import subprocess
 import sys
 from contextlib import closing
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "Integration"))
 
 import features_v3
+import stored_v4
+from all_in_one import AllInOneCluster
 from chunk_counts import wait_for_chunks
 from cluster import Cluster, wait_until
 from content import KIB, content
+from event_receivers import Webhook
 from exposition import Scrape
+from fragments import coded_chunks, inspect
 from key_rotation import rotate_encryption_key
+from stalling_source import StallingSource
+from targets import subscribe
+from test_metrics import documented
 
 ARCHIVE_BYTES_MAX = 1_900_000
 SECRETS = ("CLUSTER_SECRET", "ENCRYPTION_KEY", "ROOT_ACCESS_KEY", "ROOT_SECRET_KEY")
@@ -41,6 +52,8 @@ ATTRIBUTES: dict[str, Any] = {
 }
 # The longest that a token may live.
 TOKEN_LIFETIME = "3660d"
+DISKS = [f"disk{number}" for number in range(1, 6)]
+MIGRATED_VERSIONS = 10
 
 Record = dict[str, Any]
 
@@ -56,10 +69,9 @@ class Writer:
         for node in cluster.nodes:
             node.command = [binary, "start"]
 
-    def dstnode(self, *arguments: str) -> str:
-        return subprocess.check_output(
-            [self.binary, *arguments], env=self.cluster.client_environment(), text=True, timeout=60
-        )
+    def dstnode(self, *arguments: str, **variables: str) -> str:
+        environment = {**self.cluster.client_environment(), **variables}
+        return subprocess.check_output([self.binary, *arguments], env=environment, text=True, timeout=120)
 
     def start(self) -> None:
         """Storage node s3 joins with a token, so that it has a certificate on disk."""
@@ -109,6 +121,9 @@ class Writer:
 
     def write_objects(self) -> int:
         """Returns the number of chunks written."""
+        for bucket in (BUCKET, OTHER_BUCKET, DELETED_BUCKET):
+            self.s3.create_bucket(Bucket=bucket)
+        self.s3.delete_bucket(Bucket=DELETED_BUCKET)
         self.put("empty", 0)
         self.put("inline/small", 100, ChecksumAlgorithm="SHA1", **ATTRIBUTES)
         self.put("inline/large", 8000)
@@ -116,7 +131,7 @@ class Writer:
         self.put("chunked/small", 8 * KIB + 1)
         self.put("chunked/three-blocks", 140 * KIB, ChecksumAlgorithm="SHA256", **ATTRIBUTES)
         self.put("elsewhere", 10 * KIB, bucket=OTHER_BUCKET)
-        upload = self.upload("multipart", 1, 70 * KIB)
+        upload = self.upload("multipart", 1, 10 * KIB)
         self.s3.complete_multipart_upload(
             Bucket=BUCKET,
             Key=upload["key"],
@@ -138,39 +153,113 @@ class Writer:
         return {"key": key, "disabled_key": disabled, "token": json.loads(token)}
 
     def run_jobs(self) -> str:
-        """Runs a scrub, a census and a backup. Returns the backup's ID."""
+        """Runs a scrub, a census and a backup with data. Returns the backup's ID."""
         self.dstnode("scrub", "start")
         self.dstnode("fsck")
         target = str(self.cluster.directory / "backups")
-        created = self.dstnode("backup", "create", "--json", "--pin", "366d", "--to", target)
+        created = self.dstnode("backup", "create", "--json", "--with-data", "--pin", "366d", "--to", target)
         return json.loads(created)["id"]
 
     def metrics(self) -> list[str]:
         """The role and the signature of each metric. Some exist only after a job has run."""
         self.start()
         self.s3.create_bucket(Bucket=BUCKET)
+        with Webhook() as hook:
+            added = self.dstnode("target", "add", "hook", "--type", "webhook", "--url", hook.url, "--json")
+            subscribe(self.s3, BUCKET, json.loads(added)["arn"])
+            self.put("event", 0)
+            hook.wait_for(1)
         self.run_jobs()
 
         def exported() -> list[str]:
             nodes = self.cluster.nodes
             lines = {f"{node.role} {one}" for node in nodes for one in Scrape(node).signatures()}
-            for job in ("backup", "census", "scrub_last"):
-                assert any(f"dst_{job}_age_seconds" in line for line in lines), job
+            missing = documented() - {line.partition(" ")[2] for line in lines}
+            # Only a process with DATA_PATHS has this one: the test of the single node checks it.
+            assert missing == {"dst_disk_up{disk} gauge"}, missing
             return sorted(lines)
 
-        return wait_until("the metrics of all jobs", exported, 120, 1)
+        return wait_until("all documented metrics", exported, 120, 1)
 
-    def write(self) -> Record:
+    def stop_during_migration(self) -> Record:
+        """Each fixture's source has its own loopback address, so that their tests can run in parallel."""
+        host = "127." + ".".join(str(1 + secrets.randbelow(254)) for _ in range(3))
+        self.dstnode("user", "create", "importer")
+        key = json.loads(self.dstnode("key", "create", "--json", "--user", "importer"))
+
+        def copied() -> Record:
+            status = json.loads(self.dstnode("migrate", "status", "--json"))
+            assert status["copied"]["versions"] == MIGRATED_VERSIONS, status
+            return status
+
+        with closing(StallingSource(host, MIGRATED_VERSIONS)) as source:
+            flags = ["--from", source.url, "--account", "importer"]
+            self.dstnode("migrate", "start", *flags, **source.credentials)
+            status = wait_until("the first versions are copied", copied, pause=0.5)
+            self.stop()
+        return {"id": status["id"], "host": host, "copied": MIGRATED_VERSIONS, "key": (key["id"], key["secret"])}
+
+    def fragment_directories(self) -> list[str]:
+        """The directory that holds each fragment of the one coded chunk, by slot."""
+        base, first = self.cluster.directory, self.cluster.nodes[0]
+        disks = json.loads(self.dstnode("disk", "list", "--json"))["nodes"]
+        names = {disk["label"]: Path(disk.get("disk", disk["label"])).name for disk in disks}
+        roles = {
+            "coordinator": [SimpleNamespace(name=first.name, data=next(first.data.rglob("catalogue")).parent)],
+            "storage": [
+                SimpleNamespace(name=label, data=next((base / name).rglob("chunks")).parent)
+                for label, name in names.items()
+            ],
+        }
+        audit = inspect(SimpleNamespace(of=roles.get))
+        (chunk,) = coded_chunks(audit)
+        return [names[label] for label in audit.slots(chunk)]
+
+    def finish(self) -> Record:
+        """Takes the backup and stops the cluster. Returns what all manifests have."""
+        credentials, backup = self.write_credentials(), self.run_jobs()
+        report, fragments = json.loads(self.dstnode("status", "--json")), self.fragment_directories()
+        migration = self.stop_during_migration()
+        settings = self.cluster.nodes[0].environment
+        return {
+            "secrets": {name: settings[name] for name in SECRETS if name in settings},
+            "cluster": report["cluster"],
+            "nodes": {node["label"]: node["id"] for node in report["nodes"]},
+            "buckets": [BUCKET, OTHER_BUCKET],
+            "objects": self.objects,
+            "deleted": self.deleted,
+            "fragments": fragments,
+            "backup": backup,
+            "migration": migration,
+            **credentials,
+        }
+
+    def write_single_node(self) -> Record:
+        """Returns the manifest. The node generates its own secrets, and is stopped afterwards."""
+        paths = ",".join(str(self.cluster.directory / disk) for disk in DISKS)
+        self.cluster.nodes[0].environment.update(DATA_PATHS=paths, REQUIRE_MOUNTS="false", CAPACITY_GB="1GiB")
+        self.cluster.start()
+        wait_until("three copies", self.is_settled, 180, 1)
+        self.write_objects()
+        self.put_and_delete("deleted/queued", 12 * KIB)
+        return {
+            "disks": DISKS,
+            "upload": self.upload("open-upload", 2, 20 * KIB),
+            "features_v3": features_v3.write(self.cluster, self.dstnode),
+            "features_v4": stored_v4.write(self.cluster, self.dstnode, "3+2", 130 * KIB),
+            **self.finish(),
+        }
+
+    def write_cluster(self) -> Record:
         """Returns the manifest. The cluster is stopped afterwards."""
         self.start()
-        for bucket in (BUCKET, OTHER_BUCKET, DELETED_BUCKET):
-            self.s3.create_bucket(Bucket=bucket)
-        self.s3.delete_bucket(Bucket=DELETED_BUCKET)
         live = self.write_objects()
         # The objects so far have an earlier key of the ring than those that follow.
         rotate_encryption_key(self.cluster)
         features = features_v3.write(self.cluster, self.dstnode)
-        live += features["chunks"]
+        newer_features = stored_v4.write(self.cluster, self.dstnode, "2+1", 70 * KIB)
+        # Each of the three storage nodes has one fragment.
+        live += features["chunks"] + 1
         wait_for_chunks(self.cluster, live)
         # Collected at once: it leaves tombstones on the storage nodes.
         self.put_and_delete("deleted/collected", 12 * KIB)
@@ -186,58 +275,51 @@ class Writer:
         self.put_and_delete("deleted/inline", 10)
         upload = self.upload("open-upload", 2, 20 * KIB)
         live, garbage = live + 2, 2
-        credentials = self.write_credentials()
         wait_for_chunks(self.cluster, live + garbage)
-        backup = self.run_jobs()
-        report = json.loads(self.dstnode("status", "--json"))
-        self.stop()
         return {
-            "secrets": {name: self.cluster.node("c1").environment[name] for name in SECRETS},
-            "cluster": report["cluster"],
-            "nodes": {node["label"]: node["id"] for node in report["nodes"]},
-            "buckets": [BUCKET, OTHER_BUCKET],
-            "objects": self.objects,
-            "deleted": self.deleted,
             "upload": upload,
             "chunks": {"live": live, "garbage": garbage},
             "features_v3": features,
-            "backup": backup,
-            **credentials,
+            "features_v4": newer_features,
+            **self.finish(),
         }
 
 
-def pack(cluster: Any, archive: Path) -> None:
-    """Segments are preallocated; their zeros become holes."""
-    subprocess.run(
+def pack(name: str, cluster: Any, manifest: Record) -> dict[str, bytes]:
+    """A fixture's files. Segments and logs are preallocated; their zeros become holes."""
+    directories = [path for path in cluster.directory.iterdir() if path.is_dir()]
+    sparse = cluster.directory / "sparse"
+    sparse.mkdir()
+    subprocess.run(["cp", "--archive", "--sparse=always", *directories, sparse], check=True)
+    archive = subprocess.check_output(
         ["tar", "--create", "--xz", "--sparse", "--hole-detection=raw", "--sort=name"]
         + ["--owner=0", "--group=0", "--numeric-owner", "--exclude=lock"]
-        + ["--file", str(archive), "--directory", str(cluster.directory)]
-        + ["backups", *(node.name for node in cluster.nodes)],
-        check=True,
+        + ["--file", "-", "--directory", str(sparse), *sorted(path.name for path in directories)],
+        # The dictionary must span all copies of a chunk.
+        env={**os.environ, "XZ_OPT": "-9e"},
     )
-    size = archive.stat().st_size
-    if size > ARCHIVE_BYTES_MAX:
-        archive.unlink()
-        sys.exit(f"the archive has {size} bytes; the limit is {ARCHIVE_BYTES_MAX}")
+    if len(archive) > ARCHIVE_BYTES_MAX:
+        sys.exit(f"{name} has {len(archive)} bytes; the limit is {ARCHIVE_BYTES_MAX}")
+    text = json.dumps(manifest, indent=2, sort_keys=True) + "\n"
+    return {f"{name}.tar.xz": archive, f"{name}.json": text.encode()}
 
 
 def main(binary: str) -> None:
-    version = subprocess.check_output([binary, "--version"], text=True).strip()
-    archive = HERE / f"release-{version}.tar.xz"
-    if archive.exists():
-        sys.exit(f"{archive} exists; the fixture of a release is written once")
-    shape = {"storage": 3, "gateways": 1, "capacity": "1GiB"}
-    with closing(Cluster("metrics", **shape, https=True)) as cluster:
-        metrics = Writer(binary, cluster).metrics()
+    name = "release-" + subprocess.check_output([binary, "--version"], text=True).strip()
+    if (HERE / f"{name}.tar.xz").exists():
+        sys.exit(f"{name}.tar.xz exists; the fixtures of a release are written once")
+    settings = {"DST_TEST_CODED_BYTES_MIN": 1, **features_v3.SETTINGS}
     # Each range adds a file to the backup, which does not compress.
-    settings = {"GARBAGE_GRACE": "1s", "METADATA_RANGES": 2, **features_v3.SETTINGS}
-    with closing(Cluster("fixture", **shape, **settings)) as cluster:
-        manifest = Writer(binary, cluster).write()
-        pack(cluster, archive)
-    (HERE / f"release-{version}-metrics.txt").write_text("\n".join(metrics) + "\n")
-    text = json.dumps(manifest, indent=2, sort_keys=True)
-    (HERE / f"release-{version}.json").write_text(text + "\n")
-    print(f"{archive}: {archive.stat().st_size} bytes")
+    with closing(AllInOneCluster("fixture", **settings, METADATA_RANGES=1)) as node:
+        files = pack(f"{name}-all", node, Writer(binary, node).write_single_node())
+    shape = {"storage": 3, "gateways": 1, "capacity": "1GiB"}
+    with closing(Cluster("fixture", **shape, **settings, METADATA_RANGES=2, GARBAGE_GRACE="1s")) as cluster:
+        files |= pack(name, cluster, Writer(binary, cluster).write_cluster())
+    with closing(Cluster("metrics", **shape, https=True)) as cluster:
+        files[f"{name}-metrics.txt"] = ("\n".join(Writer(binary, cluster).metrics()) + "\n").encode()
+    for file, data in files.items():
+        (HERE / file).write_bytes(data)
+        print(f"{HERE / file}: {len(data)} bytes")
 
 
 if __name__ == "__main__":

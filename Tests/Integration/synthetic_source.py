@@ -17,10 +17,10 @@ class SyntheticSource(ThreadingTCPServer):
     ETAG = f'"{hashlib.md5(BODY.encode()).hexdigest()}"'
     daemon_threads, request_queue_size = True, 256
 
-    def __init__(self, count: int, per_key: int = 1) -> None:
-        super().__init__(("127.0.0.1", 0), _Handler)
+    def __init__(self, count: int, per_key: int = 1, address: tuple[str, int] = ("127.0.0.1", 0)) -> None:
+        super().__init__(address, _Handler)
         self.numbers, self.per_key = range(count), per_key
-        self.url = f"http://127.0.0.1:{self.server_address[1]}"
+        self.url = f"http://{address[0]}:{self.server_address[1]}"
         self.credentials = {"SOURCE_ACCESS_KEY": "synthetic", "SOURCE_SECRET_KEY": "synthetic"}
         threading.Thread(target=self.serve_forever, daemon=True).start()
 

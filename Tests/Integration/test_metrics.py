@@ -81,6 +81,11 @@ class Metrics(ClusterCase):
 
     def run_jobs(self):
         """Some metrics exist only after these have run."""
+        s3, bucket = self.cluster.s3(), self.bucket()
+        with Webhook() as hook:
+            subscribe(s3, bucket, add_target(self.cluster, f"hook-{hook.port}", "webhook", hook.url)["arn"])
+            s3.put_object(Bucket=bucket, Key="k")
+            wait_drained(self.cluster, "notification")
         self.succeed("backup", "create", "--with-data", "--to", str(self.cluster.directory / "backups"))
         self.succeed("fsck")
         self.succeed("scrub", "start")
@@ -103,11 +108,6 @@ class Metrics(ClusterCase):
 
     def test_reference(self):
         """the nodes export exactly the documented metrics, with their types and labels"""
-        s3, bucket = self.cluster.s3(), self.bucket()
-        with Webhook() as hook:
-            subscribe(s3, bucket, add_target(self.cluster, "hook", "webhook", hook.url)["arn"])
-            s3.put_object(Bucket=bucket, Key="k")
-            wait_drained(self.cluster, "notification")
         self.run_jobs()
 
         def agree():
@@ -120,7 +120,6 @@ class Metrics(ClusterCase):
 
     def test_released(self):
         """every metric of every release is still there, with its role, type and labels"""
-        self.bucket()
         self.run_jobs()
         released = {line for path in RELEASED for line in path.read_text().splitlines()}
         self.assertTrue(released)

@@ -9,19 +9,25 @@ import sys
 import tempfile
 import time
 import unittest
+from contextlib import contextmanager
 from pathlib import Path
 
 from botocore import UNSIGNED
 from botocore.exceptions import ClientError
 
 import features_v3
+import stored_v4
+from all_in_one import AllInOneCluster
+from bucket_record import version_listing
 from chunk_counts import wait_for_chunks
 from cluster import Cluster, clock_ahead, free_ports, http_get, s3_client, wait_until
 from content import MIB, content
+from exposition import Scrape
 from first_release import FirstReleaseChecks
 from fragments import coded_chunks, inspect, live_chunks, set_profile, wait_for_none
 from half_upload import HalfUpload
 from key_rotation import rotate_encryption_key
+from stalling_source import StallingSource
 from test_recovery import offline
 
 HERE = Path(__file__).resolve().parent
@@ -43,12 +49,15 @@ class FixtureCase(unittest.TestCase):
         finally:
             self.cluster.close(keep=len(result.failures) + len(result.errors) > before)
 
+    def make_cluster(self, **settings):
+        cluster = Cluster("release", storage=3, gateways=1, capacity="1GiB", **settings)
+        # s3 joined with a token. This one is not valid, so only its certificate lets it in.
+        token = f"dst1.storage.{'00' * 32}.{'00' * 8}.{'00' * 32}"
+        cluster.node("s3").environment.update(CLUSTER_SECRET="", JOIN_TOKEN=token)
+        return cluster
+
     def unpack(self, archive):
-        cluster = Cluster(
-            "release",
-            storage=3,
-            gateways=1,
-            capacity="1GiB",
+        cluster = self.make_cluster(
             FORM_CLUSTER="never",
             GARBAGE_GRACE="1s",
             STALE_UPLOADS_EXPIRY="off",
@@ -57,11 +66,15 @@ class FixtureCase(unittest.TestCase):
         )
         cluster.access_key = self.manifest["secrets"]["ROOT_ACCESS_KEY"]
         cluster.secret_key = self.manifest["secrets"]["ROOT_SECRET_KEY"]
-        # s3 joined with a token. This one is not valid, so only its certificate lets it in.
-        token = f"dst1.storage.{'00' * 32}.{'00' * 8}.{'00' * 32}"
-        cluster.node("s3").environment.update(CLUSTER_SECRET="", JOIN_TOKEN=token)
         subprocess.run(["tar", "-xmJf", archive, "-C", cluster.directory], check=True)
         return cluster
+
+    def start_healthy(self):
+        self.cluster.start(seconds=120)
+        wait_until("the cluster is healthy", lambda: self.cluster.status_code() == 0, 120, 0.5)
+        report = self.cluster.status()
+        self.assertEqual(report["cluster"], self.manifest["cluster"])
+        self.assertEqual({n["label"]: n["id"] for n in report["nodes"]}, self.manifest["nodes"])
 
     def check_unfinalized(self, feature_version):
         """Starts the cluster on other ports, and checks what every fixture holds."""
@@ -75,11 +88,7 @@ class FixtureCase(unittest.TestCase):
         for node in self.cluster.of("storage"):
             node.start()
         wait_for_chunks(self.cluster, chunks["live"] + chunks["garbage"])
-        self.cluster.start(seconds=120)
-        wait_until("the cluster is healthy", lambda: self.cluster.status_code() == 0, 120, 0.5)
-        report = self.cluster.status()
-        self.assertEqual(report["cluster"], self.manifest["cluster"])
-        self.assertEqual({n["label"]: n["id"] for n in report["nodes"]}, self.manifest["nodes"])
+        self.start_healthy()
         wait_for_chunks(self.cluster, chunks["live"])
         self.check_objects(self.cluster.s3())
         self.check_keys()
@@ -97,9 +106,12 @@ class FixtureCase(unittest.TestCase):
 
         return wait_until(" ".join(command), run, pause=0.5)
 
+    def finalize(self):
+        wait_until("finalization", lambda: not self.admin("upgrade", "finalize")["isPending"], pause=0.5)
+
     def check_finalized(self):
         """Finalizes the upgrade, and replaces the release's ENCRYPTION_KEY."""
-        wait_until("finalization", lambda: not self.admin("upgrade", "finalize")["isPending"], pause=0.5)
+        self.finalize()
         self.check_objects(self.cluster.s3())
         rotate_encryption_key(self.cluster)
         self.check_objects(self.cluster.s3())
@@ -280,7 +292,7 @@ class Release020(FixtureCase):
         self.assertIn("finish the upgrade", cluster.dstnode("erasure", "set", "3+2").stderr.lower())
         self.assertIn("feature version 4", cluster.dstnode("erasure", "pause").stderr)
         self.assertIn("cluster: off", cluster.dstnode("erasure").stdout)
-        wait_until("finalization", lambda: not self.admin("upgrade", "finalize")["isPending"], pause=0.5)
+        self.finalize()
         large = [stored["key"] for stored in self.manifest["objects"] if stored["size"] > MIB // 8]
         copies = {chunk for key in large for chunk in inspect(cluster).objects()[key]}
         self.assertTrue(copies)
@@ -317,6 +329,153 @@ class Release020(FixtureCase):
         self.check_features()
 
 
+class Version4Tests:
+    """The tests that both fixtures of a release share, from 0.3.0 on."""
+
+    feature_version = 4
+
+    def unpack(self, archive):
+        cluster = super().unpack(archive)
+        for node in cluster.nodes:
+            node.environment["DST_TEST_CODED_BYTES_MIN"] = "1"
+        return cluster
+
+    def start_source(self):
+        """Call before the fixture starts. Waits while another test of this fixture has the source's address."""
+        migration = self.manifest["migration"]
+        what = f"{migration['host']}:{StallingSource.PORT} is free"
+        source = wait_until(what, lambda: StallingSource(migration["host"], migration["copied"]), 600)
+        self.addCleanup(source.close)
+        self.addCleanup(self.cluster.kill_all)
+        return source
+
+    def stored(self):
+        return stored_v4.Check(self, self.cluster, self.manifest["features_v4"])
+
+    def check_features(self):
+        self.check_keys()
+        features_v3.Check(self, self.cluster, self.manifest["features_v3"]).run()
+        self.stored().run()
+
+    def migrate_up_to(self, source, versions):
+        def is_copied():
+            status = self.admin("migrate", "status")
+            found = (status["id"], status["state"], status["copied"]["versions"], status["failures"])
+            self.assertEqual(found, (self.manifest["migration"]["id"], "running", versions, 0), status)
+            return True
+
+        source.allow(versions)
+        wait_until(f"{versions} versions are copied", is_copied, pause=0.3)
+
+    def finish_migration(self, source):
+        self.migrate_up_to(source, source.VERSIONS)
+        self.assertEqual(source.requested, set(source.numbers[self.manifest["migration"]["copied"] :]))
+        self.assertEqual(self.admin("migrate", "finish")["state"], "finished")
+        source.requested.clear()
+        s3 = s3_client(self.cluster.endpoint, *self.manifest["migration"]["key"])
+        expected = [(source.key(number), str(number)) for number in source.numbers]
+        self.assertEqual([(one["Key"], one["VersionId"]) for one in version_listing(s3, source.BUCKET)], expected)
+        for key, version in expected:
+            got = s3.get_object(Bucket=source.BUCKET, Key=key, VersionId=version)
+            self.assertEqual((got["Body"].read().decode(), got["ETag"]), (source.BODY, source.ETAG))
+        self.assertEqual(source.requested, set())
+
+    def check_degraded_reads(self):
+        def reconstructed():
+            return Scrape(self.cluster.of("gateway")[0]).value("dst_erasure_reconstructed_blocks_total")
+
+        with self.without_data_fragments():
+            before = reconstructed()
+            self.stored().contents()
+            self.assertGreater(reconstructed(), before)
+            self.check_objects(self.cluster.s3())
+
+    def test_everything_reads_back(self):
+        """data, fragments and IAM work, and events and the migration continue, before and after finalization"""
+        source = self.start_source()
+        self.start_healthy()
+        self.check_features()
+        self.stored().deliver_events("early")
+        self.migrate_up_to(source, 2 * self.manifest["migration"]["copied"])
+        self.check_degraded_reads()
+        self.start_healthy()
+        self.assertEqual(self.admin("upgrade", "status")["activeFeatureVersion"], self.feature_version)
+        self.finalize()
+        self.assertGreater(self.admin("upgrade", "status")["activeFeatureVersion"], self.feature_version)
+        self.check_features()
+        self.stored().deliver_events("late")
+        self.stored().replicate()
+        self.finish_migration(source)
+        self.assertEqual([one["id"] for one in self.admin("backup", "list")["backups"]], [self.manifest["backup"]])
+        self.check_degraded_reads()
+
+    def test_backup_with_data(self):
+        """the backup is verified, and restored into a new cluster with other secrets"""
+        backups, key = self.cluster.directory / "backups", self.encryption_key()
+        self.addCleanup(self.cluster.close)
+        self.cluster = AllInOneCluster("restored", METADATA_RANGES=1, STALE_UPLOADS_EXPIRY="off", **features_v3.SETTINGS)
+        (node,) = self.cluster.start().nodes
+        for command in ("verify", "restore"):
+            done = offline(node, "backup", command, backups, **self.cluster.client_environment(), ENCRYPTION_KEY=key)
+            self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.check_features()
+        self.complete_upload()
+
+
+class Release030(Version4Tests, FixtureCase):
+    release = "0.3.0"
+
+    def encryption_key(self):
+        return self.manifest["secrets"]["ENCRYPTION_KEY"]
+
+    @contextmanager
+    def without_data_fragments(self):
+        """The profile is 2+1."""
+        self.cluster.node(self.manifest["fragments"][0]).kill()
+        yield
+
+    def test_maintenance(self):
+        """an index rebuild, garbage collection, the sweep and a key rotation lose nothing of 0.3.0"""
+        source = self.start_source()
+        source.allow(source.VERSIONS)
+        self.check_unfinalized(self.feature_version)
+        self.check_finalized()
+        self.stored().run()
+        # With each node down in turn, every fragment is needed.
+        for node in self.cluster.of("storage"):
+            node.kill()
+            self.stored().contents()
+            self.cluster.start()
+
+
+class Release030SingleNode(Version4Tests, FixtureCase):
+    release = "0.3.0-all"
+
+    def make_cluster(self, **settings):
+        cluster = AllInOneCluster("release", REQUIRE_MOUNTS="false", CAPACITY_GB="1GiB", **settings)
+        paths = [str(cluster.directory / disk) for disk in self.manifest["disks"]]
+        cluster.nodes[0].environment["DATA_PATHS"] = ",".join(paths)
+        return cluster
+
+    def encryption_key(self):
+        return self.cluster.secrets()["ENCRYPTION_KEY"]
+
+    @contextmanager
+    def without_data_fragments(self):
+        """The profile is 3+2."""
+        (node,) = self.cluster.nodes
+        lost = [self.cluster.directory / disk for disk in self.manifest["fragments"][:2]]
+        node.terminate()
+        for disk in lost:
+            disk.rename(disk.with_suffix(".lost"))
+        self.cluster.start()
+        self.assertEqual([Scrape(node).value("dst_disk_up", disk=str(disk)) for disk in lost], [0, 0])
+        yield
+        node.terminate()
+        for disk in lost:
+            disk.with_suffix(".lost").rename(disk)
+
+
 class EveryRelease(unittest.TestCase):
     def test_each_fixture_has_tests(self):
         own = [case for case in FixtureCase.__subclasses__() if case.__module__ == __name__]
@@ -329,7 +488,8 @@ class EveryRelease(unittest.TestCase):
         """the same tests once every certificate, token, pin and tombstone has expired"""
         with tempfile.TemporaryDirectory() as directory:
             later = subprocess.run(
-                [sys.executable, HERE / "run.py", "test_release_fixture.Release"],
+                [sys.executable, "-m", "unittest", "test_release_fixture", "-k", "test_release_fixture.Release"],
+                cwd=HERE,
                 env={**os.environ, **clock_ahead(Path(directory), 20 * 366 * 86400)},
                 capture_output=True,
                 text=True,
