@@ -147,3 +147,9 @@ def assert_accepted(case, cluster):
     case.assertIn("ChecksumSHA512", s3.head_object(**BUCKET, Key="summed", ChecksumMode="ENABLED"))
     case.assertIn("RestoreObject", s3.get_bucket_policy(**BUCKET)["Policy"])
     case.assertEqual(s3.get_bucket_accelerate_configuration(**BUCKET)["Status"], "Suspended")
+    # So that this check can be repeated.
+    iam = aws_client("iam", cluster.endpoints[-1], (cluster.access_key, cluster.secret_key))
+    (key,) = iam.list_access_keys(UserName="from-the-api")["AccessKeyMetadata"]
+    iam.delete_access_key(UserName="from-the-api", AccessKeyId=key["AccessKeyId"])
+    iam.delete_user(UserName="from-the-api")
+    wait_until("the target is removed", lambda: cluster.dstnode("target", "remove", "gate").returncode == 0)

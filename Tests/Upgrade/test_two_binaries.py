@@ -1,6 +1,7 @@
 """The previous release (DSTNODE_PREVIOUS) and the current binary (DSTNODE) in one cluster.
 
-From 0.2.0, its features work at every step. From 0.1.0, they are refused until finalization.
+The features of the previous release work at every step. Later ones are refused until finalization.
+DSTNODE_PREVIOUS may also be an earlier release.
 """
 
 import base64
@@ -17,8 +18,11 @@ from botocore.exceptions import BotoCoreError, ClientError
 
 import features_v3
 import features_v4
+import stored_v4
 from cluster import DSTNODE, Cluster, http_get, wait_until
+from content import MIB
 from first_release import FirstReleaseChecks
+from fragments import coded_chunks, inspect
 from key_rotation import rotate_encryption_key
 from raw_s3 import RawS3
 from writers import Writers, verify
@@ -26,8 +30,9 @@ from writers import Writers, verify
 NEW = DSTNODE
 OLD = os.environ["DSTNODE_PREVIOUS"]
 OLD_RELEASE = subprocess.check_output([OLD, "--version"], text=True).strip()
-OLD_FEATURES, NEW_FEATURES = {"0.1.0": 2, "0.2.0": 3}[OLD_RELEASE], 4
+OLD_FEATURES, NEW_FEATURES = {"0.1.0": 2, "0.2.0": 3, "0.3.0": 4}[OLD_RELEASE], 5
 FROM_FIRST_RELEASE = OLD_RELEASE == "0.1.0"
+HAS_VERSION_4 = OLD_FEATURES >= 4
 RANGES = {"system", "range-1"}
 FINALIZE_AFTER = 3600
 OLD_OBJECT, OLD_BODY = {"Bucket": "versions", "Key": "old"}, bytes(range(256)) * 100
@@ -123,6 +128,13 @@ class RollingUpgrade(UpgradeCase):
         record = features_v3.write(self.cluster, lambda *command: self.succeed(*command, binary=binary))
         self.checks = [features_v3.Check(self, self.cluster, record, gateway) for gateway in (0, 1)]
 
+    def write_version_4(self):
+        """Returns the check through the gateway that is upgraded first."""
+        record = stored_v4.write(self.cluster, self.succeed, "2+1", MIB + 1)
+        wait_until("a coded chunk", lambda: coded_chunks(inspect(self.cluster)), pause=0.5)
+        self.checks += [stored_v4.Check(self, self.cluster, record, gateway) for gateway in (0, 1)]
+        return self.checks[-1]
+
     def check_features(self):
         """Through both gateways, once the cluster has feature version 3."""
         for check in self.checks:
@@ -134,12 +146,16 @@ class RollingUpgrade(UpgradeCase):
             self.assert_new_features_refused(OLD_OBJECT, OLD_BODY)
             return
         self.check_features()
-        features_v4.assert_refused(self, self.cluster)
+        if HAS_VERSION_4:
+            features_v4.assert_accepted(self, self.cluster)
+        else:
+            features_v4.assert_refused(self, self.cluster)
         for command in (("hold", "set"), ("hold", "release"), ("fsck",)):
             self.succeed(*command, gateway=-1)
         # After a rollback, the previous release may have to read this backup.
         target = str(self.cluster.directory / "backups")
-        self.succeed("backup", "create", "--to", target, binary=NEW, gateway=-1)
+        flags = ["--with-data"] if HAS_VERSION_4 else []
+        self.succeed("backup", "create", "--to", target, *flags, binary=NEW, gateway=-1)
         self.assertIn("every block", self.succeed("backup", "verify", target))
 
     def test_forward_back_and_forward(self):
@@ -152,6 +168,7 @@ class RollingUpgrade(UpgradeCase):
         self.checks = []
         if not FROM_FIRST_RELEASE:
             self.write_features(OLD)
+        queues = self.write_version_4() if HAS_VERSION_4 else None
         with self.load("forward") as writers:
             self.roll([cluster.node("g2")], NEW, writers)
             self.check_old_leader()
@@ -168,6 +185,8 @@ class RollingUpgrade(UpgradeCase):
             self.roll(reversed(cluster.nodes), OLD, writers)
             self.assertEqual({node["version"] for node in cluster.status()["nodes"]}, {OLD_RELEASE})
             self.check_features()
+            if queues:
+                queues.deliver_events("early")
             self.roll([node for node in cluster.nodes if node.name != "s2"], NEW, writers)
             self.wait_blockers(["s2"])
             self.assert_refused(f"feature version {NEW_FEATURES}: s2.", "upgrade", "finalize")
@@ -178,6 +197,9 @@ class RollingUpgrade(UpgradeCase):
                 self.check_access_control("forward")
                 self.write_features(NEW)
             self.check_features()
+            if queues:
+                queues.deliver_events("late")
+                queues.replicate()
             features_v4.assert_accepted(self, cluster)
             self.check_null_version(OLD_OBJECT, OLD_BODY)
             writers.wait_for(10)
@@ -361,7 +383,7 @@ class AutomaticFinalization(UpgradeCase):
 
 class JoinWithAllRoles(UpgradeCase):
     def test_waits_for_version_4(self):
-        """the previous release cannot reach roles that share a port, so they join after the upgrade"""
+        """roles that share a port join 0.3.0 at once, and an earlier release only after the upgrade"""
         cluster = self.cluster = Cluster("join-all", 1, 1, 1, REPLICATION_FACTOR=1, METADATA_RANGES=1)
         self.addCleanup(cluster.close)
         old = list(cluster.nodes)
@@ -369,8 +391,12 @@ class JoinWithAllRoles(UpgradeCase):
             node.command = [OLD, "start"]
         cluster.start()
         joining = cluster.add("all", "n2", FORM_CLUSTER="never").start()
-        wait_until("the reason", lambda: "needs feature version 4" in http_get(joining.address, "/ready")[1])
-        self.assertFalse({"n2-storage", "n2-gateway"} & {node["label"] for node in cluster.status()["nodes"]})
+        if HAS_VERSION_4:
+            cluster.wait_ready([joining])
+        else:
+            wait_until("the reason", lambda: "needs feature version 4" in http_get(joining.address, "/ready")[1])
+        roles, members = {"n2-storage", "n2-gateway"}, {node["label"] for node in cluster.status()["nodes"]}
+        self.assertEqual(roles & members, roles if HAS_VERSION_4 else set())
         for node in old:
             self.restart(node, NEW)
         wait_until("the upgrade is finalized", lambda: cluster.dstnode("upgrade", "finalize").returncode == 0)
