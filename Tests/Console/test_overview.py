@@ -2,10 +2,13 @@
 
 import re
 
+import pytest
 from playwright.sync_api import expect
 
 from cluster import Cluster, wait_until
-from console_case import CONSOLE, ConsoleCase
+from console_case import ASSETS, CONSOLE, ConsoleCase
+
+FIRST_LOAD_BYTES_MAX = 100_000
 
 
 class Overview(ConsoleCase):
@@ -27,6 +30,21 @@ class Overview(ConsoleCase):
     def expect_healthy(self):
         expect(self.health).to_contain_text("The cluster is healthy", timeout=180_000)
 
+    @pytest.mark.ci
+    def test_a_first_load_is_small(self):
+        """compressed, from the sign-in form to the Overview"""
+        if ASSETS:
+            self.skipTest("only the binary compresses the assets")
+        responses = []
+        self.page.on("response", lambda response: responses.append(response))
+        self.sign_in()
+        self.expect_healthy()
+        sizes = {one.url: one.request.sizes()["responseBodySize"] for one in responses[:] if CONSOLE in one.url}
+        self.assertGreater(sizes[self.url + "pages/overview/index.js"], 0)
+        print("first load:", sum(sizes.values()), "bytes")
+        self.assertLess(sum(sizes.values()), FIRST_LOAD_BYTES_MAX, sizes)
+
+    @pytest.mark.ci
     def test_a_healthy_cluster_shows_its_nodes_and_traffic(self):
         bucket = self.bucket()
         self.sign_in()

@@ -64,8 +64,6 @@ class ConsoleServer(S3Case):
     def test_every_asset_is_served_as_it_is_in_the_repository(self):
         files = [path for path in ASSETS.rglob("[!.]*") if path.is_file()]
         self.assertIn(ASSETS / "app.js", files)
-        self.assertLess(sum(path.stat().st_size for path in files), 360_000)
-        sent = 0
         for path in files:
             name = str(path.relative_to(ASSETS))
             response = self.fetch(CONSOLE + name.removesuffix("index.html"))
@@ -75,8 +73,6 @@ class ConsoleServer(S3Case):
             compressed = self.fetch(CONSOLE + name.removesuffix("index.html"), GZIP)
             self.assertEqual(gzip.decompress(compressed.body), response.body, name)
             self.assertEqual(compressed.headers[POLICY], response.headers[POLICY])
-            sent += len(compressed.body)
-        self.assertLess(sent, 160_000)
 
     def test_the_encoding_follows_the_weights(self):
         for encoding, headers in {
