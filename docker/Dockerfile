@@ -33,16 +33,6 @@ RUN apt-get update \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/* /var/cache/debconf/*-old /var/log/* \
         /usr/share/man/* /usr/share/info/* /usr/share/locale/* /usr/share/groff/* \
         /usr/lib/*/gconv/* /usr/share/zoneinfo/right /var/lib/dpkg/info/*.symbols
-# Tools for a machine's disks, consoles and logins go too, and Perl's Unicode tables and debconf's
-# translations. apt must still work: for derived images, and for packaging/pack-in-container.
-RUN dpkg --purge --force-remove-protected --force-remove-essential e2fsprogs libext2fs2 libss2 logsave \
-    && dpkg --listfiles bsdutils login ncurses-bin util-linux util-linux-extra | grep -E '/s?bin/' \
-        | grep -vE '/(clear|findmnt|flock|getopt|ionice|logger|more|mountpoint|nologin|prlimit)$' \
-        | grep -vE '/(renice|runuser|setpriv|setsid|su|taskset|tput)$' | xargs -r rm -f \
-    && perl -0777 -pi -e 's/^(Choices|Description|Extended_description|Indices)-[a-z]{2}.*\n( .*\n)*//mg' \
-        /var/cache/debconf/templates.dat /var/lib/dpkg/info/*.templates \
-    && (cd /usr/sbin && rm -f chgpasswd cpgr cppw groupmems losetup newusers swapoff swapon vigr vipw) \
-    && rm -rf /usr/lib/*/perl-base/unicore /var/lib/dpkg/*-old /var/log/*
 COPY docker/bin/ /usr/bin/
 RUN chmod 0755 /usr/bin/docker-entrypoint.sh /usr/bin/mc
 
@@ -86,10 +76,11 @@ RUN apt-get update \
     && rm -rf /var/lib/apt/lists/*
 WORKDIR /build
 COPY Package.swift ./
+COPY scripts/lib.sh scripts/
 COPY Sources Sources
 ARG REVISION=unknown
-RUN DST_WITHOUT_TESTS=1 DST_COMMIT=$REVISION \
-        swift build -c release --product dstnode -debug-info-format none \
+RUN DST_WITHOUT_TESTS=1 \
+        bash -c '. scripts/lib.sh && DST_COMMIT=$REVISION compile_optimized --product dstnode' \
     && strip -o /usr/bin/dstnode .build/release/dstnode \
     && rm -rf .build /root/.cache
 

@@ -10,8 +10,12 @@ import tempfile
 import unittest
 from pathlib import Path
 
+import pytest
+
 from engine import CHECKOUT, docker, run
 from images import build_image
+
+pytestmark = pytest.mark.cpu
 
 # They would add minutes, for BoringSSL.
 EXPENSIVE = {"CCore", "CTasks"}
@@ -54,6 +58,8 @@ def write_context(context):
     targets = sorted({path.name for path in sources.iterdir() if not any(path.rglob("*.swift"))} - EXPENSIVE)
     (sources / "dstnode").mkdir()
     (sources / "dstnode/main.swift").write_text("".join(f"import {name}\n" for name in targets) + MAIN)
+    # The link wraps `open` with this file of CCore.
+    shutil.copy(sources / "CCore/dispatch_open.c", sources / "CBuild")
     with (context / "Package.swift").open("a") as manifest:
         names = ", ".join(f'"{name}"' for name in targets)
         manifest.write(f'package.targets.first {{ $0.name == "dstnode" }}?.dependencies = [{names}]\n')
