@@ -33,7 +33,7 @@ def restart_later(trial):
             node.clock.set(LATER_SECONDS)
         node.environment["SWEEP_AGE"] = SWEEP_AGE
     cluster.restart()
-    cluster.wait_well()
+    cluster.wait_well(skewed=cluster.of("gateway"))
 
 
 def repair(trial, among=None, seconds=AGREE_SECONDS_MAX):
@@ -95,7 +95,7 @@ def rot(trial):
     for gateway in (0, 1):
         verify(case, cluster, trial.writers, gateway)
     cluster.restart()
-    cluster.wait_well()
+    cluster.wait_well(skewed=cluster.of("gateway"))
 
     def some_are_replaced():
         left = _audit(trial).odd_copies()

@@ -175,8 +175,11 @@ class ProofCluster(Cluster):
         for node in nodes:
             self.greed += greed(node)
 
-    def wait_well(self, seconds=90):
-        """Until every node is ready and the cluster finds nothing wrong and nothing to move."""
+    def wait_well(self, seconds=90, skewed=()):
+        """Until every node is ready and the cluster finds nothing wrong and nothing to move.
+
+        It must report the clocks of the nodes in `skewed`, and nothing else.
+        """
 
         def is_well():
             self.restart()
@@ -186,7 +189,12 @@ class ProofCluster(Cluster):
             answer = self._status()
             assert answer.returncode in (0, 2), answer.stderr
             report = json.loads(answer.stdout)
-            assert answer.returncode == 0, [
+            problems = [
+                (problem.get("node"), "clock skew" in problem["text"])
+                for problem in report["health"]["problems"]
+            ]
+            is_only_skewed = set(problems) == {(node.name, True) for node in skewed}
+            assert is_only_skewed if skewed else answer.returncode == 0, [
                 (n["label"], n["state"], n["membership"], n.get("problems"))
                 for n in report["nodes"] if n["state"] != "up" or n.get("problems")
             ] + [report.get("problems"), report["partitions"]]
