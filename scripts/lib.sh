@@ -17,10 +17,10 @@ export DST_COMMIT
 # The compiler is faster with its heap in transparent huge pages.
 BUILD=(env SWIFT_DETERMINISTIC_HASHING=1 GLIBC_TUNABLES=glibc.malloc.hugetlb=1
     swift build -debug-info-format "${DST_DEBUG_INFO:-none}")
-# These two need precompile_headers.
 PREFIX_HEADER=$ROOT/.build/precompiled/prefix.h
+# Needs precompile_headers.
 OPTIMIZED=("${BUILD[@]}" -c release -Xcxx -include -Xcxx "$PREFIX_HEADER")
-RELEASE=("${OPTIMIZED[@]}" --product dstnode)
+FIRST_BUILD='the first time takes 15 to 25 minutes on two cores'
 
 say() { printf '\033[1m== [%3ds] %s\033[0m\n' $((SECONDS - STARTED)) "$*"; }
 
@@ -47,7 +47,7 @@ require_docker() {
 
 # The version that dstnode reports.
 source_version() {
-    local file=Sources/dstnode/Node/NodeBase.swift
+    local file=Sources/Telemetry/BuildInfo.swift
     sed -n 's/.*static let version = "\(.*\)"$/\1/p' "$ROOT/$file" | grep . || die "$file has no version"
 }
 
@@ -131,11 +131,12 @@ install_helm() {
     export HELM=${HELM:-$ROOT/.build/helm/bin/helm}
 }
 
+BUILD_LIBRARIES=(libisal-dev librdkafka-dev libsqlite3-dev libssl-dev libxxhash-dev zlib1g-dev)
+
 install_build_packages() {
     command -v swift >/dev/null ||
         die "no swift on the PATH: install the Swift 6.3 toolchain (https://swift.org/install)"
-    install_packages ca-certificates git pkg-config libsqlite3-dev libssl-dev libxxhash-dev libyaml-dev \
-        libisal-dev librdkafka-dev zlib1g-dev
+    install_packages ca-certificates git pkg-config "${BUILD_LIBRARIES[@]}"
 }
 
 # boto3, in an environment of its own unless the machine has it; what runs it in PYTHON.
@@ -150,17 +151,21 @@ install_python_clients() {
     "$ROOT/.build/test-clients/bin/pip" install --quiet boto3
 }
 
-# Stock clients. Those in Python get an environment of their own, on the distribution's interpreter: one
-# built without profile-guided optimization, as pyenv does by default, takes half as long again.
+# install_test_environment DIRECTORY REQUIREMENTS [PIP OPTION...]: with pytest, on the distribution's
+# interpreter. One built without profile-guided optimization, as pyenv does by default, takes half as long again.
+install_test_environment() {
+    local lists=("$2" "$ROOT/Tests/requirements.txt")
+    ! cmp -s <(cat "${lists[@]}") "$1/requirements.txt" || return 0
+    say "installing ${2#"$ROOT"/} and pytest"
+    PATH=/usr/bin:$PATH python3 -m venv --clear "$1"
+    "$1/bin/pip" install --quiet "${@:3}" "${lists[@]/#/--requirement=}"
+    cat "${lists[@]}" >"$1/requirements.txt"
+}
+
 install_clients() {
     install_packages python3 python3-venv rclone restic s3cmd curl openssl
-    local clients=$ROOT/.build/test-clients requirements=$ROOT/Tests/Integration/requirements.txt
-    if ! cmp -s "$requirements" "$clients/requirements.txt"; then
-        say "installing awscli and boto3"
-        PATH=/usr/bin:$PATH python3 -m venv --clear "$clients"
-        "$clients/bin/pip" install --quiet --requirement "$requirements"
-        cp "$requirements" "$clients/requirements.txt"
-    fi
+    local clients=$ROOT/.build/test-clients
+    install_test_environment "$clients" "$ROOT/Tests/Integration/requirements.txt"
     PYTHON=$clients/bin/python3
     export PATH=$clients/bin:$PATH
     # AWS CLI 2 is not on PyPI. Without micromamba its tests skip, or fail where CI=true.
@@ -181,27 +186,40 @@ precompile_headers() {
     if [[ $info != *'Swift version 6.3'*-linux-gnu* || -n ${CC:-} || ! -x ${clang[0]} ]]; then
         rm -f "$PREFIX_HEADER.pch"
         cmp -s /dev/null "$PREFIX_HEADER" || : >"$PREFIX_HEADER"
-    elif ! "${clang[@]}" -include-pch "$PREFIX_HEADER.pch" -fsyntax-only -x c++ /dev/null 2>/dev/null; then
-        # It is missing, or the compiler or a header has changed.
-        printf '#include <%s>\n' algorithm array atomic bitset functional limits memory optional string_view \
-            type_traits utility variant >"$PREFIX_HEADER"
-        "${clang[@]}" -fpch-instantiate-templates -x c++-header "$PREFIX_HEADER" -o "$PREFIX_HEADER.pch"
+        return
     fi
+    [ -s "$PREFIX_HEADER" ] || printf '#include <%s>\n' algorithm array atomic bitset functional limits memory \
+        optional string_view type_traits utility variant >"$PREFIX_HEADER"
+    # Clang detects a changed system header only when a source uses it, so no probe shows that the file is
+    # current. Compiling it takes a second, and gives the same bytes for the same inputs.
+    local fresh=$PREFIX_HEADER.$BASHPID
+    "${clang[@]}" -fpch-instantiate-templates -x c++-header "$PREFIX_HEADER" -o - >"$fresh" || return
+    if cmp -s "$fresh" "$PREFIX_HEADER.pch"; then rm "$fresh"; else mv "$fresh" "$PREFIX_HEADER.pch"; fi
 }
+
+# compile_optimized OPTION...: the one configuration of the binary, the image and the tests.
+compile_optimized() { precompile_headers && (cd "$ROOT" && "${OPTIMIZED[@]}" "$@"); }
 
 # The release program; its path in DSTNODE.
 build_release() {
     install_build_packages
-    say "building dstnode (release); the first time takes 18 to 35 minutes on two cores"
-    precompile_headers
-    (cd "$ROOT" && "${RELEASE[@]}")
-    DSTNODE=$(cd "$ROOT" && "${RELEASE[@]}" --show-bin-path)/dstnode
+    say "building dstnode (release); $FIRST_BUILD"
+    compile_optimized --product dstnode
+    DSTNODE=$ROOT/.build/release/dstnode
 }
 
-# copy_release_build DIRECTORY: for another build to start from.
-copy_release_build() {
-    mkdir -p "$1" && (cd "$ROOT/.build" && cp -a --parents --reflink=auto build.db checkouts release release.yaml \
-        precompiled repositories workspace-state.json "$(readlink release)" "$1")
+# The same without optimization.
+build_debug() {
+    install_build_packages
+    say "building dstnode (debug): it compiles sooner, and runs several times slower"
+    (cd "$ROOT" && "${BUILD[@]}" --product dstnode)
+    DSTNODE=$ROOT/.build/debug/dstnode
+}
+
+# refuse_mutations BINARY: by a text of BuiltInBug.swift, since it may be for another architecture.
+refuse_mutations() {
+    ! grep -qF 'a mutation (deliberate bug) is enabled' -- "$1" ||
+        die "$1 contains mutations (deliberate bugs): build it without the trait DST_MUTATIONS"
 }
 
 # The dev cluster's process id, if it runs.

@@ -1,50 +1,47 @@
-# The builds of scripts/test: the release binary, the test build, and earlier releases.
+# The builds of scripts/test: the release binary and its tests, the mutations, and earlier releases.
 # shellcheck shell=bash
 
-export DSTNODE=$ROOT/.build/release/dstnode TEST_BUILD=$ROOT/.build/tests/release
+export DSTNODE=$ROOT/.build/release/dstnode
+export MUTATION_BUILD=$ROOT/.build/mutations/release
 
-# with_jemalloc COMMAND...: the compiler is about 3 % faster with it.
-with_jemalloc() {
-    if [ -z "$(LD_PRELOAD=libjemalloc.so.2 env true 2>&1)" ]; then
-        LD_PRELOAD=libjemalloc.so.2 MALLOC_CONF=thp:always "$@"
-    else
-        "$@"
-    fi
+release_build() {
+    local cache=()
+    [ "${CI:-}" != true ] || cache=(with_cached_dependencies)
+    step build-release "${cache[@]}" compile --product dstnode
 }
 
-release_build() { step build-release with_jemalloc compile_release; }
+# After release_build.
+test_build() { step build-tests compile_tests; }
 
-compile_release() { precompile_headers && "${RELEASE[@]}"; }
-
-# test_build [OPTION...]: the Swift tests and a dstnode with mutations, or what the options name.
-test_build() { step build-tests with_jemalloc compile_tests "${@:---build-tests}"; }
-
-# Dependencies are most of a build, and SwiftPM reuses them only at the same paths. So the test build
-# starts as a copy of the release build, mounted in its place. Without mount namespaces, the dependencies
-# are compiled again.
 compile_tests() {
-    local command=(env DST_TESTS=1 "${OPTIMIZED[@]}" "$@") namespace=(unshare --mount)
-    precompile_headers || return
-    [ "$(id -u)" = 0 ] || namespace=(unshare --user --map-root-user --mount)
-    if ! "${namespace[@]}" true 2>/dev/null; then
-        "${command[@]}" --scratch-path .build/tests
-        return
-    fi
-    if [ ! -e .build/tests ] && [ -e .build/release ]; then
-        rm -rf .build/tests.part && copy_release_build "$ROOT/.build/tests.part" &&
-            mv .build/tests.part .build/tests || return
-    fi
-    mkdir -p .build/tests/locks
-    diff -rq .build/precompiled .build/tests/precompiled >/dev/null 2>&1 ||
-        { rm -rf .build/tests/precompiled && cp -a .build/precompiled .build/tests; } || return
-    # SwiftPM's locks go by the path, and would block builds of the release binary.
-    # shellcheck disable=SC2016
-    "${namespace[@]}" bash -c 'mount --bind .build/tests .build && TMPDIR=$PWD/.build/locks exec "$@"' \
-        build "${command[@]}"
+    local before
+    before=$(product_objects)
+    compile --product dstoragePackageTests || return
+    [ "${CI:-}" != true ] || diff <(echo "$before") <(product_objects) ||
+        { echo "error: the test build compiled modules of the binary again" && return 1; }
+}
+
+product_objects() { xargs stat -c '%y %n' <.build/release/dstnode.product/Objects.LinkFileList; }
+
+# mutation_build PRODUCT
+mutation_build() {
+    step "build-mutations-$1" compile --traits DST_MUTATIONS --scratch-path .build/mutations --product "$1"
+}
+
+# compile OPTION...: fails on warnings about our Swift code. A flag for that would be another configuration,
+# or let a newer compiler stop a user's scripts/up.
+compile() {
+    compile_optimized "$@" 2>&1 | while IFS= read -r line || exit "${has_warnings:-0}"; do
+        case $line in "$ROOT"/Sources/*.swift:*warning:* | "$ROOT"/Tests/*.swift:*warning:*)
+            line=${line/warning:/error:} has_warnings=1
+            ;;
+        esac
+        printf '%s\n' "$line"
+    done
 }
 
 # previous_build [RELEASE]: records the binary's path for upgrade_suite.
-previous_build() { step "build-${1:-previous}" with_jemalloc compile_previous "$@"; }
+previous_build() { step "build-${1:-previous}" compile_previous "$@"; }
 
 compile_previous() {
     local record=$LOGS/${1:-previous}.path code=0

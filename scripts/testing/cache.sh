@@ -1,0 +1,53 @@
+# Build results that outlive a checkout: earlier releases, and in CI the compiled dependencies. The cache
+# holds one entry of each name, and may be deleted between runs.
+# shellcheck shell=bash
+
+CACHE=${XDG_CACHE_HOME:-${HOME:-$ROOT/.build}/.cache}/dstorage
+
+# cache_entry NAME <INPUTS: prints its path, which also depends on the flags, the toolchain and the libraries.
+cache_entry() {
+    local key
+    key=$({
+        cat - /etc/os-release
+        echo "${OPTIMIZED[*]//"$ROOT"/} ${CC:-}"
+        swift -print-target-info
+        ! command -v dpkg-query >/dev/null ||
+            dpkg-query -W libc6-dev linux-libc-dev 'libstdc++-*-dev' "${BUILD_LIBRARIES[@]}" 2>&1 || true
+    } | sha256sum)
+    echo "$CACHE/$1/${key:0:32}"
+}
+
+# cache_store ENTRY COMMAND...: the command fills the directory that it gets as its last argument.
+cache_store() (
+    local parent=${1%/*}
+    mkdir -p "$CACHE" && exec 9>"$parent.lock" && flock 9 || return
+    [ ! -d "$1" ] || return 0
+    rm -rf "$parent" && mkdir -p "$1.part" && "${@:2}" "$1.part" && mv -T "$1.part" "$1"
+)
+
+# copy_release_build DIRECTORY: for another build to start from.
+copy_release_build() {
+    mkdir -p "$1" && (cd "$ROOT/.build" && cp -a --parents --reflink=auto build.db checkouts release release.yaml \
+        precompiled repositories workspace-state.json "$(readlink release)" "$1")
+}
+
+# copy_dependencies DIRECTORY: the release build without this package's modules.
+copy_dependencies() {
+    local path name
+    copy_release_build "$1" || return
+    for path in "$ROOT"/{Sources,Tests}/*/ FuzzTests dstoragePackageTests; do
+        name=$(basename "$path")
+        rm -rf "$1/release/$name"{,.*} "$1/release/Modules/$name".* || return
+    done
+}
+
+# with_cached_dependencies COMMAND...: SwiftPM reuses them only at the same path, so that is an input too.
+with_cached_dependencies() {
+    local entry
+    entry=$({ echo "$ROOT" && grep -E 'url:|exact:' "$ROOT/Package.swift"; } | cache_entry dependencies) || return
+    if [ -d "$entry" ] && [ ! -e "$ROOT/.build/checkouts" ]; then
+        echo "using the dependencies in $entry"
+        flock "${entry%/*}.lock" cp -a --reflink=auto "$entry/." "$ROOT/.build" || return
+    fi
+    "$@" && cache_store "$entry" copy_dependencies
+}
