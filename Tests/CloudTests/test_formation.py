@@ -12,6 +12,8 @@ import time
 import unittest
 from datetime import datetime, timedelta, timezone
 
+import pytest
+
 from cloud_cluster import CloudCluster, DiscoveryCase, FakeCloud, instance
 from cluster import DSTNODE, http_get, plain_environment, wait_until
 from content import content
@@ -372,6 +374,7 @@ class Discover(unittest.TestCase):
                 print(f"      {cloud}: {(many - one) / 1024:.1f} MiB")
                 self.assertLessEqual(many - one, 20 << 10)
 
+    @pytest.mark.cpu
     def test_parsing_is_linear(self):
         """four times the instances take four times the instructions, not sixteen times"""
         directory = tempfile.TemporaryDirectory()

@@ -7,12 +7,16 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from typing import ClassVar
 
+import pytest
+
 from cloud_cluster import DiscoveryCase
 from cluster import wait_until
 from content import MIB, content
 from fragments import coded_chunks, inspect, wait_for_coded_writes
 from instance_group import COUNTS, WAIT_SECONDS, GroupCluster, LoadBalancer
 from writers import Writers, verify
+
+pytestmark = pytest.mark.extended
 
 # The launch hook's timeout: longer than a node that is ready takes to complete it.
 BROKEN_HOOK_SECONDS = 8

@@ -2,11 +2,15 @@
 
 import unittest
 
+import pytest
+
 from botocore.exceptions import ClientError
 
 from cluster import http_get
 from compose_case import ComposeCase
 from content import MIB, content
+
+pytestmark = pytest.mark.extended
 
 SILENT = ("suspect", "down")
 
@@ -218,6 +222,7 @@ class Faults(ComposeCase):
 
     # Disks
 
+    @pytest.mark.ci
     def test_storage_volume_lost(self):
         """a storage node comes back without its disk: a new one by its name, filled again"""
         large = self.put_large()

@@ -7,6 +7,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
+import pytest
+
 from cluster import http_get, s3_client, wait_until
 from engine import compose_command, docker, inspect, run
 from image import image
@@ -74,6 +76,7 @@ class OneContainer(ContainerCase):
         self.assert_kept()
 
 
+@pytest.mark.extended
 class Variants(ContainerCase):
     def test_new_host_name_and_address(self):
         options = ("--user", "4321", "--read-only", *OWN_KEY, "-v", f"{self.name}:/var/lib/dstorage")

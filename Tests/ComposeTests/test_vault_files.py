@@ -5,8 +5,12 @@ import tempfile
 import unittest
 from pathlib import Path
 
+import pytest
+
 from cluster import plain_environment
 from engine import CHECKOUT, compose_command, run
+
+pytestmark = pytest.mark.extended
 
 
 class VaultFiles(unittest.TestCase):

@@ -3,6 +3,8 @@
 import json
 import secrets
 
+import pytest
+
 from cluster import http_get, wait_until
 from control_plane import ZONES, create_certificate
 from engine import CommandFailed
@@ -95,6 +97,7 @@ class RollingUpdate(RunningCase):
         self.assertCountEqual([node["zone"] for node in self.members("storage")], set(ZONES.values()))
 
 
+@pytest.mark.extended
 class Scaling(RunningCase):
     def test_growth(self):
         """one pod grows to three without a restart, cannot go back, and survives its first disk"""
@@ -182,6 +185,7 @@ class Scaling(RunningCase):
         self.assertIn("mode=distributed", self.pod(1).log.read_text())
 
 
+@pytest.mark.extended
 class Options(RunningCase):
     def test_tls_and_gateways(self):
         """existing secrets, required TLS, gateways, zones from the API and another user work together"""

@@ -1,8 +1,12 @@
 """A service account token of a real API server assumes a role. No pod runs."""
 
+import pytest
+
 from control_plane import control_plane
 from iam_case import create_role, trust
 from web_identity_case import WebIdentityCase
+
+pytestmark = pytest.mark.extended
 
 
 class ServiceAccounts(WebIdentityCase):

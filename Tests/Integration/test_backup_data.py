@@ -4,6 +4,8 @@ import json
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
+
 from chunk_counts import wait_for_chunks
 from cluster import DSTNODE, wait_until
 from content import content
@@ -112,6 +114,7 @@ class ScheduledDataTests(DataCase):
         self.assertEqual(json.loads(self.verify(self.target, "--id", manual, "--json"))["dataBytes"], SIZE)
 
 
+@pytest.mark.extended
 class ManyChunksTests(DataCase):
     @classmethod
     def make_cluster(cls):
@@ -130,6 +133,7 @@ class ManyChunksTests(DataCase):
         self.verify(target)
 
 
+@pytest.mark.extended
 class InterruptedBackupTests(DataCase):
     @classmethod
     def make_cluster(cls):

@@ -10,6 +10,7 @@ import unittest
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
 
+import pytest
 from botocore.exceptions import ClientError
 
 from access_case import policy
@@ -23,6 +24,8 @@ from fragments import inspect, wait_for_coded_writes
 from iam_case import aws_client, create_user
 from targets import add_target, delivery_status, run, wait_drained
 from vault_server import VaultServer, needs_vault
+
+pytestmark = pytest.mark.extended
 
 SETTINGS = {"SSE_C_ALLOW_HTTP": "true", "METADATA_RANGES": 2, "GARBAGE_GRACE": "1s"}
 RULES = {"Rules": [{"ID": "old", "Status": "Enabled", "Filter": {"Prefix": "tmp/"}, "Expiration": {"Days": 30}}]}
@@ -217,6 +220,7 @@ class WholeCluster(RestoreCase):
         self.assertTrue(report(new, "fsck", "--deep")["isClean"])
         return " ".join(result["notes"])
 
+    @pytest.mark.ci
     def test_onto_one_node(self):
         self.assertIn("3+2 does not fit", self.restore_onto(self.single()))
 
@@ -236,6 +240,7 @@ class WholeCluster(RestoreCase):
 
 
 class OneBucket(RestoreCase):
+    @pytest.mark.ci
     def test_into_its_own_cluster_and_another(self):
         old = self.single(**self.key)
         run(old, "user", "create", "alice")
@@ -336,6 +341,7 @@ class Interruptions(RestoreCase):
         for call in (s3.list_objects_v2, s3.delete_bucket):
             self.assertRaisesRegex(ClientError, "being restored", call, Bucket=bucket)
 
+    @pytest.mark.ci
     def test_damage_stops_it_until_it_is_cancelled_repaired_or_accepted(self):
         cluster = self.back_up_two_batches(MIB)
         s3, copy = cluster.s3(attempts=1), ("--bucket", "data", "--as", "copy")

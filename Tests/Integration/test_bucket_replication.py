@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
 
+import pytest
 from botocore.exceptions import ClientError
 
 import targets
@@ -17,6 +18,8 @@ from migration_case import put_parts
 from replication_case import OFF, ON, ReplicationCase, configure, rule, versioned
 from source_stores import MinIO, SeaweedFS, SourceProxy
 from vault_server import VaultServer, needs_vault
+
+pytestmark = pytest.mark.extended
 
 GUIDE = Path(__file__).parents[2] / "docs/objects/replication.md"
 TAGS = {"TagSet": [{"Key": "stage", "Value": "a b+c"}]}
@@ -30,6 +33,7 @@ def keys(s3, bucket):
     return [entry["Key"] for entry in version_listing(s3, bucket)]
 
 
+@pytest.mark.ci
 class Basics(ReplicationCase):
     def test_configuration(self):
         self.s3.create_bucket(Bucket=self.name)

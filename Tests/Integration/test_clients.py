@@ -8,6 +8,8 @@ import unittest
 import urllib.request
 from pathlib import Path
 
+import pytest
+
 import boto3.s3.transfer
 from botocore.exceptions import ClientError
 
@@ -433,12 +435,14 @@ class Clients:
         wait_until("the key is deleted", lambda: not allowed(), 10)
 
 
+@pytest.mark.extended
 class DevClusterClients(Clients, ClusterCase):
     @classmethod
     def make_cluster(cls):
         return DevCluster("dev")
 
 
+@pytest.mark.quick
 class SeparateProcessClients(Clients, ClusterCase):
     @classmethod
     def make_cluster(cls):

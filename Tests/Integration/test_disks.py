@@ -4,12 +4,16 @@ import json
 import shutil
 import unittest
 
+import pytest
+
 from all_in_one import AllInOneCluster
 from cluster import Cluster, http_get, wait_until
 from content import MIB, content
 from exposition import Scrape
 from mounts import Mounts
 from test_release_fixture import FixtureCase
+
+pytestmark = pytest.mark.extended
 
 FOUR = ("d1", "d2", "d3", "d4")
 
@@ -83,6 +87,7 @@ class DisksCase(unittest.TestCase):
         self.assertIn(text, node.tail(1))
 
 
+@pytest.mark.ci
 class Unmounted(DisksCase):
     def test_a_disk_disappears_and_returns(self):
         self.use(AllInOneCluster("disks"), "n1")

@@ -130,7 +130,7 @@ class Manual(unittest.TestCase):
 
     def test_dev_settings(self):
         """the configuration reference lists exactly the settings that dstnode dev passes on"""
-        source = read(ROOT / "Sources/dstnode/Dev/DevCommand.swift")
+        source = read(ROOT / "Sources/CLI/Dev/DevCommand.swift")
         cases = re.findall(r"\.(\w+)", re.search(r"handedOn: \[Setting\] = \[([^]]+)", source)[1])
         settings = read(ROOT / "Sources/NodeConfiguration/Setting.swift")
         names = dict(re.findall(r'case (\w+) = "(\w+)"', settings))
@@ -152,13 +152,26 @@ class Manual(unittest.TestCase):
 
     def test_messages(self):
         """every message quoted under troubleshooting is in the source"""
-        sources = files("Sources/*.swift", ":!Sources/Simulation", ":!Sources/MessageTypes/Generated")
+        sources = files("Sources/*.swift", ":!Sources/Simulation", ":!Sources/*.pb.swift")
         messages = [text for path in sources for text in literals(read(path))]
         for page in TROUBLESHOOTING:
             with self.subTest(page.name):
                 quoted = quotations(read(page))
                 self.assertTrue(quoted, "the page has no table of messages")
                 self.assertEqual([text for text in quoted if not is_quoted(text, messages)], [])
+
+    def test_scenarios(self):
+        """CI runs a scenario of every family, and each that the page on testing cites"""
+        lines = re.findall(r"^(?:quick|ci) (.*)", read(ROOT / "Tests/scenarios.txt"), re.MULTILINE)
+        in_ci = set(" ".join(lines).split())
+        cited = set(re.findall(r"`([a-z-]+)`", read(DOCS / "internals/testing.md")))
+        families = files("Sources/Simulation/Scenarios/Scenarios*.swift")
+        self.assertTrue(families)
+        for family in families:
+            names = set(re.findall(r'\(\s*"([a-z-]+)",', read(family)))
+            self.assertTrue(names & in_ci, family.name)
+            wanted = {name for name in names if {name, name.partition("-")[0] + "-"} & cited}
+            self.assertEqual(wanted - in_ci, set())
 
     def test_mutations(self):
         """Tests/mutations.tsv describes exactly the mutations that exist"""

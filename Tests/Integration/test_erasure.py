@@ -3,6 +3,7 @@
 import itertools
 import shutil
 
+import pytest
 from botocore.exceptions import BotoCoreError, ClientError
 
 from cluster import wait_until
@@ -23,7 +24,10 @@ from rollback import copy_coordinators, put_coordinators_back
 from test_fsck import keys, overwrite
 from test_recovery import offline
 
+pytestmark = pytest.mark.extended
 
+
+@pytest.mark.ci
 class TwoAndTwo(ErasureCase):
     def test_four_of_five_nodes_are_destroyed(self):
         """two nodes are destroyed and rebuilt, then two others: everything reads at each step"""

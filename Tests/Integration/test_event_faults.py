@@ -7,6 +7,7 @@ import threading
 from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
 from botocore.exceptions import BotoCoreError, ClientError
 
 from all_in_one import AllInOneCluster
@@ -14,6 +15,8 @@ from cluster import Cluster, wait_until
 from event_case import EventCase, key_of
 from event_receivers import Kafka, Nats, Redis, Webhook
 from targets import wait_drained
+
+pytestmark = pytest.mark.extended
 
 
 class Changes:

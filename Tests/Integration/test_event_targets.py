@@ -7,6 +7,8 @@ import ssl
 import threading
 from contextlib import suppress
 
+import pytest
+
 from all_in_one import AllInOneCluster
 from certificates import Authority
 from cluster import wait_until
@@ -15,6 +17,8 @@ from event_receivers import Kafka, Nats, Redis, Webhook, is_signed
 from nats_keys import NKey, operator_mode
 from ports import free_ports
 from targets import wait_drained
+
+pytestmark = pytest.mark.extended
 
 ODD_KEY = 'ü "a"\r\nPING\r\n+ b'
 PASSWORD = 'correct "horse" battery'
@@ -54,6 +58,7 @@ class TargetCase(EventCase):
         self.assertEqual({key_of(event) for event in receiver.wait_for(1)}, {"next"})
 
 
+@pytest.mark.ci
 class Protocols(TargetCase):
     def test_webhook(self):
         webhook = self.started(Webhook(self.authority.issue()))

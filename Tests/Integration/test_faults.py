@@ -5,6 +5,8 @@ import socket
 import time
 import unittest
 
+import pytest
+
 from cluster import Cluster, wait_until
 from cluster_case import ClusterCase
 from content import MIB, content
@@ -46,6 +48,7 @@ class Faults(ClusterCase):
             got.append(piece)
         self.assertEqual(b"".join(got) == body, True)
 
+    @pytest.mark.quick
     def test_the_leading_coordinator_dies(self):
         """the leading coordinator is killed under load: another takes over"""
         bucket = self.bucket()
@@ -226,6 +229,7 @@ class Formation(unittest.TestCase):
         self.assertNotIn("s9", labels)
         stranger.kill()
 
+    @pytest.mark.extended
     def test_a_node_joins_and_one_is_lost(self):
         """a node that joins gets its share; a lost one's copies are made again"""
         cluster = self.cluster("moves", storage=3, gateways=1, REPAIR_DELAY="10s")

@@ -13,6 +13,7 @@ from collections import Counter
 from contextlib import closing
 from pathlib import Path
 
+import pytest
 from botocore.exceptions import ClientError
 
 from cluster import DSTNODE, Cluster, wait_until
@@ -260,6 +261,7 @@ class FsckSingleCopy(FsckCase):
         wait_until("no copy", lambda: damage() == dict.fromkeys(gone, "noCopy"), 90, 0.5)
 
 
+@pytest.mark.extended
 class FsckUnderLoad(FsckCase):
     @classmethod
     def make_cluster(cls):
@@ -293,6 +295,7 @@ class FsckUnderLoad(FsckCase):
             self.fsck("--deep")
 
 
+@pytest.mark.extended
 class FsckRandomDamage(FsckCase):
     @classmethod
     def make_cluster(cls):

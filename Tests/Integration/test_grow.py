@@ -9,10 +9,14 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
+import pytest
+
 from all_in_one import AllInOneCluster
 from cluster import DSTNODE, Cluster, plain_environment, wait_until
 from cluster_case import ClusterCase
 from content import KIB, MIB, content
+
+pytestmark = pytest.mark.extended
 
 RAISE = ("settings", "set", "REPLICATION_FACTOR")
 BUCKET = {"Bucket": "grow"}
@@ -116,6 +120,7 @@ class GrowthCase(ClusterCase):
         self.s3 = self.cluster.s3()
 
 
+@pytest.mark.ci
 class OneToThree(GrowthCase):
     @classmethod
     def make_cluster(cls):

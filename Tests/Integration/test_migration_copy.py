@@ -6,6 +6,8 @@ import json
 import os
 import zlib
 
+import pytest
+
 from all_in_one import AllInOneCluster
 from bucket_record import object_listing, record
 from cluster import Cluster, wait_until
@@ -13,6 +15,8 @@ from migration_case import MigrationCase, put_parts
 from source_stores import Garage, MinIO, SeaweedFS, SourceProxy
 from synthetic_source import SyntheticSource
 from vault_server import VaultServer, needs_vault
+
+pytestmark = pytest.mark.extended
 
 MIB = 1 << 20
 PARTS = [os.urandom(5 * MIB + 1), os.urandom(1000)]
@@ -35,6 +39,7 @@ class CopyCase(MigrationCase):
         return [entry["Key"] for entry in object_listing(self.new, bucket)]
 
 
+@pytest.mark.ci
 class Passes(CopyCase):
     def test_later_passes_download_only_changes(self):
         bucket, proxy = self.source_bucket(versioned=True), self.proxied()

@@ -6,6 +6,7 @@ import secrets
 import shutil
 import subprocess
 
+import pytest
 from botocore.exceptions import ClientError
 
 from bucket_record import record
@@ -13,6 +14,8 @@ from cluster import DSTNODE, Cluster, http_get, wait_until
 from content import MIB
 from migration_case import MigrationCase
 from source_proxy import SourceProxy
+
+pytestmark = pytest.mark.extended
 
 EXPIRED = {"ID": "old", "Status": "Enabled", "Filter": {"Prefix": "old"}, "Expiration": {"Days": 1}}
 
@@ -41,6 +44,7 @@ class JobCase(MigrationCase):
             self.assert_same(bucket)
 
 
+@pytest.mark.ci
 class Phases(JobCase):
     def test_a_refused_start_changes_nothing(self):
         good, taken = self.filled("good"), self.filled("taken")

@@ -12,6 +12,7 @@ import unittest
 from contextlib import contextmanager
 from pathlib import Path
 
+import pytest
 from botocore import UNSIGNED
 from botocore.exceptions import ClientError
 
@@ -220,6 +221,7 @@ class FixtureCase(unittest.TestCase):
         self.assertEqual({name: got[name] for name in upload["headers"]}, upload["headers"])
 
 
+@pytest.mark.quick
 class Release010(FirstReleaseChecks, FixtureCase):
     release = "0.1.0"
 
@@ -273,6 +275,7 @@ class Release020(FixtureCase):
     def check_features(self):
         features_v3.Check(self, self.cluster, self.manifest["features_v3"]).run()
 
+    @pytest.mark.quick
     def test_everything_reads_back(self):
         """all data of 0.2.0 is read, and its policies and locks hold, before and after finalization"""
         self.check_unfinalized(feature_version=3)
@@ -308,6 +311,7 @@ class Release020(FixtureCase):
             cluster.node(name).kill()
         self.check_objects(cluster.s3())
 
+    @pytest.mark.quick
     def test_backup(self):
         """the backup of 0.2.0 is verified, and restored after the loss of all coordinators"""
         cluster, first = self.cluster, self.cluster.node("c1")
@@ -390,6 +394,7 @@ class Version4Tests:
             self.assertGreater(reconstructed(), before)
             self.check_objects(self.cluster.s3())
 
+    @pytest.mark.quick
     def test_everything_reads_back(self):
         """data, fragments and IAM work, and events and the migration continue, before and after finalization"""
         source = self.start_source()
@@ -409,6 +414,7 @@ class Version4Tests:
         self.assertEqual([one["id"] for one in self.admin("backup", "list")["backups"]], [self.manifest["backup"]])
         self.check_degraded_reads()
 
+    @pytest.mark.quick
     def test_backup_with_data(self):
         """the backup is verified, and restored into a new cluster with other secrets"""
         backups, key = self.cluster.directory / "backups", self.encryption_key()
@@ -477,6 +483,7 @@ class Release030SingleNode(Version4Tests, FixtureCase):
 
 
 class EveryRelease(unittest.TestCase):
+    @pytest.mark.quick
     def test_each_fixture_has_tests(self):
         own = [case for case in FixtureCase.__subclasses__() if case.__module__ == __name__]
         self.assertCountEqual(
@@ -484,6 +491,7 @@ class EveryRelease(unittest.TestCase):
             [path.name for path in FIXTURES.glob("release-*.json")],
         )
 
+    @pytest.mark.extended
     def test_twenty_years_later(self):
         """the same tests once every certificate, token, pin and tombstone has expired"""
         with tempfile.TemporaryDirectory() as directory:

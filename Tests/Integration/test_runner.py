@@ -1,56 +1,64 @@
-"""The test runner itself: no failure may get lost between its processes."""
+"""pytest with our settings and plugin: no failure may get lost, and each test is in one tier."""
 
+import re
 import subprocess
 import sys
 import tempfile
 import unittest
 from pathlib import Path
 
+ROOT = Path(__file__).resolve().parents[2]
 SAMPLES = """
-import os, unittest
+import os, pytest, unittest
+@pytest.mark.extended
 class Good(unittest.TestCase):
-    def test_one(self): pass
-    def test_two(self): pass
+    def test_extended(self): pass
+    @pytest.mark.ci
+    def test_ci(self): pass
+    @pytest.mark.quick
+    def test_quick(self): pass
 class Other(unittest.TestCase):
+    def run(self, result):
+        super().run(result)
+        print("failures seen:", len(result.failures + result.errors))
     {}
 """
 
 
 class Runner(unittest.TestCase):
-    def run_samples(self, other, *arguments, groups=""):
+    def run_samples(self, other, *arguments):
         with tempfile.TemporaryDirectory() as scratch:
-            Path(scratch, "groups.txt").write_text(groups)
-            Path(scratch, "Suite").mkdir()
-            Path(scratch, "Suite/test_samples.py").write_text(SAMPLES.format(other))
-            command = [Path(__file__).with_name("run.py"), "--in", "Suite", "--jobs", "2", *arguments]
+            Path(scratch, "test_samples.py").write_text(SAMPLES.format(other))
             done = subprocess.run(
-                [sys.executable, *command], cwd=scratch, capture_output=True, text=True, timeout=120,
-                check=False,
+                [sys.executable, "-m", "pytest", "-v", "-c", ROOT / "pytest.ini", *arguments, scratch],
+                cwd=scratch, capture_output=True, text=True, timeout=120, check=False,
             )
         return done.returncode, done.stdout + done.stderr
 
     def test_failures(self):
-        """a failed test, set-up or import, a worker that exits and a hang each fail the run"""
+        """a failed test, subtest, set-up or import, a worker that exits and a hang each fail the run"""
         for other, message in (
-            ("def test_it(self): self.fail('wrong')", "Other.test_it: AssertionError: wrong"),
-            ("setUpClass = classmethod(lambda _: 1 / 0); test_it = print", "ZeroDivisionError"),
+            ("def test_it(self): self.fail('wrong')", "failures seen: 1"),
+            ("def test_it(self):\n        with self.subTest(b'a', b=os): 1 / 0", "ZeroDivisionError"),
+            ("setUpClass = classmethod(lambda _: 1 / 0); test_it = lambda _: None", "ZeroDivisionError"),
             ("import absent_module", "No module named 'absent_module'"),
-            ("def test_it(self): os._exit(0)", "Other: its worker exited"),
+            ("pytestmark = pytest.mark.extnded", "'extnded' not found"),
+            ("def test_it(self): os._exit(0)", "crashed"),
             ("seconds_max = 0.1; test_it = lambda _: os.read(os.pipe()[0], 1)", "Timeout"),
         ):
             with self.subTest(other):
-                code, output = self.run_samples(other)
-                self.assertEqual(code, 1, output)
+                code, output = self.run_samples(other, "-n", "1")
+                self.assertNotEqual(code, 0, output)
                 self.assertIn(message, output)
 
-    def test_groups(self):
-        """each test runs once, in the group of its most specific entry, and a stale entry is refused"""
-        other = "def test_it(self): pass"
-        groups = "slow Suite test_samples.Good\ncpu Suite test_samples.Good.test_two\n"
-        for arguments in ((), ("--group", "cpu", "--", ""), ("--group", "quick"), ("--group", "slow"), ("--group", "cpu")):
-            code, output = self.run_samples(other, *arguments, groups=groups)
+    def test_selection(self):
+        """CI and the extended tier together run each test once, and a filter takes dotted names"""
+        in_ci = re.search(r"^IN_CI='(.*)'$", (ROOT / "scripts/testing/suites.sh").read_text(), re.MULTILINE)[1]
+        for arguments, names in (
+            (("-m", in_ci), ["ci", "quick", "it"]),
+            (("-m", f"not {in_ci}"), ["extended"]),
+            (("-k", "samples.Good.test_q"), ["quick"]),
+        ):
+            code, output = self.run_samples("def test_it(self): pass", *arguments)
             self.assertEqual(code, 0, output)
-            self.assertIn(f"{1 if arguments else 3} passed, 0 failed", output)
-        code, output = self.run_samples(other, groups="slow Suite test_samples.Goo")
-        self.assertEqual(code, 1)
-        self.assertIn("which is no test", output)
+            self.assertEqual(re.findall(r"::test_(\w+) .*PASSED", output), names)

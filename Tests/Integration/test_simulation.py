@@ -8,7 +8,11 @@ import subprocess
 import unittest
 from pathlib import Path
 
+import pytest
+
 from cluster import DSTNODE, wait_until
+
+pytestmark = pytest.mark.cpu
 
 
 class Simulation(unittest.TestCase):

@@ -8,6 +8,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import pytest
 from botocore.exceptions import ClientError
 
 from all_in_one import AllInOneCluster
@@ -122,6 +123,7 @@ class SmallVolume(VolumeCase):
         self.check_full(keys, LARGE)
 
 
+@pytest.mark.extended
 class SharedVolume(VolumeCase):
     def test_inline_objects(self):
         """a volume that the catalogue has filled gets its space back"""

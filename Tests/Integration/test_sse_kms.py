@@ -13,6 +13,7 @@ import urllib.error
 import urllib.request
 import zlib
 
+import pytest
 from botocore.exceptions import ClientError
 
 from access_case import policy
@@ -343,6 +344,7 @@ class KMS(S3Case):
 
 
 @needs_vault
+@pytest.mark.extended
 class WithoutVault(ErasureCase):
     """While Vault denies the key, or does not respond."""
 

@@ -4,6 +4,7 @@ import json
 import re
 import secrets
 
+import pytest
 from botocore.exceptions import ClientError
 
 from cluster import Cluster, wait_until
@@ -167,6 +168,7 @@ class Targets(TargetCase):
         self.assertEqual(self.s3.get_object(Bucket="there", Key="old")["Body"].read(), b"old")
 
 
+@pytest.mark.extended
 class Outages(TargetCase):
     def test_a_failing_target_is_a_problem_until_it_returns(self):
         self.follow("down")

@@ -10,6 +10,8 @@ import shutil
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import pytest
+
 from all_in_one import AllInOneCluster
 from cluster import wait_until
 from cluster_case import ClusterCase
@@ -227,6 +229,7 @@ class Failover(SitesCase):
             run(site, "fsck")
 
 
+@pytest.mark.extended
 class Interrupted(SitesCase):
     def test_an_upload_resumes_after_a_crash(self):
         self.link_both()
@@ -242,6 +245,7 @@ class Interrupted(SitesCase):
 
 
 @needs_vault
+@pytest.mark.extended
 class Encrypted(SitesCase):
     @classmethod
     def setUpClass(cls):

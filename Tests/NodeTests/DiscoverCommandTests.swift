@@ -5,6 +5,7 @@ import Testing
 
 @testable import CLI
 @testable import NodeAssembly
+@testable import Telemetry
 
 @Suite struct DiscoverCommandTests {
     private func found() -> Discovered {

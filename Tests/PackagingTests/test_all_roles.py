@@ -1,5 +1,7 @@
 """One and three NODE_TYPE=all services on booted machines, set up as docs/deploy/systemd.md says."""
 
+import pytest
+
 from cluster import wait_until
 from cluster_case import ClusterCase
 from guide import block
@@ -38,6 +40,7 @@ class AllRolesCluster(VMCluster):
         wait_until("a healthy status", lambda: self.client(block("use").split("aws s3")[0]), 120, 1)
 
 
+@pytest.mark.ci
 class OneNode(ClusterCase):
     @classmethod
     def make_cluster(cls):

@@ -115,9 +115,9 @@ class Package(unittest.TestCase):
 
     def test_stop_time(self):
         """the unit waits for longer than the node gives itself to stop"""
-        code = (ROOT / "Sources/dstnode/Node/NodeService.swift").read_text()
+        code = (ROOT / "Sources/NodeAssembly/Node/NodeService.swift").read_text()
         graceful = int(re.search(r"gracefulStopMax = Duration.seconds\((\d+)\)", code).group(1))
-        code = (ROOT / "Sources/dstnode/Node/NodeBase.swift").read_text()
+        code = (ROOT / "Sources/NodeAssembly/Node/NodeBase.swift").read_text()
         drain = int(re.search(r"drainTime = TimeAmount.seconds\((\d+)\)", code).group(1))
         unit = (UNITS / "dstnode.service").read_text()
         timeout = int(re.search(r"(?m)^TimeoutStopSec=(\d+)s$", unit).group(1))

@@ -3,12 +3,16 @@
 import os
 import unittest
 
+import pytest
+
 from cluster import DSTNODE
 from on_request import on_request
 from test_power import deleted_stays_deleted
 from trial import NotBegun, knows_bugs, run
 
-# A build that knows bugs (DST_TESTS).
+pytestmark = pytest.mark.extended
+
+# A build that knows bugs (scripts/test mutations).
 PROGRAM = os.environ.get("DSTNODE_BUGS") or DSTNODE
 SECONDS = 10
 # What is told of bytes that were acknowledged and are gone, by whoever looks first: the audit, the

@@ -6,6 +6,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
+import pytest
 from botocore.exceptions import BotoCoreError, ClientError
 
 from aftermath import SWEEP_AGE, repair, settle
@@ -21,6 +22,8 @@ from fragments import (
     wait_for_none,
 )
 from trial import READ_TIMEOUT, Trial
+
+pytestmark = pytest.mark.extended
 
 SEED = 48
 BUCKET = "kept"

@@ -3,10 +3,14 @@ does by new ones."""
 
 import unittest
 
+import pytest
+
 from cluster import wait_until
 from nemeses import ClockJump
 from on_request import on_request
 from trial import Trial, run
+
+pytestmark = pytest.mark.extended
 
 
 @on_request

@@ -7,6 +7,7 @@ import unittest
 from contextlib import contextmanager
 from pathlib import Path
 
+import pytest
 from botocore.exceptions import ClientError
 
 HERE = Path(__file__).resolve().parent
@@ -128,6 +129,7 @@ class OneNode(OneNodeCase):
             self.check_first_start(int(syncs * share), how)
 
 
+@pytest.mark.extended
 class EveryCrash(OneNodeCase):
     def test_under_load(self):
         """every kind of crash, three times"""

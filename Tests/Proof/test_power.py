@@ -2,6 +2,8 @@
 
 import unittest
 
+import pytest
+
 from botocore.exceptions import BotoCoreError, ClientError
 
 from aftermath import settle
@@ -12,6 +14,7 @@ from trial import Trial
 SEED = 20
 
 
+@pytest.mark.quick
 class PowerCuts(unittest.TestCase):
     """One cluster under load all the time; each cut is followed by a verification of everything."""
 

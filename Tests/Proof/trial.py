@@ -277,7 +277,7 @@ def main():
     parser.add_argument("--summary", help="file for one line: nemeses, operations")
     arguments = parser.parse_args()
     if arguments.bug and not knows_bugs(DSTNODE):
-        parser.error(f"{DSTNODE} is no build that knows bugs (DST_TESTS)")
+        parser.error(f"{DSTNODE} is no build that knows bugs (scripts/test mutations)")
 
     def stop(*_):
         # Once: told again, it would leave what it is ending.

@@ -5,10 +5,14 @@ import tempfile
 import unittest
 from pathlib import Path
 
+import pytest
+
 from artifacts import check_release
 from cluster import DSTNODE
 from engine import CHECKOUT, run
 from images import remove_new_tags
+
+pytestmark = pytest.mark.extended
 
 RELEASE = CHECKOUT / "scripts/release"
 

@@ -5,12 +5,16 @@ import tempfile
 import unittest
 from pathlib import Path
 
+import pytest
+
 from artifacts import check_release
 from cluster import plain_environment
 from engine import CHECKOUT, docker, run
 from images import build_image, remove_new_tags
 from ports import free_ports
 from project import PREFIX, project_containers, remove_project
+
+pytestmark = pytest.mark.extended
 
 BUILD_SECONDS_MAX = 5400
 ROUND_TRIP = """

@@ -6,6 +6,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
+import pytest
+
 import user_data
 from render import SECRETS, render
 
@@ -36,6 +38,7 @@ def rendered(cloud, role, **more):
 
 
 class UserDataTests(unittest.TestCase):
+    @pytest.mark.ci
     def test_every_role_on_every_cloud(self):
         for cloud in REFERENCES:
             for role in SECRETS:

@@ -9,17 +9,30 @@ RESULTS=$(mktemp)
 
 # step NAME COMMAND...: output goes to a log file, and to the terminal too if VERBOSE is set.
 step() {
-    local name=$1 log=$LOGS/$1.log began=$SECONDS result=ok
+    local name=$1 log=$LOGS/$1.log began=$SECONDS result=ok progress
     shift
     say "$name"
     if [ -n "${VERBOSE:-}" ]; then
         "$@" 2>&1 | tee "$log" || result=FAILED
     else
+        show_progress "$name" "$log" &
+        progress=$!
         "$@" >"$log" 2>&1 || result=FAILED
-        sed -nE '/^(✔ Test run|SKIPPED|[0-9]+ passed,)/p' "$log"
+        kill "$progress"
+        sed -nE '/^(✔ Test run|SKIPPED|=+ .*[0-9]+ (passed|failed))/p' "$log"
     fi
     echo "$name $((began - STARTED)) $((SECONDS - began)) $result" >>"$RESULTS"
     echo "   $name: $result after $((SECONDS - began)) s"
+}
+
+# show_progress NAME LOG: prints the log's last line at intervals, until it is killed.
+show_progress() {
+    local interval=15 began=$SECONDS
+    [ "${CI:-}" != true ] || interval=120
+    while sleep "$interval" >/dev/null 2>&1 && kill -0 $$ 2>/dev/null; do
+        printf '   %s, %d s: %.110s\n' "$1" $((SECONDS - began)) \
+            "$(tail -n 5 "$2" | awk '/%\]/ { done = $0 } NF { last = $0 } END { print done ? done : last }')"
+    done
 }
 
 # together COMMANDS...: runs each argument, a line of shell, at the same time.
@@ -47,7 +60,7 @@ report() {
     fi
     for name in $(failed_steps); do
         printf '\n%s failed at commit %s; all output is in %s\n' "$name" "$DST_COMMIT" "$LOGS/$name.log"
-        sed -nE '/^(Traceback|Timeout \()/,/^$/{p;d;}; /✘|error:|^(FAIL|ERROR)|[Ff]atal|^SUMMARY: /p' \
+        sed -nE '/^(Traceback|Timeout \()/,/^$/{p;d;}; /✘|error:|^(FAIL|SUBFAIL|ERROR|E  )|[Ff]atal|^SUMMARY: /p' \
             "$LOGS/$name.log" | sed -n 1,80p | cut -c 1-500
         tail -n 15 "$LOGS/$name.log"
     done >&2

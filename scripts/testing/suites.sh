@@ -1,5 +1,5 @@
 # The suites of scripts/test that drive real processes. NAME_setup installs what NAME_suite needs, and
-# NAME_suite takes the groups of Tests/groups.txt to run; without any, it runs all.
+# NAME_suite takes a group of MARKERS to run; without one, it runs all.
 # shellcheck shell=bash
 
 export DST_TEST_LOGS=$LOGS AWS_EC2_METADATA_DISABLED=true CHECKPOINT_DISABLE=1
@@ -8,21 +8,26 @@ JOBS=$(($(nproc) < 4 ? 2 * $(nproc) : 8))
 # A command to run the suite with; `root_suite` sets it.
 LAUNCHER=()
 
-# suite NAME DIRECTORY JOBS [GROUP...]
+IN_CI='(quick or ci or not extended)'
+# The tests of each group, by the markers of pytest.ini.
+declare -A MARKERS=(
+    [all]='' [quick]=quick [cpu]=cpu [timed]='not cpu' [ci]="$IN_CI and not cpu"
+    [more]="$IN_CI and not cpu and not quick" [extended]="not $IN_CI"
+)
+
+# suite NAME DIRECTORY JOBS [GROUP]
 suite() {
-    local name=$1 options=(--in "Tests/$2" --jobs "${TEST_JOBS:-$3}") group
-    for group in "${@:4}"; do
-        name+=-$group
-        options+=(--group "$group")
-    done
-    step "$name" "${LAUNCHER[@]}" "$PYTHON" Tests/Integration/run.py "${options[@]}" -- "$FILTER"
+    local workers=${TEST_JOBS:-$3}
+    [ "$workers" != 1 ] || workers=0
+    step "$1${4:+-$4}" "${LAUNCHER[@]}" "$PYTHON" -m pytest -v "Tests/$2" -n "$workers" --durations 0 \
+        --durations-min 2 -m "${MARKERS[${4:-all}]}" -k "$FILTER"
 }
 
 # For suites that create network namespaces.
 root_suite() {
     local LAUNCHER=(as_root env "PATH=$PATH:/usr/sbin:/sbin" "DSTNODE=$DSTNODE" "DST_TEST_LOGS=$LOGS"
-        "CI=${CI:-}" "FULL_PROOF=$FULL_PROOF" "DSTNODE_BUGS=${FULL_PROOF:+$TEST_BUILD/dstnode}"
-        AWS_EC2_METADATA_DISABLED=true)
+        "CI=${CI:-}" "FULL_PROOF=$FULL_PROOF" "DSTNODE_BUGS=${FULL_PROOF:+$MUTATION_BUILD/dstnode}"
+        AWS_EC2_METADATA_DISABLED=true 'PYTEST_ADDOPTS=-p no:cacheprovider')
     suite "$@"
 }
 
@@ -82,17 +87,13 @@ monitoring_suite() { suite monitoring MonitoringTests 1 "$@"; }
 CONSOLE_TOOLS=$ROOT/.build/console-tests
 
 console_setup() {
-    local requirements=Tests/Console/requirements.txt
     install_sources
     install_chromium
     install_vault
     if ! command -v chromium >/dev/null; then
         [ "${CI:-}" != true ] || die "the console tests need chromium"
-    elif ! cmp -s "$requirements" "$CONSOLE_TOOLS/requirements.txt"; then
-        say "installing Playwright and axe into $CONSOLE_TOOLS"
-        python3 -m venv "$CONSOLE_TOOLS"
-        "$CONSOLE_TOOLS/bin/pip" install --quiet --requirement "$requirements"
-        cp "$requirements" "$CONSOLE_TOOLS/requirements.txt"
+    else
+        install_test_environment "$CONSOLE_TOOLS" Tests/Console/requirements.txt
     fi
 }
 
@@ -107,7 +108,8 @@ console_suite() {
 cloud_setup() { install_packages dnsmasq-base iproute2 valgrind binutils; }
 cloud_suite() { root_suite cloud CloudTests "$JOBS" "$@"; }
 
-templates_suite() { step templates cloud/tests/check "$FILTER"; }
+templates_setup() { cloud/tests/check --install; }
+templates_suite() { step "templates${1:+-$1}" cloud/tests/check "$FILTER" -m "${MARKERS[${1:-all}]}"; }
 
 packaging_setup() {
     install_packages systemd-container debootstrap debian-archive-keyring lintian debhelper dpkg-dev \
@@ -135,7 +137,7 @@ helm_setup() {
 
 helm_suite() {
     if [ -n "${KUBERNETES_PREFIX:-}" ]; then
-        PYTHONPATH=$ROOT/Tests/ComposeTests suite helm Helm 1 "$@"
+        suite helm Helm 1 "$@"
     else
         say "SKIPPED Helm tests: install micromamba"
     fi
@@ -145,4 +147,4 @@ release_setup() {
     install_packages binutils
     prepare Release 'import images; images.build_image()'
 }
-release_suite() { PYTHONPATH=$ROOT/Tests/ComposeTests suite release Release 1 "$@"; }
+release_suite() { suite release Release 1 "$@"; }

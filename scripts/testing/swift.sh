@@ -5,23 +5,23 @@
 SOCKETS='^(GatewayTests|WireTests|CoordinatorTests|ObjectStoreTests|CloudTests|StorageNodeTests)\.'
 SOCKETS+='|^S3ClientTests\.|^DiscoveryTests\.DNS(Transport|Resolver)Tests'
 SOCKETS+='|^NodeTests\.(BenchRunner|NotifySocket|Departure|LaunchWatch|OwnWatchdog)Tests'
-# These share process-wide state: SQLite's random numbers, and the active mutation.
-SIMULATIONS='^SimulationTests\.|\.CrashMutationTests'
+# These share process-wide state, such as SQLite's random numbers.
+SIMULATIONS='^SimulationTests\.'
 # A failure of these stops the process.
 FUZZ='^FuzzTests\.'
 
+# If all start at once, a test spends its time limit waiting for a thread. Needs Swift 6.3.
+WIDTH=SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH=$(nproc)
 # Run directly, since `swift test` would build again. A test that hangs fails its step, and the log's last
-# line names it. `sanitize` overrides both variables.
+# line names it. `sanitize` and `mutation_tests` override the command.
 SWIFT_TESTS=(timeout --foreground --verbose --kill-after 10 "${DST_SUITE_SECONDS:-1800}"
-    env NO_COLOR=1 "$TEST_BUILD/dstoragePackageTests.xctest" --testing-library swift-testing)
+    env NO_COLOR=1 "$WIDTH" .build/release/dstoragePackageTests.xctest --testing-library swift-testing)
 STEP_PREFIX=''
 # Simulations are about 4 % faster with these settings of malloc.
 SIMULATION_MALLOC=glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=4096:glibc.malloc.mxfast=0
 
 unit_tests() {
-    # If all start at once, a test spends its time limit waiting for a thread. Needs Swift 6.3.
-    SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH=$(nproc) step "${STEP_PREFIX}unit-tests" \
-        "${SWIFT_TESTS[@]}" --skip "$SOCKETS" --skip "$SIMULATIONS" --skip "$FUZZ"
+    step "${STEP_PREFIX}unit-tests" "${SWIFT_TESTS[@]}" --skip "$SOCKETS" --skip "$SIMULATIONS" --skip "$FUZZ"
 }
 
 socket_tests() { step "${STEP_PREFIX}socket-tests" "${SWIFT_TESTS[@]}" --no-parallel --filter "$SOCKETS" "$@"; }
@@ -31,7 +31,7 @@ fuzz_tests() { SWIFT_DETERMINISTIC_HASHING=1 step fuzz-tests "${SWIFT_TESTS[@]}"
 
 simulation_tests() {
     SWIFT_DETERMINISTIC_HASHING=1 GLIBC_TUNABLES=$SIMULATION_MALLOC step "${STEP_PREFIX}simulation-tests" \
-        "${SWIFT_TESTS[@]}" --no-parallel --filter "$SIMULATIONS" "$@"
+        "${SWIFT_TESTS[@]}" --no-parallel --filter "$SIMULATIONS"
 }
 
 core_seeds() {
@@ -40,13 +40,28 @@ core_seeds() {
     step wire-seeds "$DSTNODE" simulate wire --seeds "${DST_WIRE_SEEDS:-300}"
 }
 
-# cluster_seeds FIRST END: the seeds from FIRST to before END.
-cluster_seeds() {
-    [ "$1" -ge "$2" ] || GLIBC_TUNABLES=$SIMULATION_MALLOC step "cluster-seeds-$1-$(($2 - 1))" \
-        "$DSTNODE" simulate cluster --replay-every 10 --seed "$1" --seeds $(($2 - $1))
+# scenarios quick|ci: one run of each that Tests/scenarios.txt lists for the tier.
+scenarios() { step "scenarios-$1" run_scenarios "$1"; }
+
+run_scenarios() {
+    awk -v tier="$1" '$1 == tier { for (i = 2; i <= NF; i++) print $i }' Tests/scenarios.txt |
+        GLIBC_TUNABLES=$SIMULATION_MALLOC xargs -P "$(nproc)" -n 1 "$DSTNODE" simulate cluster --seed 1 --scenario
 }
 
-known_mutations() { step known-mutations "$TEST_BUILD/dstnode" simulate mutations --known; }
+# The seed chooses the scenario, so these run each at least once.
+cluster_seeds() {
+    local count=${DST_CLUSTER_SEEDS:-140}
+    [ "$count" = 0 ] || GLIBC_TUNABLES=$SIMULATION_MALLOC step cluster-seeds \
+        "$DSTNODE" simulate cluster --replay-every 10 --seeds "$count"
+}
+
+mutation_tests() {
+    local SWIFT_TESTS=("${SWIFT_TESTS[@]/#.build\/release/$MUTATION_BUILD}")
+    SWIFT_DETERMINISTIC_HASHING=1 step mutation-tests "${SWIFT_TESTS[@]}" --no-parallel \
+        --filter 'MutationTests|LeavingSegmentTests'
+}
+
+known_mutations() { step known-mutations "$MUTATION_BUILD/dstnode" simulate mutations --known; }
 
 demangled() { "$@" 2>&1 | swift demangle --simplified; }
 
@@ -67,7 +82,7 @@ sanitize() {
     fi
     SWIFT_DETERMINISTIC_HASHING=1 step "$1-build" swift build --build-tests "${flags[@]}"
     stop_if_failed
-    local SWIFT_TESTS=(demangled env TSAN_OPTIONS=halt_on_error=0:exitcode=66
+    local SWIFT_TESTS=(demangled env "$WIDTH" TSAN_OPTIONS=halt_on_error=0:exitcode=66
         ASAN_OPTIONS=halt_on_error=1:detect_leaks=0 swift test --skip-build "${flags[@]}")
     if [ -n "$FILTER" ]; then
         step "$1-tests" "${SWIFT_TESTS[@]}" --no-parallel --filter "$FILTER"
@@ -77,6 +92,6 @@ sanitize() {
     # LongListTests measure memory, and this sanitizer keeps what was freed.
     [ "$1" != address ] || skipped=(--skip LongListTests)
     socket_tests "${skipped[@]}"
-    # Mutations take too long here, and scripts/fuzz has a sanitizer of its own.
-    simulation_tests --skip MutationTests
+    # Not FuzzTests: scripts/fuzz has a sanitizer of its own.
+    simulation_tests
 }

@@ -2,11 +2,6 @@
 # and then the tests that wait for real time, which would time out beside them.
 # shellcheck shell=bash
 
-# Where each tier's cluster seeds end.
-QUICK_SEEDS=${DST_CLUSTER_SEEDS:-10}
-MORE_SEEDS=${DST_CLUSTER_SEEDS:-20}
-ALL_SEEDS=${DST_CLUSTER_SEEDS:-140}
-
 lint() {
     step format swift format lint --strict --parallel --recursive Sources Tests Package.swift
     step lint scripts/lint
@@ -32,15 +27,6 @@ set_up() {
 
 build_and_set_up() { beside_release_build "set_up $*"; }
 
-MORE_SUITES=(integration terraform cloud monitoring compose helm release)
-
-# The Swift tests that wait for no real time.
-build_and_simulate() {
-    test_build
-    stop_if_failed
-    together simulation_tests 'unit_tests; fuzz_tests'
-}
-
 # The rolling update needs prompt elections, and so prompt syncs. On a disk that the pods share with other
 # suites, a burst of writes delays the syncs of all three by seconds. Their volumes take about 1 GB.
 helm_beside_other_suites() {
@@ -48,29 +34,16 @@ helm_beside_other_suites() {
     if [ -w /dev/shm ] && [ "$(df --block-size=G --output=avail /dev/shm | tr -dc 0-9)" -ge 4 ]; then
         directory=/dev/shm
     fi
-    DST_TEST_DIR=${DST_TEST_DIR:-$directory} helm_suite quick
-}
-
-deployment_suites() {
-    together 'compose_suite quick slow; monitoring_suite quick slow' 'upgrade_suite; helm_beside_other_suites' \
-        'JOBS=2 cloud_suite quick slow'
+    DST_TEST_DIR=${DST_TEST_DIR:-$directory} helm_suite ci
 }
 
 quick_tier() {
-    beside_release_build 'lint; set_up integration proof'
-    together build_and_simulate "core_seeds; cluster_seeds 0 $QUICK_SEEDS"
+    build_and_set_up proof
+    test_build
+    stop_if_failed
+    together 'unit_tests; fuzz_tests' 'scenarios quick'
 
-    together socket_tests 'proof_suite quick'
-    integration_suite quick
-}
-
-more_tier() {
-    build_and_set_up "${MORE_SUITES[@]}"
-    together previous_build "release_suite cpu; cluster_seeds $QUICK_SEEDS $MORE_SEEDS" \
-        'integration_suite cpu; cloud_suite cpu'
-
-    integration_suite slow
-    deployment_suites
+    together 'socket_tests; proof_suite quick' "JOBS=$((JOBS - 1)) integration_suite quick"
 }
 
 # at_idle_priority COMMANDS: a line of shell that gets only the CPU time that other steps leave.
@@ -80,50 +53,50 @@ at_idle_priority() (
     eval "$1"
 )
 
-# In beside_release_build: returns when only the program is left to compile, on one core, or the build has ended.
-wait_for_libraries() {
-    while kill -0 "$build" 2>/dev/null && ! compgen -G ".build/*/release/Modules/Gateway.swiftmodule" >/dev/null; do
-        sleep 2
-    done
-}
+# ci_tier ci|more: with or without the steps of the quick tier. The tests that wait for real time often leave
+# a core idle, which goes to the steps that have no timeouts.
+ci_tier() {
+    local group=$1 previous simulations
+    beside_release_build \
+        'lint; set_up proof integration terraform cloud monitoring compose helm release console packaging templates'
+    together test_build 'release_suite cpu; integration_suite cpu; cloud_suite cpu'
+    stop_if_failed
+    if [ "$group" = ci ]; then
+        together 'unit_tests; fuzz_tests; scenarios quick' simulation_tests
+    else
+        simulation_tests
+    fi
 
-seeds_and_containers() {
-    at_idle_priority "core_seeds; together 'cluster_seeds 0 $QUICK_SEEDS' 'cluster_seeds $QUICK_SEEDS $MORE_SEEDS'"
-    helm_beside_other_suites
-    compose_suite quick slow
-    monitoring_suite quick slow
-}
-
-# The steps of both tiers. Builds and the tests that wait for real time often leave a core idle, which goes
-# to the steps that have no timeouts.
-both_tiers() {
-    local previous containers
-    beside_release_build "lint; set_up proof ${MORE_SUITES[*]}; wait_for_libraries; release_suite cpu"
     at_idle_priority previous_build &
     previous=$!
-    together build_and_simulate 'integration_suite cpu; cloud_suite cpu'
-
-    seeds_and_containers &
-    containers=$!
-    together socket_tests 'proof_suite quick'
-    # Fewer clusters at once use less CPU time in all, and the steps above take the spare slot.
-    JOBS=$((JOBS - 1)) integration_suite quick slow
+    at_idle_priority 'core_seeds; scenarios ci' &
+    simulations=$!
+    together "[ $group = more ] || socket_tests" "proof_suite $group"
+    # Fewer clusters at once use less CPU time in all.
+    together "JOBS=$((JOBS - 1)) integration_suite $group" 'templates_suite ci; packaging_suite ci; console_suite ci'
+    together 'compose_suite ci; monitoring_suite ci' 'helm_beside_other_suites; JOBS=2 cloud_suite ci'
     wait "$previous"
-    together upgrade_suite 'JOBS=2 cloud_suite quick slow'
-    wait "$containers"
+    upgrade_suite
+    wait "$simulations"
 }
 
-# After the other two, which have built and installed the rest.
-extended_tier() {
-    console_setup
-    packaging_setup
-    together "cluster_seeds $MORE_SEEDS $ALL_SEEDS" 'previous_build 0.1.0; known_mutations'
-    release_suite
+mutation_tier() {
+    mutation_build dstnode
+    mutation_build dstoragePackageTests
+    stop_if_failed
+    together mutation_tests known_mutations
+}
 
-    together 'JOBS=2 integration_suite extended' 'upgrade_suite 0.1.0'
-    together 'JOBS=2 cloud_suite extended' console_suite
-    together 'compose_suite extended' packaging_suite
+# After ci_tier, which has built and installed the rest.
+extended_tier() {
+    mutation_tier
+    together cluster_seeds 'previous_build 0.1.0; previous_build 0.2.0'
+    release_suite extended
+
+    together 'JOBS=2 integration_suite extended' 'upgrade_suite 0.1.0; upgrade_suite 0.2.0'
+    together 'JOBS=2 cloud_suite extended' 'console_suite extended'
+    together 'compose_suite extended' 'packaging_suite extended'
     together 'helm_suite extended' 'monitoring_suite extended'
-    templates_suite
+    DST_APPLY_TESTS=1 templates_suite extended
     FULL_PROOF=1 proof_suite
 }
