@@ -43,7 +43,7 @@ quick_tier() {
     stop_if_failed
     together 'unit_tests; fuzz_tests' 'scenarios quick'
 
-    together 'socket_tests; proof_suite quick' "JOBS=$((JOBS - 1)) integration_suite quick"
+    together socket_tests "JOBS=$((JOBS - 1)) integration_suite quick; proof_suite quick"
 }
 
 # at_idle_priority COMMANDS: a line of shell that gets only the CPU time that other steps leave.
