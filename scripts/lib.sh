@@ -192,7 +192,7 @@ precompile_headers() {
         optional string_view type_traits utility variant >"$PREFIX_HEADER"
     # Clang detects a changed system header only when a source uses it, so no probe shows that the file is
     # current. Compiling it takes a second, and gives the same bytes for the same inputs.
-    local fresh=$PREFIX_HEADER.$BASHPID
+    local fresh=$PREFIX_HEADER.$$
     "${clang[@]}" -fpch-instantiate-templates -x c++-header "$PREFIX_HEADER" -o - >"$fresh" || return
     if cmp -s "$fresh" "$PREFIX_HEADER.pch"; then rm "$fresh"; else mv "$fresh" "$PREFIX_HEADER.pch"; fi
 }
