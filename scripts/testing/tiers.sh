@@ -56,7 +56,7 @@ at_idle_priority() (
 # ci_tier ci|more: with or without the steps of the quick tier. The tests that wait for real time often leave
 # a core idle, which goes to the steps that have no timeouts.
 ci_tier() {
-    local group=$1 previous simulations
+    local group=$1 previous simulations deployments
     beside_release_build \
         'lint; set_up proof integration terraform cloud monitoring compose helm release console packaging templates'
     together test_build 'release_suite cpu; integration_suite cpu; cloud_suite cpu'
@@ -74,9 +74,11 @@ ci_tier() {
     together "[ $group = more ] || socket_tests" "proof_suite $group"
     # Fewer clusters at once use less CPU time in all.
     together "JOBS=$((JOBS - 1)) integration_suite $group" 'templates_suite ci; packaging_suite ci; console_suite ci'
-    together 'compose_suite ci; monitoring_suite ci' 'helm_beside_other_suites; JOBS=2 cloud_suite ci'
+    together 'compose_suite ci; monitoring_suite ci' 'helm_beside_other_suites; JOBS=2 cloud_suite ci' &
+    deployments=$!
     wait "$previous"
     upgrade_suite
+    wait "$deployments"
     wait "$simulations"
 }
 
