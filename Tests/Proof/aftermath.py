@@ -32,8 +32,9 @@ def restart_later(trial):
         if node.role != "gateway":
             node.clock.set(LATER_SECONDS)
         node.environment["SWEEP_AGE"] = SWEEP_AGE
+    cluster.skewed = cluster.of("gateway")
     cluster.restart()
-    cluster.wait_well(skewed=cluster.of("gateway"))
+    cluster.wait_well()
 
 
 def repair(trial, among=None, seconds=AGREE_SECONDS_MAX):
@@ -95,7 +96,7 @@ def rot(trial):
     for gateway in (0, 1):
         verify(case, cluster, trial.writers, gateway)
     cluster.restart()
-    cluster.wait_well(skewed=cluster.of("gateway"))
+    cluster.wait_well()
 
     def some_are_replaced():
         left = _audit(trial).odd_copies()

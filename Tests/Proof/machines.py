@@ -175,7 +175,10 @@ class ProofCluster(Cluster):
         for node in nodes:
             self.greed += greed(node)
 
-    def wait_well(self, seconds=90, skewed=()):
+    # The nodes whose clocks stay wrong on purpose.
+    skewed = ()
+
+    def wait_well(self, seconds=90):
         """Until every node is ready and the cluster finds nothing wrong and nothing to move.
 
         It must report the clocks of the nodes in `skewed`, and nothing else.
@@ -193,8 +196,8 @@ class ProofCluster(Cluster):
                 (problem.get("node"), "clock skew" in problem["text"])
                 for problem in report["health"]["problems"]
             ]
-            is_only_skewed = set(problems) == {(node.name, True) for node in skewed}
-            assert is_only_skewed if skewed else answer.returncode == 0, [
+            is_only_skewed = set(problems) == {(node.name, True) for node in self.skewed}
+            assert is_only_skewed if self.skewed else answer.returncode == 0, [
                 (n["label"], n["state"], n["membership"], n.get("problems"))
                 for n in report["nodes"] if n["state"] != "up" or n.get("problems")
             ] + [report.get("problems"), report["partitions"]]
