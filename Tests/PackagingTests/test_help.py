@@ -18,7 +18,7 @@ from package import package
 COMPLETIONS = {
     "dstnode enc": "encryption",
     "dstnode node undr": "undrain",
-    "dstnode start --data-pa": "--data-path",
+    "dstnode start --advertise-a": "--advertise-address",
     "dstnode discover --output j": "json",
 }
 PATH_LINE, FILE = "dstnode start --config set", "settings.yaml"

@@ -166,7 +166,7 @@ class Package(unittest.TestCase):
             sorted(blocks()),
             sorted(
                 "install secrets coordinator storage gateway check firewall start ready use "
-                "token upgrade instance recover restore rejoin https renew all three restart".split()
+                "token upgrade instance recover restore rejoin https renew all three restart disks".split()
             ),
         )
 
