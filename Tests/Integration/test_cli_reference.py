@@ -10,7 +10,7 @@ from cluster import DSTNODE
 
 PAGE = Path(__file__).resolve().parents[2] / "docs/reference/cli.md"
 REGENERATE = "REWRITE=1 scripts/check integration cli_reference"
-# Only debug and test builds have it.
+# Only the build with mutations has it.
 TEST_ONLY = "mutations"
 INTRODUCTION = f"""# CLI reference
 
