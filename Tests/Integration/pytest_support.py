@@ -1,11 +1,14 @@
 """The pytest plugin of all suites: tiers by directory, filters, time limits and unittest's result lists."""
 
 import signal
+import threading
 
 import pytest
+import pytest_timeout
 
 # CI runs only their tests with the marker `ci`.
 EXTENDED_DIRECTORIES = ("Tests/Console/", "Tests/PackagingTests/", "cloud/tests/")
+WATCHDOG = pytest.StashKey[threading.Timer]()
 
 
 def pytest_configure():
@@ -20,6 +23,26 @@ def pytest_itemcollected(item):
     item.extra_keyword_matches.add(f"{item.path.stem}.{item.getmodpath()}")
     if seconds := getattr(item.cls, "seconds_max", None):
         item.add_marker(pytest.mark.timeout(seconds))
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_protocol(item):
+    try:
+        return (yield)
+    finally:
+        if WATCHDOG in item.stash:
+            item.stash[WATCHDOG].cancel()
+
+
+def pytest_timeout_set_timer(item, settings):
+    """Ends the process some time after a test's limit.
+
+    pytest-timeout raises only once, and not at all after a failed subtest.
+    """
+    if not item.config.getoption("usepdb"):
+        grace = min(max(settings.timeout, 3), 120)
+        item.stash[WATCHDOG] = threading.Timer(settings.timeout + grace, pytest_timeout.timeout_timer, (item, settings))
+        item.stash[WATCHDOG].start()
 
 
 def pytest_runtest_setup(item):

@@ -51,6 +51,14 @@ class Runner(unittest.TestCase):
                 self.assertNotEqual(code, 0, output)
                 self.assertIn(message, output)
 
+    def test_a_hang_after_a_failed_subtest_ends(self):
+        code, output = self.run_samples("""seconds_max = 1
+    def test_it(self):
+        with self.subTest(): self.fail()
+        os.read(os.pipe()[0], 1)""")
+        self.assertEqual(code, 1, output)
+        self.assertIn("Timeout", output)
+
     def test_selection(self):
         """CI and the extended tier together run each test once, and a filter takes dotted names"""
         in_ci = re.search(r"^IN_CI='(.*)'$", (ROOT / "scripts/testing/suites.sh").read_text(), re.MULTILINE)[1]
