@@ -49,6 +49,16 @@ class Build(unittest.TestCase):
         source.write_text("static_assert(UPGRADED == 10);\n")
         self.shell(COMPILE, **include)
 
+    def test_a_warning_fails_and_its_file_is_compiled_again(self):
+        source = self.scratch / "Sources/A.swift"
+        source.parent.mkdir()
+        source.touch()
+        os.utime(source, (0, 0))
+        script = '. scripts/testing/builds.sh; echo "$ROOT/{}/A.swift:1:1: warning: unused" | fail_on_warnings'
+        self.shell(script.format(".build/checkouts/other/Sources"))
+        self.assertIn("error: unused", self.shell(script.format("Sources"), code=1))
+        self.assertGreater(source.stat().st_mtime, 0)
+
     def test_a_binary_with_mutations_is_not_packed(self):
         self.shell(f"refuse_mutations '{DSTNODE}'")
         mutated = self.scratch / "dstnode"

@@ -30,14 +30,20 @@ mutation_build() {
 
 # compile OPTION...: fails on warnings about our Swift code. A flag for that would be another configuration,
 # or let a newer compiler stop a user's scripts/up.
-compile() {
-    compile_optimized "$@" 2>&1 | while IFS= read -r line || exit "${has_warnings:-0}"; do
+compile() { compile_optimized "$@" 2>&1 | fail_on_warnings; }
+
+# Touches the files with warnings, so that the next build reports them again.
+fail_on_warnings() {
+    local line files=()
+    while IFS= read -r line; do
         case $line in "$ROOT"/Sources/*.swift:*warning:* | "$ROOT"/Tests/*.swift:*warning:*)
-            line=${line/warning:/error:} has_warnings=1
+            files+=("${line%%.swift:*}.swift")
+            line=${line/warning:/error:}
             ;;
         esac
         printf '%s\n' "$line"
     done
+    [ ${#files[@]} = 0 ] || { touch -c "${files[@]}" && return 1; }
 }
 
 # previous_build [RELEASE]: records the binary's path for upgrade_suite.
