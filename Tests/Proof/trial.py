@@ -225,7 +225,7 @@ def run(seed, seconds, bug="", program=DSTNODE):
     """A whole trial: mixed nemeses while nodes join and go, and then a power cut of all."""
     # At times what is deleted goes at once, and with it room on the disks.
     grace = random.Random(f"grace {seed}").choice(["1s", "15m"])
-    settings = {"DST_BUG": bug} if bug else {}
+    settings = {"DST_BUG": bug, "DST_TESTS": "1"} if bug else {}
     trial = Trial("trial", seed, program=program, GARBAGE_GRACE=grace, **settings)
     with trial:
         cluster = trial.cluster

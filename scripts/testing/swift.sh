@@ -19,6 +19,8 @@ SWIFT_TESTS=(timeout --foreground --verbose --kill-after 10 "${DST_SUITE_SECONDS
 STEP_PREFIX=''
 # Simulations are about 4 % faster with these settings of malloc.
 SIMULATION_MALLOC=glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=4096:glibc.malloc.mxfast=0
+# DST_TESTS turns on Invariant.check.
+SIMULATE=(env DST_TESTS=1 "GLIBC_TUNABLES=$SIMULATION_MALLOC" "$DSTNODE" simulate)
 
 unit_tests() {
     step "${STEP_PREFIX}unit-tests" "${SWIFT_TESTS[@]}" --skip "$SOCKETS" --skip "$SIMULATIONS" --skip "$FUZZ"
@@ -35,9 +37,9 @@ simulation_tests() {
 }
 
 core_seeds() {
-    step raft-seeds "$DSTNODE" simulate raft --seeds "${DST_CORE_SEEDS:-10000}"
-    step formation-seeds "$DSTNODE" simulate formation --seeds "${DST_CORE_SEEDS:-10000}"
-    step wire-seeds "$DSTNODE" simulate wire --seeds "${DST_WIRE_SEEDS:-300}"
+    step raft-seeds "${SIMULATE[@]}" raft --seeds "${DST_CORE_SEEDS:-10000}"
+    step formation-seeds "${SIMULATE[@]}" formation --seeds "${DST_CORE_SEEDS:-10000}"
+    step wire-seeds "${SIMULATE[@]}" wire --seeds "${DST_WIRE_SEEDS:-300}"
 }
 
 # scenarios quick|ci: one run of each that Tests/scenarios.txt lists for the tier.
@@ -45,14 +47,13 @@ scenarios() { step "scenarios-$1" run_scenarios "$1"; }
 
 run_scenarios() {
     awk -v tier="$1" '$1 == tier { for (i = 2; i <= NF; i++) print $i }' Tests/scenarios.txt |
-        GLIBC_TUNABLES=$SIMULATION_MALLOC xargs -P "$(nproc)" -n 1 "$DSTNODE" simulate cluster --seed 1 --scenario
+        xargs -P "$(nproc)" -n 1 "${SIMULATE[@]}" cluster --seed 1 --scenario
 }
 
 # The seed chooses the scenario, so these run each at least once.
 cluster_seeds() {
     local count=${DST_CLUSTER_SEEDS:-140}
-    [ "$count" = 0 ] || GLIBC_TUNABLES=$SIMULATION_MALLOC step cluster-seeds \
-        "$DSTNODE" simulate cluster --replay-every 10 --seeds "$count"
+    [ "$count" = 0 ] || step cluster-seeds "${SIMULATE[@]}" cluster --replay-every 10 --seeds "$count"
 }
 
 mutation_tests() {
@@ -61,7 +62,7 @@ mutation_tests() {
         --filter 'MutationTests|LeavingSegmentTests'
 }
 
-known_mutations() { step known-mutations "$MUTATION_BUILD/dstnode" simulate mutations --known; }
+known_mutations() { DST_TESTS=1 step known-mutations "$MUTATION_BUILD/dstnode" simulate mutations --known; }
 
 demangled() { "$@" 2>&1 | swift demangle --simplified; }
 
