@@ -180,6 +180,12 @@ class Manual(unittest.TestCase):
         described = re.findall(r"^([\w-]+)\t\S", read(ROOT / "Tests/mutations.tsv"), re.MULTILINE)
         self.assertCountEqual(described[1:], names)
 
+    def test_mutation_detectors(self):
+        """the tables of detectors, which only the mutation build compiles, name every mutation"""
+        cases = re.findall(r'case (\w+) =\s+"', read(ROOT / "Sources/Core/Mutation.swift"))
+        tables = "".join(map(read, (ROOT / "Sources/Simulation/Scenarios").glob("KnownMutation*.swift")))
+        self.assertEqual(set(cases) - set(re.findall(r"\.(\w+)", tables)), {"leavesUnasked"})
+
 
 class Checks(unittest.TestCase):
     """The checks above fail when they should."""
