@@ -4,7 +4,9 @@ import Synchronization
 ///
 /// Use it instead of a `Mutex` of a function. There, Swift 6.3 writes the function back inside two
 /// more thunks after every `withLock`, so that each call is slower and deeper than the last.
-package struct Hook<Event>: ~Copyable, Sendable {
+///
+/// As a struct, it crashes Swift 6.3 in debug builds of other modules, whose code refers to `Slot`.
+package final class Hook<Event>: Sendable {
     private struct Slot {
         var callback: (@Sendable (Event) -> Void)?
     }

@@ -59,6 +59,13 @@ class Build(unittest.TestCase):
         self.assertIn("error: unused", self.shell(script.format("Sources"), code=1))
         self.assertGreater(source.stat().st_mtime, 0)
 
+    def test_another_module_can_hold_a_hook_in_a_debug_build(self):
+        (self.scratch / "User.swift").write_text("import Core\nfinal class User { let hook = Hook<Void>() }\n")
+        self.shell(f"""
+            swiftc -package-name dstorage -emit-module -module-name Core '{ROOT}/Sources/Core/Hook.swift'
+            swiftc -package-name dstorage -I . -parse-as-library -c User.swift""")
+        self.assertTrue((self.scratch / "User.o").exists())
+
     def test_a_binary_with_mutations_is_not_packed(self):
         self.shell(f"refuse_mutations '{DSTNODE}'")
         mutated = self.scratch / "dstnode"
