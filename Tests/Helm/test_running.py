@@ -172,7 +172,8 @@ class Scaling(RunningCase):
         self.wait_for_pods(3)
         traffic.read_all()
 
-        self.helm("uninstall", "s3", "--cascade=foreground", "--wait")
+        # The default strategy can stop waiting before it has seen every resource.
+        self.helm("uninstall", "s3", "--cascade=foreground", "--wait=legacy")
         self.upgrade("--wait")
         traffic.read_all()
 
