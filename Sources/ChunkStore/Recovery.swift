@@ -199,6 +199,13 @@ struct Recovery {
     static func isFull(_ error: any Error) -> Bool {
         (error as? SQLiteError)?.isFull == true
     }
+
+    /// Whether opening a store failed on a full disk.
+    static func lacksSpace(_ error: any Error) -> Bool {
+        if case DiskError.full = error { return true }
+        // SQLITE_IOERR_SHMSIZE: the log's shared memory file cannot grow.
+        return isFull(error) || (error as? SQLiteError)?.code == SQLITE_IOERR | 19 << 8
+    }
 }
 
 extension ChunkStore {
@@ -244,7 +251,7 @@ extension ChunkStore {
         } catch let error as ChunkStoreError {
             throw error
         } catch {
-            throw .unusable("\(error)")
+            throw Recovery.lacksSpace(error) ? .full : .unusable("\(error)")
         }
     }
 

@@ -122,6 +122,19 @@ class SmallVolume(VolumeCase):
         self.back_up()
         self.check_full(keys, LARGE)
 
+    def test_no_space_to_open_the_chunks(self):
+        """the node asks for space, not for its disk's replacement"""
+        self.start()
+        self.assertEqual(self.node.terminate(), 0)
+        self.mount_point /= "data/storage/chunks"
+        self.disk /= "data/storage/chunks"
+        # Too little for the store's header, its index, and the index's shared memory.
+        for free in (0, 4096, 20480):
+            self.mount("-t", "tmpfs", "-o", "size=1m", "tmpfs")
+            self.leave_free(free)
+            self.assertEqual(self.node.start().process.wait(60), 78)
+            self.assertIn("free up space, and keep the disk", self.node.tail(1))
+
 
 @pytest.mark.extended
 class SharedVolume(VolumeCase):

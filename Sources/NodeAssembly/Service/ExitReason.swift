@@ -56,6 +56,10 @@ package struct ExitReason: Error, Equatable, CustomStringConvertible {
         case let error as DuplicateNode: (kind, description) = (.setUp, "\(error)")
         case let error as CoordinatorSuperseded: (kind, description) = (.setUp, "\(error)")
         case let error as RaftHostError: (kind, description) = Self.reason(error)
+        case ChunkStoreError.full:
+            (kind, description) = (
+                .setUp, "no space to open the chunks in DATA_PATH: free up space, and keep the disk"
+            )
         case ChunkStoreError.unusable(let what):
             (kind, description) = (
                 .setUp, "the chunks in DATA_PATH can't be used: \(what): \(Self.replaceStorageNode)"
