@@ -253,6 +253,18 @@ class Gateways(JobCase):
 
 
 class Restore(JobCase):
+    @pytest.mark.ci
+    def test_a_backup_with_data_warns_until_the_migration_is_finished(self):
+        def back_up():
+            done = self.cluster.dstnode("backup", "create", "--with-data", "--to", self.cluster.directory / "complete")
+            self.assertEqual(done.returncode, 0, done.stderr)
+            return done.stderr
+
+        self.start("--bucket", self.filled(), "--wait", "--interval", "1h")
+        self.assertIn("lacks the objects that are only at its source", back_up())
+        self.finish()
+        self.assertNotIn("migration", back_up())
+
     def test_a_restored_migration_waits_for_the_release_of_the_hold(self):
         bucket, node, backups = self.filled(), self.cluster.nodes[0], str(self.cluster.directory / "backups")
         self.start("--bucket", bucket, "--wait", "--interval", "1h")

@@ -110,11 +110,13 @@ struct BackupCommand: AsyncParsableCommand {
             signal(SIGXFSZ, SIG_IGN)
             let request = NewBackup(
                 target: "\(location)", pinSeconds: try pinSeconds(), withData: withData)
-            let source = try await AdminBackupSource.begin(request, by: try options.client())
+            let client: SignedClient = try options.client()
+            let source = try await AdminBackupSource.begin(request, by: client)
             if withData, source.record.data == nil {
                 try await source.cancel()
                 throw CommandFailure(olderGateway)
             }
+            if withData { await Self.warnOfMigration(client) }
             let progress = BackupProgress("writing")
             let phase = BackupDataPhase(source: source, packsAtOnce: Self.packsAtOnce) {
                 if $0.newBytes > 0 {
@@ -135,6 +137,19 @@ struct BackupCommand: AsyncParsableCommand {
             if json { try Terminal.sayJSON(created) } else { Terminal.say(Self.text(created)) }
             if let problem = created.data?.omission(in: "\(created.id)") {
                 throw CommandFailure(problem)
+            }
+        }
+
+        private static func warnOfMigration(_ client: SignedClient) async {
+            do {
+                let status: MigrationStatus = try await client.json(
+                    "GET", AdminPaths.migration, as: MigrationStatus.self)
+                guard status.state.isActive else { return }
+                Terminal.complain(
+                    "warning: a migration is running, so this backup lacks the objects that are "
+                        + "only at its source: create another after `dstnode migrate finish`")
+            } catch {
+                Terminal.complain("warning: cannot tell whether a migration is running: \(error)")
             }
         }
 
