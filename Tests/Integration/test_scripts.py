@@ -45,6 +45,8 @@ class Scripts(unittest.TestCase):
                     self.assertEqual(secret.stat().st_mode & 0o777, 0o600)
                 pasted = next(line for line in text.splitlines() if "aws s3 mb" in line)
                 run("bash", "-c", f". {home}/client.env && {pasted}")
+                run(ROOT / "scripts/down", "--help")
+                run(ROOT / "scripts/down", "--unknown", code=1)
                 self.assertIn("already running", run(ROOT / "scripts/up", "--detach"))
                 run(ROOT / "scripts/down")
                 self.assertIn("nothing runs", run(ROOT / "scripts/down"))
