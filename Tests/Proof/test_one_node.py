@@ -131,6 +131,9 @@ class OneNode(OneNodeCase):
 
 @pytest.mark.extended
 class EveryCrash(OneNodeCase):
+    # test_first_start starts a node over 300 times.
+    seconds_max = 1800
+
     def test_under_load(self):
         """every kind of crash, three times"""
         self.check_under_load([KILL, *MOODS] * 3)
