@@ -20,9 +20,16 @@ SECONDS = 10
 LOST = r"miss their copy|key-|\d+ of \d+ objects|once-"
 
 
-@unittest.skipUnless(knows_bugs(PROGRAM), "needs a build that knows bugs: DSTNODE_BUGS")
+@unittest.skipUnless(
+    os.environ.get("DSTNODE_BUGS") or knows_bugs(PROGRAM), "needs a build with mutations: DSTNODE_BUGS"
+)
 class Bugs(unittest.TestCase):
     """Those that a trial notices whatever its seed: each by another of its means."""
+
+    seconds_max = 1200
+
+    def setUp(self):
+        self.assertTrue(knows_bugs(PROGRAM), f"{PROGRAM} has no mutations")
 
     def notices(self, bug, seed=1):
         with self.assertRaises(AssertionError, msg=f"{bug} goes unnoticed") as raised:

@@ -262,11 +262,11 @@ def knows_bugs(program):
     """Whether it is a build in which bugs can be switched on."""
     try:
         told = subprocess.run(
-            [program, "simulate", "mutations", "--help"], capture_output=True, text=True
+            [program, "simulate", "mutations", "--list"], capture_output=True, text=True
         )
     except OSError:
         return False
-    return "each known bug" in told.stdout
+    return told.returncode == 0
 
 
 def main():
