@@ -8,4 +8,6 @@ package enum FeatureVersion {
     package static let recovery = 3
     /// Release 0.3.0: more checksum algorithms, policy forms and bucket settings.
     package static let interoperability = 4
+    /// Release 0.4.0: page checksums, and catalogue replicas on several disks of one machine.
+    package static let integrity = 5
 }
