@@ -48,11 +48,11 @@ final class ChunkIndex: Sendable {
     /// ``prepareSums()`` comes before all that writes.
     ///
     /// - Throws: An error of SQLite; the caller makes a new index.
-    init(path: String) throws {
+    init(path: String, defersWrites: Bool) throws {
         pool = try SQLitePool(
             path: path,
             readerCountMax: ChunkStoreLimits.readThreadCount + ChunkStoreLimits.repairThreadCount
-                + 4, cacheKiB: 2048)
+                + 4, cacheKiB: 2048, defersWrites: defersWrites)
         try pool.write { db in
             let version = try db.integer("PRAGMA user_version") ?? 0
             if version == Self.version { return }

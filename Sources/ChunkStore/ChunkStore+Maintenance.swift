@@ -10,6 +10,7 @@ extension ChunkStore {
             store.checkOtherFiles()
             if let free = try? store.disk.freeBytes(), !Mutation.isOn(.roomNeverSeen) {
                 store.state.withLock { $0.diskFreeBytes = free }
+                store.resumeIndexWrites(freeBytes: free)
             }
             let isDue = store.state.withLock { state in
                 state.recent.isDue(now: store.clocks.monotonic.milliseconds)
@@ -22,9 +23,16 @@ extension ChunkStore {
             store.sealRetired()
             store.prepareTombstones()
             store.expireTombstones()
+            store.restoreHoles()
             // A failure since the check may have the same cause.
             if store.failure != nil { store.checkFiles(isForced: true) }
         }
+    }
+
+    /// Of a store that was opened on a full disk.
+    private func resumeIndexWrites(freeBytes: Int) {
+        guard failure == nil else { return }
+        do { try index.pool.resumeWrites(freeBytes: freeBytes) } catch { _ = indexFailed(error) }
     }
 
     /// Brings the index up to date, unless the disk failed: then the next start does it from what

@@ -19,6 +19,7 @@ struct Holes: Sendable {
     var punched: TombstonePosition
     /// An extent could be freed in no way: the next start goes on from where the index is.
     var isStuck = false
+    var filled: FilledHoles = FilledHoles()
 
     func isDue(now: UInt64) -> Bool {
         if unsyncedCount >= ChunkStoreLimits.unsyncedHolesMax { return true }

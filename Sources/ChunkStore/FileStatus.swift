@@ -7,6 +7,8 @@ package struct FileStatus: Equatable, Sendable {
     package let bytes: Int
     /// Differs after the content has changed.
     package let version: Int
+    /// What it takes on the disk; 0 if that is unknown.
+    package var allocatedBytes: Int = 0
 
     package init(identity: UInt64, bytes: Int, version: Int) {
         self.identity = identity
@@ -35,5 +37,6 @@ package struct FileStatus: Equatable, Sendable {
         self.init(
             identity: UInt64(status.st_ino), bytes: Int(status.st_size),
             version: changed.tv_sec &* 1_000_000_000 &+ changed.tv_nsec)
+        allocatedBytes = Int(status.st_blocks) * 512
     }
 }

@@ -69,9 +69,11 @@ struct Recovery {
 
     static let storeFile = "store"
 
+    /// - Parameter isDiskFull: Keeps the changes to the index in memory.
     /// - Throws: ``ChunkStoreError/unusable(_:)`` and what the disk says.
     init(
-        disk: any ChunkDisk, indexPath: String, tombstoneFileBytes: Int?, clocks: any Clocks
+        disk: any ChunkDisk, indexPath: String, tombstoneFileBytes: Int?, clocks: any Clocks,
+        isDiskFull: Bool = false
     ) throws {
         ChunkStoreLimits.check()
         self.disk = disk
@@ -87,7 +89,8 @@ struct Recovery {
         let isNew: Bool
         let isLost: Bool
         (index, isNew, isLost) = try Self.openIndex(
-            indexPath, oldestTombstones: names.compactMap(TombstoneLog.number(ofFile:)).min())
+            indexPath, oldestTombstones: names.compactMap(TombstoneLog.number(ofFile:)).min(),
+            isDiskFull: isDiskFull)
         let isUsed = names.contains { SegmentHeader.number(ofFile: $0) != nil }
         if isNew, isUsed { counters.indexRebuilds = 1 }
         if isLost, isUsed {
@@ -96,6 +99,7 @@ struct Recovery {
         }
         try recover(names)
         try restoreVersion()
+        index.pool.refuseDeferredWrites()
         counters.unreadablePages = UInt64(unreadable.count)
     }
 
@@ -149,7 +153,7 @@ struct Recovery {
 
     /// - Returns: The index, whether it is empty for being new, and whether that is for damage.
     private static func openIndex(
-        _ path: String, oldestTombstones: UInt32?
+        _ path: String, oldestTombstones: UInt32?, isDiskFull: Bool
     ) throws -> (ChunkIndex, isNew: Bool, isLost: Bool) {
         try DurableFile.confirm(path + "-wal")
         let marker = markerPath(ofIndex: path)
@@ -158,7 +162,7 @@ struct Recovery {
         var isLost = true
         if doubt != .certain, !isMissing {
             do {
-                let index = try ChunkIndex(path: path)
+                let index = try ChunkIndex(path: path, defersWrites: isDiskFull)
                 // A disk that failed for a moment looks the same, and to make it anew takes hours.
                 if doubt == .possible { try index.check() }
                 unlink(marker)
@@ -181,7 +185,7 @@ struct Recovery {
         // The former one must not come back with a power loss: places are given anew from now on.
         let slash = path.lastIndex(of: "/").map { String(path[..<$0]) } ?? "."
         try DurableFile.syncDirectory(slash)
-        let index = try ChunkIndex(path: path)
+        let index = try ChunkIndex(path: path, defersWrites: isDiskFull)
         unlink(marker)
         return (index, true, isLost)
     }
@@ -262,11 +266,15 @@ extension ChunkStore {
         clocks: any Clocks = SystemClocks()
     ) throws -> ChunkStore {
         let space = ChunkSpace(capacityBytes: capacityBytes, keptFreeBytes: keptFreeBytes)
-        func recover() throws -> ChunkStore {
-            let recovered = try Recovery(
-                disk: disk, indexPath: indexPath, tombstoneFileBytes: tombstoneFileBytes,
-                clocks: clocks)
-            return ChunkStore(recovered, space: space, segmentBytes: segmentBytes, name: name)
+        func recover(isDiskFull: Bool = false) throws -> ChunkStore {
+            do {
+                let recovered = try Recovery(
+                    disk: disk, indexPath: indexPath, tombstoneFileBytes: tombstoneFileBytes,
+                    clocks: clocks, isDiskFull: isDiskFull)
+                return ChunkStore(recovered, space: space, segmentBytes: segmentBytes, name: name)
+            } catch let error as SQLiteError where !isDiskFull && Recovery.lacksSpace(error) {
+                return try recover(isDiskFull: true)
+            }
         }
         do {
             return try recover()

@@ -5,6 +5,7 @@ package struct SQLiteError: Error, Equatable, CustomStringConvertible {
     package let code: Int32
     package let message: String
 
+    static let full = SQLiteError(code: SQLITE_FULL, message: "the disk is full")
     static let closed = SQLiteError(code: SQLITE_MISUSE, message: "the database is closed")
 
     package var description: String { "SQLite error \(code & 0xFF): \(message)" }
@@ -29,7 +30,11 @@ package struct SQLiteError: Error, Equatable, CustomStringConvertible {
 /// Unchecked: every connection lies in a `Mutex` and is used under its lock only (`Mutex` itself
 /// cannot lend it to a closure that it is given).
 package final class SQLiteConnection: @unchecked Sendable {
-    package enum Mode { case readWrite, readOnly }
+    package enum Mode {
+        case readWrite, readOnly
+        /// The only connection to its file, which therefore needs no shared memory file.
+        case exclusive
+    }
 
     private let handle: OpaquePointer
     /// Pages in the write-ahead log after the last commit of this connection.
@@ -42,7 +47,7 @@ package final class SQLiteConnection: @unchecked Sendable {
     package init(path: String, mode: Mode, cacheKiB: Int) throws(SQLiteError) {
         var handle: OpaquePointer?
         let flags =
-            mode == .readWrite
+            mode != .readOnly
             ? SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE : SQLITE_OPEN_READONLY
         let code = sqlite3_open_v2(path, &handle, flags | SQLITE_OPEN_NOMUTEX, nil)
         guard code == SQLITE_OK, let handle else {
@@ -56,6 +61,7 @@ package final class SQLiteConnection: @unchecked Sendable {
         sqlite3_extended_result_codes(handle, 1)
         // Two connections of this process meet at a checkpoint or a recovery only, and briefly.
         sqlite3_busy_timeout(handle, 10_000)
+        if mode == .exclusive { try execute("PRAGMA locking_mode = EXCLUSIVE") }
         try execute("PRAGMA cache_size = -\(cacheKiB)")
         try execute("PRAGMA temp_store = MEMORY")
     }
@@ -99,20 +105,23 @@ package final class SQLiteConnection: @unchecked Sendable {
         return try statement.step() ? statement.text(0) : nil
     }
 
-    /// Commits if `body` returns, and rolls back if it or the commit throws.
+    /// Commits if `body` returns, and rolls back if it or the commit throws. May be nested.
     package func transaction<Value>(
         _ begin: StaticString = "BEGIN", _ body: () throws -> Value
     ) throws -> Value {
-        try statement(begin).run()
+        let isNested: Bool = isInTransaction
+        try statement(isNested ? "SAVEPOINT nested" : begin).run()
         do {
             let value = try body()
             resetStatements()
-            try statement("COMMIT").run()
+            try statement(isNested ? "RELEASE nested" : "COMMIT").run()
             return value
         } catch {
             resetStatements()
             // After some errors, SQLite has already rolled back.
-            if isInTransaction { try execute("ROLLBACK") }
+            if isInTransaction {
+                try execute(isNested ? "ROLLBACK TO nested; RELEASE nested" : "ROLLBACK")
+            }
             throw error
         }
     }
@@ -132,6 +141,12 @@ package final class SQLiteConnection: @unchecked Sendable {
         guard try text("PRAGMA journal_mode") == "wal" else {
             throw SQLiteError(code: SQLITE_ERROR, message: "cannot enable the write-ahead log")
         }
+    }
+
+    /// Closing leaves the write-ahead log's files: a full disk may not allow creating them again.
+    func keepLogFiles() throws(SQLiteError) {
+        var isKept: Int32 = 1
+        try check(sqlite3_file_control(handle, "main", SQLITE_FCNTL_PERSIST_WAL, &isKept))
     }
 
     /// Waits for readers of older snapshots, copies the whole log into the file and syncs it.

@@ -10,12 +10,23 @@ package final class SQLitePool: Sendable {
     /// Both are `nil` once the pool is closed.
     private let writer: Mutex<SQLiteConnection?>
     private let idleReaders: Mutex<[SQLiteConnection]?> = Mutex([])
+    /// Both change under the lock of ``writer``.
+    private let isDeferring: Atomic<Bool>
+    private let refusesWrites: Atomic<Bool> = Atomic(false)
+    private static let deferredPagesMax: Int = 100_000
 
     /// Commits are atomic, but durable only after ``checkpoint()``.
-    package init(path: String, readerCountMax: Int, cacheKiB: Int) throws(SQLiteError) {
-        let connection = try SQLiteConnection(path: path, mode: .readWrite, cacheKiB: cacheKiB)
-        try connection.execute("PRAGMA synchronous = NORMAL; PRAGMA journal_size_limit = 67108864")
-        try connection.enableWriteAheadLog()
+    ///
+    /// - Parameter defersWrites: Needs no free space. Until ``resumeWrites(freeBytes:)``, all calls
+    ///   share one connection, whose changes stay in memory in one open transaction.
+    package init(
+        path: String, readerCountMax: Int, cacheKiB: Int, defersWrites: Bool = false
+    ) throws(SQLiteError) {
+        let connection = try Self.openWriter(path, defersWrites ? .exclusive : .readWrite, cacheKiB)
+        if defersWrites {
+            try connection.execute("PRAGMA cache_spill = \(Self.deferredPagesMax); BEGIN IMMEDIATE")
+        }
+        isDeferring = Atomic(defersWrites)
         self.path = path
         self.cacheKiB = cacheKiB
         self.readerCountMax = readerCountMax
@@ -24,6 +35,16 @@ package final class SQLitePool: Sendable {
     }
 
     deinit { close() }
+
+    private static func openWriter(
+        _ path: String, _ mode: SQLiteConnection.Mode, _ cacheKiB: Int
+    ) throws(SQLiteError) -> SQLiteConnection {
+        let connection = try SQLiteConnection(path: path, mode: mode, cacheKiB: cacheKiB)
+        try connection.keepLogFiles()
+        try connection.execute("PRAGMA synchronous = NORMAL; PRAGMA journal_size_limit = 67108864")
+        try connection.enableWriteAheadLog()
+        return connection
+    }
 
     /// Waits for the calls in progress. Later ones throw.
     package func close() {
@@ -38,6 +59,16 @@ package final class SQLitePool: Sendable {
 
     /// Each statement sees the latest commit, unless `body` starts a transaction.
     package func read<Value>(_ body: (SQLiteConnection) throws -> Value) throws -> Value {
+        if defersWrites {
+            var value: Value?
+            try writer.withLock { writer in
+                guard defersWrites else { return }
+                let connection: SQLiteConnection = try usable(writer)
+                defer { connection.resetStatements() }
+                value = .some(try body(connection))
+            }
+            if let value { return value }
+        }
         readerSlots.wait()
         defer { readerSlots.signal() }
         let idle: SQLiteConnection? = try idleReaders.withLock { readers in
@@ -56,7 +87,8 @@ package final class SQLitePool: Sendable {
     package func write<Value: Sendable>(_ body: (SQLiteConnection) throws -> Value) throws -> Value
     {
         try writer.withLock { writer in
-            guard let connection = writer else { throw SQLiteError.closed }
+            let connection: SQLiteConnection = try usable(writer)
+            if refusesWrites.load(ordering: .relaxed) { throw SQLiteError.full }
             return try connection.transaction("BEGIN IMMEDIATE") { try body(connection) }
         }
     }
@@ -65,7 +97,42 @@ package final class SQLitePool: Sendable {
     package func checkpoint() throws {
         try writer.withLock { writer in
             guard let writer else { throw SQLiteError.closed }
+            if defersWrites { throw SQLiteError.full }
             try writer.checkpointFully()
         }
+    }
+
+    // MARK: Deferred writes
+
+    package var defersWrites: Bool { isDeferring.load(ordering: .acquiring) }
+
+    /// Bounds the deferred changes: further writes fail as on a full disk, until they resume.
+    package func refuseDeferredWrites() {
+        writer.withLock { _ in refusesWrites.store(defersWrites, ordering: .relaxed) }
+    }
+
+    /// Commits the deferred changes if they fit. After an error, the pool is unusable.
+    package func resumeWrites(freeBytes: Int) throws {
+        guard defersWrites else { return }
+        try writer.withLock { writer in
+            guard defersWrites else { return }
+            // A changed row dirties a few pages at most.
+            let needed: Int64? = try usable(writer).integer(
+                """
+                SELECT (min(page_count, 3 * total_changes(), \(Self.deferredPagesMax)) + 1024)
+                    * page_size FROM pragma_page_count, pragma_page_size
+                """)
+            guard let needed, needed <= freeBytes else { return }
+            try writer.take()?.execute("COMMIT")
+            writer = try Self.openWriter(path, .readWrite, cacheKiB)
+            refusesWrites.store(false, ordering: .relaxed)
+            isDeferring.store(false, ordering: .releasing)
+        }
+    }
+
+    /// An error that rolls deferred changes back must not expose the state before them.
+    private func usable(_ writer: SQLiteConnection?) throws(SQLiteError) -> SQLiteConnection {
+        guard let writer, writer.isInTransaction == defersWrites else { throw .closed }
+        return writer
     }
 }
