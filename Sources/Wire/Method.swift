@@ -15,6 +15,7 @@ package struct Method: RawRepresentable, Hashable, Sendable, CustomStringConvert
     package static let backup = Method(rawValue: 14)
     package static let unreferenced = Method(rawValue: 15)
     package static let digest = Method(rawValue: 16)
+    package static let confirmedQuery = Method(rawValue: 17)
     // Cluster.
     package static let watch = Method(rawValue: 20)
     package static let heartbeat = Method(rawValue: 21)
@@ -75,6 +76,7 @@ package struct MethodRule: Sendable {
             .raftSnapshot: rule("raft.snapshot", .bulk, [.coordinator]),
             .propose: rule("catalogue.propose", .control, [.gateway, .coordinator]),
             .query: rule("catalogue.query", .control, [.gateway, .coordinator]),
+            .confirmedQuery: rule("catalogue.confirmed", .control, [.gateway, .coordinator]),
             .sweep: rule("catalogue.sweep", .control, [.storage]),
             .compare: rule("catalogue.compare", .control, [.coordinator]),
             .backup: rule("catalogue.backup", .bulk, [.gateway]),

@@ -19,12 +19,12 @@ import Testing
         .gateway: [
             .formationProbe, .watch, .heartbeat, .status, .propose, .query, .chunkWrite, .chunkRead,
             .chunkDelete, .chunkPull, .backup, .unreferenced, .control, .chunkOwners,
-            .repairStatus, .scrub, .consumption,
+            .repairStatus, .scrub, .consumption, .confirmedQuery,
         ],
         .coordinator: [
             .formationProbe, .formationPropose, .formationDecide, .formationWithdraw, .watch,
             .heartbeat, .raft, .raftSnapshot, .propose, .query, .chunkDelete, .chunkPull,
-            .partitionPull, .compare, .digest, .chunkProbe, .poolProbe,
+            .partitionPull, .compare, .digest, .chunkProbe, .poolProbe, .confirmedQuery,
         ],
     ]
 

@@ -209,6 +209,24 @@ package nonisolated struct ProtoDigestRequest: Sendable {
     set {kind = .snapshotFrom(newValue)}
   }
 
+  /// Since release 0.4.0.
+  package var witness: ProtoWitnessRequest {
+    get {
+      if case .witness(let v)? = kind {return v}
+      return ProtoWitnessRequest()
+    }
+    set {kind = .witness(newValue)}
+  }
+
+  /// asks for an integrity check that began at most this long ago
+  package var checkWithinMs: UInt64 {
+    get {
+      if case .checkWithinMs(let v)? = kind {return v}
+      return 0
+    }
+    set {kind = .checkWithinMs(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Kind: Equatable, Sendable {
@@ -218,8 +236,29 @@ package nonisolated struct ProtoDigestRequest: Sendable {
     case status(ProtoComparisonStatus)
     /// asks for a snapshot at this index or later, by raft.snapshot
     case snapshotFrom(UInt64)
+    /// Since release 0.4.0.
+    case witness(ProtoWitnessRequest)
+    /// asks for an integrity check that began at most this long ago
+    case checkWithinMs(UInt64)
 
   }
+
+  package init() {}
+}
+
+/// Asks a second replica the query on whose answer something is to be deleted.
+package nonisolated struct ProtoWitnessRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// that the replica must have applied
+  package var index: UInt64 = 0
+
+  /// a serialized RangeQuery or SystemQuery
+  package var query: Data = Data()
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 }
@@ -269,6 +308,41 @@ package nonisolated struct ProtoDigestReply: @unchecked Sendable {
   package var hadReadError: Bool {
     get {_storage._hadReadError}
     set {_uniqueStorage()._hadReadError = newValue}
+  }
+
+  /// Since release 0.4.0.
+  package var answer: Data {
+    get {_storage._answer}
+    set {_uniqueStorage()._answer = newValue}
+  }
+
+  /// by this coordinator's copy of the system range
+  package var isOnHold: Bool {
+    get {_storage._isOnHold}
+    set {_uniqueStorage()._isOnHold = newValue}
+  }
+
+  /// the requested integrity check has not ended
+  package var isChecking: Bool {
+    get {_storage._isChecking}
+    set {_uniqueStorage()._isChecking = newValue}
+  }
+
+  /// rises while an integrity check advances
+  package var checkProgress: UInt64 {
+    get {_storage._checkProgress}
+    set {_uniqueStorage()._checkProgress = newValue}
+  }
+
+  package var hasChecksums_p: Bool {
+    get {_storage._hasChecksums_p}
+    set {_uniqueStorage()._hasChecksums_p = newValue}
+  }
+
+  /// a witness disagreed, or the file waits to get checksums
+  package var wantsComparison: Bool {
+    get {_storage._wantsComparison}
+    set {_uniqueStorage()._wantsComparison = newValue}
   }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -570,7 +644,7 @@ nonisolated extension ProtoComparisonStatus: SwiftProtobuf.Message, SwiftProtobu
 
 nonisolated extension ProtoDigestRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DigestRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{1}token\0\u{1}status\0\u{3}snapshot_from\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{1}token\0\u{1}status\0\u{3}snapshot_from\0\u{1}witness\0\u{3}check_within_ms\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -608,6 +682,27 @@ nonisolated extension ProtoDigestRequest: SwiftProtobuf.Message, SwiftProtobuf._
           self.kind = .snapshotFrom(v)
         }
       }()
+      case 5: try {
+        var v: ProtoWitnessRequest?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .witness(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .witness(v)
+        }
+      }()
+      case 6: try {
+        var v: UInt64?
+        try decoder.decodeSingularUInt64Field(value: &v)
+        if let v = v {
+          if self.kind != nil {try decoder.handleConflictingOneOf()}
+          self.kind = .checkWithinMs(v)
+        }
+      }()
       default: break
       }
     }
@@ -634,6 +729,14 @@ nonisolated extension ProtoDigestRequest: SwiftProtobuf.Message, SwiftProtobuf._
       guard case .snapshotFrom(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularUInt64Field(value: v, fieldNumber: 4)
     }()
+    case .witness?: try {
+      guard case .witness(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
+    }()
+    case .checkWithinMs?: try {
+      guard case .checkWithinMs(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularUInt64Field(value: v, fieldNumber: 6)
+    }()
     case nil: break
     }
     try unknownFields.traverse(visitor: &visitor)
@@ -647,9 +750,44 @@ nonisolated extension ProtoDigestRequest: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
+nonisolated extension ProtoWitnessRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".WitnessRequest"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}index\0\u{1}query\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.index) }()
+      case 2: try { try decoder.decodeSingularBytesField(value: &self.query) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.index != 0 {
+      try visitor.visitSingularUInt64Field(value: self.index, fieldNumber: 1)
+    }
+    if !self.query.isEmpty {
+      try visitor.visitSingularBytesField(value: self.query, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoWitnessRequest, rhs: ProtoWitnessRequest) -> Bool {
+    if lhs.index != rhs.index {return false}
+    if lhs.query != rhs.query {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
 nonisolated extension ProtoDigestReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DigestReply"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}digest\0\u{1}status\0\u{3}is_rebuilding\0\u{3}is_damaged\0\u{3}is_suspended\0\u{3}had_read_error\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}digest\0\u{1}status\0\u{3}is_rebuilding\0\u{3}is_damaged\0\u{3}is_suspended\0\u{3}had_read_error\0\u{1}answer\0\u{3}is_on_hold\0\u{3}is_checking\0\u{3}check_progress\0\u{3}has_checksums\0\u{3}wants_comparison\0")
 
   fileprivate class _StorageClass {
     var _digest: ProtoSpanDigest? = nil
@@ -658,6 +796,12 @@ nonisolated extension ProtoDigestReply: SwiftProtobuf.Message, SwiftProtobuf._Me
     var _isDamaged: Bool = false
     var _isSuspended: Bool = false
     var _hadReadError: Bool = false
+    var _answer: Data = Data()
+    var _isOnHold: Bool = false
+    var _isChecking: Bool = false
+    var _checkProgress: UInt64 = 0
+    var _hasChecksums_p: Bool = false
+    var _wantsComparison: Bool = false
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -674,6 +818,12 @@ nonisolated extension ProtoDigestReply: SwiftProtobuf.Message, SwiftProtobuf._Me
       _isDamaged = source._isDamaged
       _isSuspended = source._isSuspended
       _hadReadError = source._hadReadError
+      _answer = source._answer
+      _isOnHold = source._isOnHold
+      _isChecking = source._isChecking
+      _checkProgress = source._checkProgress
+      _hasChecksums_p = source._hasChecksums_p
+      _wantsComparison = source._wantsComparison
     }
   }
 
@@ -698,6 +848,12 @@ nonisolated extension ProtoDigestReply: SwiftProtobuf.Message, SwiftProtobuf._Me
         case 4: try { try decoder.decodeSingularBoolField(value: &_storage._isDamaged) }()
         case 5: try { try decoder.decodeSingularBoolField(value: &_storage._isSuspended) }()
         case 6: try { try decoder.decodeSingularBoolField(value: &_storage._hadReadError) }()
+        case 7: try { try decoder.decodeSingularBytesField(value: &_storage._answer) }()
+        case 8: try { try decoder.decodeSingularBoolField(value: &_storage._isOnHold) }()
+        case 9: try { try decoder.decodeSingularBoolField(value: &_storage._isChecking) }()
+        case 10: try { try decoder.decodeSingularUInt64Field(value: &_storage._checkProgress) }()
+        case 11: try { try decoder.decodeSingularBoolField(value: &_storage._hasChecksums_p) }()
+        case 12: try { try decoder.decodeSingularBoolField(value: &_storage._wantsComparison) }()
         default: break
         }
       }
@@ -728,6 +884,24 @@ nonisolated extension ProtoDigestReply: SwiftProtobuf.Message, SwiftProtobuf._Me
       if _storage._hadReadError != false {
         try visitor.visitSingularBoolField(value: _storage._hadReadError, fieldNumber: 6)
       }
+      if !_storage._answer.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._answer, fieldNumber: 7)
+      }
+      if _storage._isOnHold != false {
+        try visitor.visitSingularBoolField(value: _storage._isOnHold, fieldNumber: 8)
+      }
+      if _storage._isChecking != false {
+        try visitor.visitSingularBoolField(value: _storage._isChecking, fieldNumber: 9)
+      }
+      if _storage._checkProgress != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._checkProgress, fieldNumber: 10)
+      }
+      if _storage._hasChecksums_p != false {
+        try visitor.visitSingularBoolField(value: _storage._hasChecksums_p, fieldNumber: 11)
+      }
+      if _storage._wantsComparison != false {
+        try visitor.visitSingularBoolField(value: _storage._wantsComparison, fieldNumber: 12)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -743,6 +917,12 @@ nonisolated extension ProtoDigestReply: SwiftProtobuf.Message, SwiftProtobuf._Me
         if _storage._isDamaged != rhs_storage._isDamaged {return false}
         if _storage._isSuspended != rhs_storage._isSuspended {return false}
         if _storage._hadReadError != rhs_storage._hadReadError {return false}
+        if _storage._answer != rhs_storage._answer {return false}
+        if _storage._isOnHold != rhs_storage._isOnHold {return false}
+        if _storage._isChecking != rhs_storage._isChecking {return false}
+        if _storage._checkProgress != rhs_storage._checkProgress {return false}
+        if _storage._hasChecksums_p != rhs_storage._hasChecksums_p {return false}
+        if _storage._wantsComparison != rhs_storage._wantsComparison {return false}
         return true
       }
       if !storagesAreEqual {return false}

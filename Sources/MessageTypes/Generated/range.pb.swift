@@ -1636,6 +1636,9 @@ package nonisolated struct ProtoObjectFound: Sendable {
   /// since when it is noncurrent; 0: it is current
   package var noncurrentMs: Int64 = 0
 
+  /// of the row; empty before release 0.4.0
+  package var key: Data = Data()
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -5263,7 +5266,7 @@ nonisolated extension ProtoGetObject: SwiftProtobuf.Message, SwiftProtobuf._Mess
 
 nonisolated extension ProtoObjectFound: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ObjectFound"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}head\0\u{1}body\0\u{1}tags\0\u{3}noncurrent_ms\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}head\0\u{1}body\0\u{1}tags\0\u{3}noncurrent_ms\0\u{1}key\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -5275,6 +5278,7 @@ nonisolated extension ProtoObjectFound: SwiftProtobuf.Message, SwiftProtobuf._Me
       case 2: try { try decoder.decodeSingularMessageField(value: &self._body) }()
       case 3: try { try decoder.decodeSingularMessageField(value: &self._tags) }()
       case 4: try { try decoder.decodeSingularInt64Field(value: &self.noncurrentMs) }()
+      case 5: try { try decoder.decodeSingularBytesField(value: &self.key) }()
       default: break
       }
     }
@@ -5297,6 +5301,9 @@ nonisolated extension ProtoObjectFound: SwiftProtobuf.Message, SwiftProtobuf._Me
     if self.noncurrentMs != 0 {
       try visitor.visitSingularInt64Field(value: self.noncurrentMs, fieldNumber: 4)
     }
+    if !self.key.isEmpty {
+      try visitor.visitSingularBytesField(value: self.key, fieldNumber: 5)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -5305,6 +5312,7 @@ nonisolated extension ProtoObjectFound: SwiftProtobuf.Message, SwiftProtobuf._Me
     if lhs._body != rhs._body {return false}
     if lhs._tags != rhs._tags {return false}
     if lhs.noncurrentMs != rhs.noncurrentMs {return false}
+    if lhs.key != rhs.key {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -41,6 +41,9 @@ package nonisolated enum ProtoCatalogueStatus: SwiftProtobuf.Enum, Swift.CaseIte
   /// nothing was done: answer SlowDown
   case overloaded // = 4
   case noSuchRange // = 5
+
+  /// nothing was done: the range's only replica is damaged
+  case damaged // = 6
   case UNRECOGNIZED(Int)
 
   package init() {
@@ -55,6 +58,7 @@ package nonisolated enum ProtoCatalogueStatus: SwiftProtobuf.Enum, Swift.CaseIte
     case 3: self = .uncertain
     case 4: self = .overloaded
     case 5: self = .noSuchRange
+    case 6: self = .damaged
     default: self = .UNRECOGNIZED(rawValue)
     }
   }
@@ -67,6 +71,7 @@ package nonisolated enum ProtoCatalogueStatus: SwiftProtobuf.Enum, Swift.CaseIte
     case .uncertain: return 3
     case .overloaded: return 4
     case .noSuchRange: return 5
+    case .damaged: return 6
     case .UNRECOGNIZED(let i): return i
     }
   }
@@ -79,6 +84,7 @@ package nonisolated enum ProtoCatalogueStatus: SwiftProtobuf.Enum, Swift.CaseIte
     .uncertain,
     .overloaded,
     .noSuchRange,
+    .damaged,
   ]
 
 }
@@ -231,9 +237,21 @@ package nonisolated struct ProtoSweepRequest: Sendable {
   /// as in ProposeRequest
   package var seenIndex: UInt64 = 0
 
+  /// Asks for an integrity check of the range that began at most this long ago.
+  package var checkWithinMs: UInt64 {
+    get {_checkWithinMs ?? 0}
+    set {_checkWithinMs = newValue}
+  }
+  /// Returns true if `checkWithinMs` has been explicitly set.
+  package var hasCheckWithinMs: Bool {self._checkWithinMs != nil}
+  /// Clears the value of `checkWithinMs`. Subsequent reads from it will return its default value.
+  package mutating func clearCheckWithinMs() {self._checkWithinMs = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
+
+  fileprivate var _checkWithinMs: UInt64? = nil
 }
 
 package nonisolated struct ProtoSweepReply: Sendable {
@@ -248,6 +266,12 @@ package nonisolated struct ProtoSweepReply: Sendable {
   package var fenceS: UInt32 = 0
 
   package var unnamed: [Data] = []
+
+  /// Since release 0.4.0, whose answers a second replica has confirmed.
+  package var rangeCount: UInt32 = 0
+
+  /// the requested integrity check has passed
+  package var isChecked: Bool = false
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -840,6 +864,12 @@ package nonisolated struct ProtoGroupStatus: @unchecked Sendable {
     set {_uniqueStorage()._fenceAheadS = newValue}
   }
 
+  /// of this coordinator's replica; empty: none is known
+  package var damage: String {
+    get {_storage._damage}
+    set {_uniqueStorage()._damage = newValue}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -993,7 +1023,7 @@ package nonisolated struct ProtoNodeProblem: Sendable {
 fileprivate nonisolated let _protobuf_package = "dst.v1"
 
 nonisolated extension ProtoCatalogueStatus: SwiftProtobuf._ProtoNameProviding {
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0CATALOGUE_STATUS_UNKNOWN\0\u{1}CATALOGUE_STATUS_DONE\0\u{1}CATALOGUE_STATUS_NOT_LEADER\0\u{1}CATALOGUE_STATUS_UNCERTAIN\0\u{1}CATALOGUE_STATUS_OVERLOADED\0\u{1}CATALOGUE_STATUS_NO_SUCH_RANGE\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0CATALOGUE_STATUS_UNKNOWN\0\u{1}CATALOGUE_STATUS_DONE\0\u{1}CATALOGUE_STATUS_NOT_LEADER\0\u{1}CATALOGUE_STATUS_UNCERTAIN\0\u{1}CATALOGUE_STATUS_OVERLOADED\0\u{1}CATALOGUE_STATUS_NO_SUCH_RANGE\0\u{1}CATALOGUE_STATUS_DAMAGED\0")
 }
 
 nonisolated extension ProtoNodeState: SwiftProtobuf._ProtoNameProviding {
@@ -1167,7 +1197,7 @@ nonisolated extension ProtoQueryReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoSweepRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SweepRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{3}time_ms\0\u{1}chunks\0\u{3}seen_index\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{3}time_ms\0\u{1}chunks\0\u{3}seen_index\0\u{3}check_within_ms\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1179,12 +1209,17 @@ nonisolated extension ProtoSweepRequest: SwiftProtobuf.Message, SwiftProtobuf._M
       case 2: try { try decoder.decodeSingularInt64Field(value: &self.timeMs) }()
       case 3: try { try decoder.decodeRepeatedBytesField(value: &self.chunks) }()
       case 4: try { try decoder.decodeSingularUInt64Field(value: &self.seenIndex) }()
+      case 5: try { try decoder.decodeSingularUInt64Field(value: &self._checkWithinMs) }()
       default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
     if self.range != 0 {
       try visitor.visitSingularUInt32Field(value: self.range, fieldNumber: 1)
     }
@@ -1197,6 +1232,9 @@ nonisolated extension ProtoSweepRequest: SwiftProtobuf.Message, SwiftProtobuf._M
     if self.seenIndex != 0 {
       try visitor.visitSingularUInt64Field(value: self.seenIndex, fieldNumber: 4)
     }
+    try { if let v = self._checkWithinMs {
+      try visitor.visitSingularUInt64Field(value: v, fieldNumber: 5)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1205,6 +1243,7 @@ nonisolated extension ProtoSweepRequest: SwiftProtobuf.Message, SwiftProtobuf._M
     if lhs.timeMs != rhs.timeMs {return false}
     if lhs.chunks != rhs.chunks {return false}
     if lhs.seenIndex != rhs.seenIndex {return false}
+    if lhs._checkWithinMs != rhs._checkWithinMs {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1212,7 +1251,7 @@ nonisolated extension ProtoSweepRequest: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension ProtoSweepReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SweepReply"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}leader\0\u{3}fence_s\0\u{1}unnamed\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}leader\0\u{3}fence_s\0\u{1}unnamed\0\u{3}range_count\0\u{3}is_checked\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1224,6 +1263,8 @@ nonisolated extension ProtoSweepReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
       case 2: try { try decoder.decodeSingularBytesField(value: &self.leader) }()
       case 3: try { try decoder.decodeSingularUInt32Field(value: &self.fenceS) }()
       case 4: try { try decoder.decodeRepeatedBytesField(value: &self.unnamed) }()
+      case 5: try { try decoder.decodeSingularUInt32Field(value: &self.rangeCount) }()
+      case 6: try { try decoder.decodeSingularBoolField(value: &self.isChecked) }()
       default: break
       }
     }
@@ -1242,6 +1283,12 @@ nonisolated extension ProtoSweepReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if !self.unnamed.isEmpty {
       try visitor.visitRepeatedBytesField(value: self.unnamed, fieldNumber: 4)
     }
+    if self.rangeCount != 0 {
+      try visitor.visitSingularUInt32Field(value: self.rangeCount, fieldNumber: 5)
+    }
+    if self.isChecked != false {
+      try visitor.visitSingularBoolField(value: self.isChecked, fieldNumber: 6)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1250,6 +1297,8 @@ nonisolated extension ProtoSweepReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if lhs.leader != rhs.leader {return false}
     if lhs.fenceS != rhs.fenceS {return false}
     if lhs.unnamed != rhs.unnamed {return false}
+    if lhs.rangeCount != rhs.rangeCount {return false}
+    if lhs.isChecked != rhs.isChecked {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2064,7 +2113,7 @@ nonisolated extension ProtoStatusRequest: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension ProtoGroupStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GroupStatus"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{1}leader\0\u{1}term\0\u{3}commit_index\0\u{3}applied_index\0\u{1}voters\0\u{1}learners\0\u{3}log_first_index\0\u{3}missing_copies\0\u{3}missing_s\0\u{1}census\0\u{3}object_count\0\u{3}object_bytes\0\u{1}shortfalls\0\u{1}comparison\0\u{4}\u{2}fence_ahead_s\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{1}leader\0\u{1}term\0\u{3}commit_index\0\u{3}applied_index\0\u{1}voters\0\u{1}learners\0\u{3}log_first_index\0\u{3}missing_copies\0\u{3}missing_s\0\u{1}census\0\u{3}object_count\0\u{3}object_bytes\0\u{1}shortfalls\0\u{1}comparison\0\u{4}\u{2}fence_ahead_s\0\u{1}damage\0")
 
   fileprivate class _StorageClass {
     var _range: UInt32 = 0
@@ -2083,6 +2132,7 @@ nonisolated extension ProtoGroupStatus: SwiftProtobuf.Message, SwiftProtobuf._Me
     var _shortfalls: [ProtoPartitionNodes] = []
     var _comparison: ProtoComparisonStatus? = nil
     var _fenceAheadS: UInt32 = 0
+    var _damage: String = String()
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -2109,6 +2159,7 @@ nonisolated extension ProtoGroupStatus: SwiftProtobuf.Message, SwiftProtobuf._Me
       _shortfalls = source._shortfalls
       _comparison = source._comparison
       _fenceAheadS = source._fenceAheadS
+      _damage = source._damage
     }
   }
 
@@ -2143,6 +2194,7 @@ nonisolated extension ProtoGroupStatus: SwiftProtobuf.Message, SwiftProtobuf._Me
         case 14: try { try decoder.decodeRepeatedMessageField(value: &_storage._shortfalls) }()
         case 15: try { try decoder.decodeSingularMessageField(value: &_storage._comparison) }()
         case 17: try { try decoder.decodeSingularUInt32Field(value: &_storage._fenceAheadS) }()
+        case 18: try { try decoder.decodeSingularStringField(value: &_storage._damage) }()
         default: break
         }
       }
@@ -2203,6 +2255,9 @@ nonisolated extension ProtoGroupStatus: SwiftProtobuf.Message, SwiftProtobuf._Me
       if _storage._fenceAheadS != 0 {
         try visitor.visitSingularUInt32Field(value: _storage._fenceAheadS, fieldNumber: 17)
       }
+      if !_storage._damage.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._damage, fieldNumber: 18)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -2228,6 +2283,7 @@ nonisolated extension ProtoGroupStatus: SwiftProtobuf.Message, SwiftProtobuf._Me
         if _storage._shortfalls != rhs_storage._shortfalls {return false}
         if _storage._comparison != rhs_storage._comparison {return false}
         if _storage._fenceAheadS != rhs_storage._fenceAheadS {return false}
+        if _storage._damage != rhs_storage._damage {return false}
         return true
       }
       if !storagesAreEqual {return false}

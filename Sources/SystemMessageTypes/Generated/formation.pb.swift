@@ -221,6 +221,12 @@ package nonisolated struct ProtoProbeReply: @unchecked Sendable {
     set {_uniqueStorage()._isInService = newValue}
   }
 
+  /// every range has a leader
+  package var hasQuorum_p: Bool {
+    get {_storage._hasQuorum_p}
+    set {_uniqueStorage()._hasQuorum_p = newValue}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -500,7 +506,7 @@ nonisolated extension ProtoProbeRequest: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension ProtoProbeReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ProbeReply"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}phase\0\u{1}self\0\u{1}sees\0\u{1}proposal\0\u{1}withdrawn\0\u{3}cluster_name\0\u{3}joins_only\0\u{3}is_in_service\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}phase\0\u{1}self\0\u{1}sees\0\u{1}proposal\0\u{1}withdrawn\0\u{3}cluster_name\0\u{3}joins_only\0\u{3}is_in_service\0\u{3}has_quorum\0")
 
   fileprivate class _StorageClass {
     var _phase: ProtoFormationPhase = .unknown
@@ -511,6 +517,7 @@ nonisolated extension ProtoProbeReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
     var _clusterName: String = String()
     var _joinsOnly: Bool = false
     var _isInService: Bool = false
+    var _hasQuorum_p: Bool = false
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -529,6 +536,7 @@ nonisolated extension ProtoProbeReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
       _clusterName = source._clusterName
       _joinsOnly = source._joinsOnly
       _isInService = source._isInService
+      _hasQuorum_p = source._hasQuorum_p
     }
   }
 
@@ -555,6 +563,7 @@ nonisolated extension ProtoProbeReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
         case 6: try { try decoder.decodeSingularStringField(value: &_storage._clusterName) }()
         case 7: try { try decoder.decodeSingularBoolField(value: &_storage._joinsOnly) }()
         case 8: try { try decoder.decodeSingularBoolField(value: &_storage._isInService) }()
+        case 9: try { try decoder.decodeSingularBoolField(value: &_storage._hasQuorum_p) }()
         default: break
         }
       }
@@ -591,6 +600,9 @@ nonisolated extension ProtoProbeReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
       if _storage._isInService != false {
         try visitor.visitSingularBoolField(value: _storage._isInService, fieldNumber: 8)
       }
+      if _storage._hasQuorum_p != false {
+        try visitor.visitSingularBoolField(value: _storage._hasQuorum_p, fieldNumber: 9)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -608,6 +620,7 @@ nonisolated extension ProtoProbeReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
         if _storage._clusterName != rhs_storage._clusterName {return false}
         if _storage._joinsOnly != rhs_storage._joinsOnly {return false}
         if _storage._isInService != rhs_storage._isInService {return false}
+        if _storage._hasQuorum_p != rhs_storage._hasQuorum_p {return false}
         return true
       }
       if !storagesAreEqual {return false}

@@ -1498,6 +1498,10 @@ package nonisolated struct ProtoRaiseReplication: Sendable {
 
   package var factor: UInt32 = 0
 
+  /// Accepts a lower one, which becomes the factor at once, or the target if it is still above the
+  /// factor. Since feature version 5.
+  package var mayLower: Bool = false
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -5316,7 +5320,7 @@ nonisolated extension ProtoSetRepairDelay: SwiftProtobuf.Message, SwiftProtobuf.
 
 nonisolated extension ProtoRaiseReplication: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RaiseReplication"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}factor\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}factor\0\u{3}may_lower\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -5325,6 +5329,7 @@ nonisolated extension ProtoRaiseReplication: SwiftProtobuf.Message, SwiftProtobu
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularUInt32Field(value: &self.factor) }()
+      case 2: try { try decoder.decodeSingularBoolField(value: &self.mayLower) }()
       default: break
       }
     }
@@ -5334,11 +5339,15 @@ nonisolated extension ProtoRaiseReplication: SwiftProtobuf.Message, SwiftProtobu
     if self.factor != 0 {
       try visitor.visitSingularUInt32Field(value: self.factor, fieldNumber: 1)
     }
+    if self.mayLower != false {
+      try visitor.visitSingularBoolField(value: self.mayLower, fieldNumber: 2)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoRaiseReplication, rhs: ProtoRaiseReplication) -> Bool {
     if lhs.factor != rhs.factor {return false}
+    if lhs.mayLower != rhs.mayLower {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
