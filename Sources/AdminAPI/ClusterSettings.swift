@@ -51,12 +51,15 @@ package struct ClusterSettings: Codable, Sendable, Equatable {
 package struct SettingChange: Codable, Sendable, Equatable {
     package var name: String
     package var value: String
+    /// Allows a change that gives up redundancy.
+    package var force: Bool?
 
     /// The name may also be written as in the configuration file or a flag.
     package var canonicalName: String { name.uppercased().replacing("-", with: "_") }
 
-    package init(name: String, value: String) {
+    package init(name: String, value: String, force: Bool? = nil) {
         self.name = name
         self.value = value
+        self.force = force
     }
 }

@@ -33,20 +33,21 @@ extension SystemChange {
         return try store(cluster)
     }
 
-    func raiseReplication(to factor: UInt32) throws(SQLiteError) -> [UInt8] {
+    func raiseReplication(to factor: UInt32, mayLower: Bool) throws(SQLiteError) -> [UInt8] {
         guard var cluster = try cluster() else {
             return result(.preconditionFailed, "the cluster is not initialized")
         }
         let settings = cluster.settings
         let wanted = max(settings.replicationFactor, settings.targetReplicationFactor)
         if factor == wanted { return result(.none) }
-        guard factor > wanted else {
+        guard factor > wanted || mayLower && writer.rules >= FeatureVersion.integrity else {
             return result(.preconditionFailed, "REPLICATION_FACTOR cannot go below \(wanted)")
         }
         guard try storageMemberCount() >= factor else {
             return result(.preconditionFailed, "\(factor) copies need \(factor) storage nodes")
         }
-        cluster.settings.targetReplicationFactor = factor
+        cluster.settings.replicationFactor = min(factor, settings.replicationFactor)
+        cluster.settings.targetReplicationFactor = factor > settings.replicationFactor ? factor : 0
         return try store(cluster)
     }
 

@@ -53,7 +53,8 @@ struct SystemChange {
         case .changeBucketDocuments(let command): return try changeDocuments(command)
         case .setPublicAccessBlocked(let command): return try blockPublicAccess(command.isBlocked)
         case .setDefaultOwnership(let command): return try setDefaultOwnership(command.ownership)
-        case .raiseReplication(let command): return try raiseReplication(to: command.factor)
+        case .raiseReplication(let command):
+            return try raiseReplication(to: command.factor, mayLower: command.mayLower)
         case .finishReplication(let command): return try finishReplication(command)
         case .setErasureCoding(let command): return try setErasureCoding(command)
         case .putMigration(let command): return try putMigration(command)

@@ -1,7 +1,7 @@
 import Core
 import Placement
 
-/// Raising the replication factor (decision 47).
+/// Changing the replication factor (decision 47).
 extension ClusterState {
     package var isRaisingReplication: Bool { targetReplicationFactor > replicationFactor }
 
@@ -19,6 +19,11 @@ extension ClusterState {
             !$0.redundancy(counting: counted.contains).isShort(of: targetReplicationFactor)
                 && ($0.next.isEmpty || $0.next.count >= targetReplicationFactor)
         }
+    }
+
+    /// Partitions that still have, or are moving to, more replica nodes than a lowered factor needs.
+    package var surplusPartitionCount: Int {
+        partitions.count { max($0.nodes.count, $0.next.count) > targetReplicationFactor }
     }
 
     /// A writer with an older map may not know that the partition has gained replica nodes. It

@@ -63,7 +63,7 @@ package struct MovePlan: Equatable, Sendable {
             lossesTolerated = redundancy.lossesTolerated
             isShort = redundancy.isShort(of: replicas)
             isLastCopy = redundancy.isExhausted(of: replicas)
-            takers = step.nodes.filter { !place.nodes.contains($0) }
+            takers = PartitionPlace(nodes: place.nodes, next: step.nodes).receivers(among: living)
             isPutOff = trials.putOff.contains(step.partition)
         }
 
@@ -108,10 +108,12 @@ package struct MovePlan: Equatable, Sendable {
                 partition: partition,
                 nodes: Self.keeping(lost, of: place.nodes, in: target[number], upTo: replicas))
             if !place.next.isEmpty {
-                if Self.isPointless(place, living, lost, full), !Mutation.isOn(.moveWaitsForGone) {
+                if Self.isPointless(place, living, lost, full, replicas),
+                    !Mutation.isOn(.moveWaitsForGone)
+                {
                     cancel.append(partition)
                 } else {
-                    let takers = place.destinations
+                    let takers = place.receivers(among: living)
                     room.take(for: takers)
                     if trials.failing.contains(partition) { failing.append((partition, takers)) }
                 }
@@ -239,15 +241,18 @@ package struct MovePlan: Equatable, Sendable {
     }
 
     /// Whether a move under way can't end: it goes to a node that is gone or full, or there is
-    /// nobody to copy from.
+    /// nobody to copy from. Or it is for more copies than are wanted by now.
     private static func isPointless(
-        _ place: PartitionPlace, _ living: Set<NodeID>, _ lost: Set<NodeID>, _ full: Set<NodeID>
+        _ place: PartitionPlace, _ living: Set<NodeID>, _ lost: Set<NodeID>, _ full: Set<NodeID>,
+        _ replicas: Int
     ) -> Bool {
-        !place.hasSources(among: living)
+        let receivers: [NodeID] = place.receivers(among: living)
+        return !place.hasSources(among: living) || !receivers.allSatisfy(living.contains)
+            || place.profile == nil && place.next.count > replicas
             || place.next.contains {
                 isGone($0, from: place, living, lost)
                     || full.contains($0) && !Mutation.isOn(.moveWaitsForFull)
-                        && (!place.nodes.contains($0) || Mutation.isOn(.fullHolderEndsMove))
+                        && (receivers.contains($0) || Mutation.isOn(.fullHolderEndsMove))
             }
     }
 

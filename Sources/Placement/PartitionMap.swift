@@ -3,7 +3,7 @@ import Core
 /// Where a partition is, and where it is going.
 package struct PartitionPlace: Hashable, Sendable {
     /// Holders in order of preference; empty where nothing is assigned yet. More than the
-    /// replication factor while that is being raised. With a profile: K+M nodes, by slot.
+    /// replication factor while that is being changed. With a profile: K+M nodes, by slot.
     package var nodes: [NodeID]
     /// While it moves: the nodes it will have. No new chunks until that is done.
     package var next: [NodeID]
@@ -18,6 +18,16 @@ package struct PartitionPlace: Hashable, Sendable {
 
     /// The nodes that the move in progress adds.
     package var destinations: [NodeID] { next.filter { !nodes.contains($0) } }
+
+    /// The nodes that must pull the partition before its move is committed. If the move gives up
+    /// a copy without replacing it, that includes the nodes that stay: a chunk may be missing or
+    /// corrupt on all of them.
+    package func receivers(among living: Set<NodeID>) -> [NodeID] {
+        let isNarrowing: Bool =
+            next.count < nodes.count
+            && next.count(where: living.contains) < max(1, nodes.count(where: living.contains))
+        return isNarrowing ? next : destinations
+    }
 
     /// Whether its pool is about to be retired: a move without a destination keeps writes out.
     package var isFenced: Bool { profile != nil && !next.isEmpty && next == nodes }

@@ -53,4 +53,22 @@ struct RepairDelayTests {
         }
         #expect(try set(30_000, configured: 20_000) == .invalidCommand)
     }
+
+    @Test mutating func `the factor is lowered only on request, from feature version 5`() throws {
+        func apply(_ edit: (inout ProtoSystemCommand) -> Void) throws -> ProtoCatalogueFailure {
+            try store.apply(make.system(edit)).failure
+        }
+        let node = ProtoNode.with {
+            ($0.id, $0.label, $0.role) = (Data(repeating: 1, count: 16), "s1", .storage)
+            ($0.address, $0.zone, $0.capacityBytes, $0.rules) = ("s1:9000", "a", 1 << 30, 5)
+        }
+        let lower = ProtoRaiseReplication.with { ($0.factor, $0.mayLower) = (1, true) }
+        let failures: [ProtoCatalogueFailure] = try [
+            apply { $0.putNode.node = node }, apply { $0.raiseRules.version = 4 },
+            apply { $0.raiseReplication = lower }, apply { $0.raiseRules.version = 5 },
+            apply { $0.raiseReplication.factor = 1 }, apply { $0.raiseReplication = lower },
+        ]
+        #expect(failures == [.none, .none, .preconditionFailed, .none, .preconditionFailed, .none])
+        #expect(try store.changes(since: 0).settings.replicationFactor == 1)
+    }
 }

@@ -331,4 +331,59 @@ import Testing
     }
 
     @Test func `the limits agree with each other`() { CoordinatorLimits.check() }
+
+    /// Three nodes hold everything, and the first partition moves to `next`.
+    private func lowered(to factor: UInt32, next: [UInt64]) throws -> ClusterState {
+        var cluster = try settled(state(storage: [1, 2, 3]), up: [1, 2, 3])
+        let changes = ProtoChanges.with {
+            ($0.revision, $0.epoch) = (cluster.revision + 1, cluster.epoch.rawValue)
+            $0.settings.replicationFactor = factor
+        }
+        let isTaken = cluster.apply(changes)
+        #expect(isTaken)
+        return applied(
+            .with { $0.begin = [.with { $0.next = next.map { node($0).data } }] }, to: cluster)
+    }
+
+    @Test func `a copy is given up only after each remaining node has pulled from the others`()
+        throws
+    {
+        let all: Set<NodeID> = [node(1), node(2), node(3)]
+        let planner = PartitionPlanner(state: try lowered(to: 2, next: [1, 2]), up: all)
+        try #require(planner.pulls.map(\.taker) == [node(1), node(2)])
+        for pull in planner.pulls {
+            #expect(Set(pull.sources) == all.subtracting([pull.taker]))
+            #expect(planner.commit(done: [pull.arrival]) == nil)
+        }
+        #expect(planner.commit(done: planner.arrivals)?.commit == [0])
+    }
+
+    @Test(arguments: [[1], [1, 2], [1, 2, 3]] as [[UInt64]])
+    func `a partition is never narrowed to a lost node`(lost: [UInt64]) throws {
+        let cluster = lost.reduce(try lowered(to: 1, next: [1])) {
+            heard(of: $1, as: .lost, in: $0)
+        }
+        let planner = PartitionPlanner(state: cluster, up: [node(3)])
+        #expect(planner.commit(done: planner.arrivals) == nil)
+        #expect(planner.change(isSettled: true)?.command.cancel == [0])
+    }
+
+    @Test(arguments: 0..<200 as Range<UInt64>)
+    func `any layout can be narrowed`(seed: UInt64) {
+        var random = SeededRandom(seed: seed)
+        func any(_ range: ClosedRange<Int>) -> Int { .random(in: range, using: &random) }
+        let (old, zones, machines): (Int, Int, Int) = (any(2...6), any(1...4), any(1...4))
+        let new: Int = any(1...old - 1)
+        let nodes: [LayoutNode] = (1...old + any(0...6)).map {
+            LayoutNode(
+                id: node(UInt64($0)), zone: "z\(any(1...zones))", machine: "m\(any(1...machines))",
+                capacityBytes: UInt64(any(1...9)) << 30, usedBytes: UInt64(any(0...9)) << 30,
+                isFull: any(0...5) == 0)
+        }
+        let wide = Layout.target(
+            current: Array(repeating: [], count: 32), nodes: nodes, replicas: old)
+        let narrow = Layout.target(
+            current: wide, nodes: nodes, replicas: new, partitionBytes: UInt64(any(0...2)) << 27)
+        #expect(narrow.allSatisfy { Set($0).count == new && $0.count == new })
+    }
 }

@@ -46,4 +46,54 @@ import Testing
         #expect(refusal(of: 3, freeGiB: [1, 500, 3]).hasPrefix("too little free space"))
         #expect(refusal(of: 3, freeGiB: [1, 500, 3, 3]) == "accepted")
     }
+
+    /// Three nodes with three copies. The third has not reported a byte, used or free.
+    private func three(
+        _ third: ProtoNodeState = .up, isHeard: Bool = true,
+        _ edit: (inout ProtoChanges) -> Void = { _ in }
+    ) -> ClusterState {
+        var changes = ProtoChanges.with { $0.settings.replicationFactor = 3 }
+        var liveness: [ProtoNodeLiveness] = []
+        for number: UInt64 in 1...3 {
+            var node = ProtoNode.with { $0.id = NodeID(high: 1, low: number).data }
+            (node.label, node.role, node.membership) = ("s\(number)", .storage, .member)
+            changes.nodes.append(node)
+            liveness.append(.with { ($0.node, $0.state, $0.isHeard) = (node.id, .up, true) })
+        }
+        (liveness[2].state, liveness[2].isHeard, liveness[2].refusesWrites) = (third, isHeard, true)
+        changes.partitions = [.with { $0.nodes = liveness.map(\.node) }]
+        edit(&changes)
+        var state = ClusterState()
+        let isTaken = state.apply(changes)
+        #expect(isTaken)
+        state.apply(liveness)
+        return state
+    }
+
+    @Test func `lowering needs force to delete copies, and force skips no other check`() {
+        func lower(_ state: ClusterState, isForced: Bool) -> String {
+            ReplicationSurvey(state).refusal(of: 2, isForced: isForced) ?? "accepted"
+        }
+        #expect(lower(three(), isForced: false).hasSuffix("add --force"))
+        #expect(lower(three(), isForced: true) == "accepted")
+        #expect(lower(three(.down), isForced: true).contains("verified without s3"))
+        let lost: ClusterState = three(.down) { $0.nodes[2].membership = .lost }
+        #expect(lower(lost, isForced: false).hasSuffix("add --force"))
+        let removed: ClusterState = three(.down) { $0.nodes[2].membership = .left }
+        #expect(lower(removed, isForced: false) == "accepted")
+        let coded: ClusterState = three {
+            $0.settings.erasureProfile = UInt32(ErasureProfile("2+2")!.code)
+        }
+        #expect(lower(coded, isForced: true).hasPrefix("2+2 needs 3 copies"))
+    }
+
+    @Test func `a full disk without chunks is a problem, and so is one that has not reported`() {
+        let id = NodeID(high: 1, low: 3)
+        for (isHeard, text) in [(true, "it is full"), (false, "it has not reported")] {
+            let state: ClusterState = three(isHeard: isHeard)
+            #expect(
+                RoomReport.problem(of: state.nodes[id]!, state.liveness[id])?.hasPrefix(text)
+                    == true)
+        }
+    }
 }

@@ -1,4 +1,4 @@
-"""A running cluster gains nodes, voters and copies."""
+"""A running cluster gains nodes, voters and copies, and gives copies up."""
 
 import itertools
 import json
@@ -15,6 +15,7 @@ from all_in_one import AllInOneCluster
 from cluster import DSTNODE, Cluster, plain_environment, wait_until
 from cluster_case import ClusterCase
 from content import KIB, MIB, content
+from disk_case import segments
 
 pytestmark = pytest.mark.extended
 
@@ -144,7 +145,7 @@ class OneToThree(GrowthCase):
             output = self.command(*RAISE, 3)
         self.assertRegex(output, "(?s)partitions copied.*every chunk has 3 copies")
         self.assertNotRegex(output, "one voter|no redundancy")
-        self.assert_refused(2, "cannot be lowered")
+        self.assert_refused(2, "add --force")
         self.assertEqual(json.loads(self.command(*RAISE, 3, "--json"))["replicationFactor"], 3)
 
         self.destroy("n1")
@@ -198,7 +199,6 @@ class Interrupted(GrowthCase):
         cluster.node("s5").kill()
         self.assertEqual((started["replicationFactor"], started["replicationChange"]["target"]), (3, 5))
         self.assertIn("for 5 copies", self.command("drain", "s1", code=1))
-        self.assertIn("being raised to 5", self.command(*RAISE, 4, code=1))
         wait_until("s5 is named", lambda: "s5 is" in str(cluster.status()["replicationChange"]["blockers"]))
         self.assertIn("waiting: s5 is", self.command(*RAISE, 5, "--wait", "2s", code=2))
         for number in range(20):
@@ -210,6 +210,51 @@ class Interrupted(GrowthCase):
         for name in ("s1", "s2", "s3", "s4"):
             self.destroy(name)
         self.read_all()
+
+
+class SurvivorOfTwo(GrowthCase):
+    @classmethod
+    def make_cluster(cls):
+        return AllInOneCluster("survivor")
+
+    def test_writes_again(self):
+        """a node that grew to two and lost the second goes back to one copy"""
+        self.cluster.join("s2", "storage", CAPACITY_GB="4GiB")
+        self.cluster.start()
+        self.command(*RAISE, 2)
+        self.destroy("s2")
+        wait_until("s2 is missed", lambda: "node remove --force" in self.command(*RAISE, 1, code=1))
+        self.command("node", "remove", "--force", "s2")
+        self.assertIn("settings set REPLICATION_FACTOR 1", self.command("status", code=2))
+        self.command(*RAISE, 1)
+        self.put("after", MIB)
+        self.read_all()
+        self.healthy_status()
+
+
+class Lowered(GrowthCase):
+    @classmethod
+    def make_cluster(cls):
+        return Cluster("lower", coordinators=1, storage=4, gateways=1)
+
+    def test_three_to_one(self):
+        """a raise is cancelled, and corrupt copies are replaced before the good ones are given up"""
+        self.command(*RAISE, 4, "--wait", "0s", code=2)
+        self.command(*RAISE, 3)
+        self.assert_refused(2, "add --force")
+        with self.load():
+            self.assertRegex(self.command(*RAISE, 2, "--force"), "(?s)partitions verified.*the factor is 2")
+        for segment in segments(self.cluster.node("s1")):
+            data = segment.read_bytes()
+            with segment.open("r+b") as file:
+                for at in range(0, len(data), 4 * KIB):
+                    if data[at + 4 : at + 8] == b"DSTC":
+                        file.seek(at + 2 * KIB)
+                        file.write(b"corrupt!")
+        self.command(*RAISE, 1, "--force")
+        self.assertEqual(sum(node["partitions"] for node in self.cluster.status()["nodes"]), 4096)
+        self.read_all()
+        self.command("fsck", "--deep")
 
 
 class OlderBackup(GrowthCase):

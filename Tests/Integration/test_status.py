@@ -152,7 +152,7 @@ class Figures(StatusCase):
     def test_repair_delay(self):
         """the command outlasts a restart; a new setting on all coordinators replaces it"""
         for name, value, reason in (
-            ("REPLICATION_FACTOR", "2", "cannot be lowered"),
+            ("REPLICATION_FACTOR", "2", "add --force"),
             ("REPLICATION_FACTOR", "9", "from 1 to 8"),
             ("METADATA_RANGES", "2", "fixed when the cluster forms"),
             ("GARBAGE_GRACE", "1h", "only REPAIR_DELAY"),

@@ -13,7 +13,7 @@ struct AdminSettings: AdminRoute {
         case repairDelay(milliseconds: Int64)
         case blockPublicAccess(Bool)
         case defaultOwnership(ObjectOwnership?)
-        case replicationFactor(Int)
+        case replicationFactor(Int, isForced: Bool)
     }
 
     private static let fixedNames = ["CLUSTER_NAME", "METADATA_RANGES"]
@@ -59,7 +59,7 @@ struct AdminSettings: AdminRoute {
     private func set(_ body: [UInt8]) async throws -> ClusterSettings {
         let name: String
         let value: String
-        let command: ProtoSystemCommand.OneOf_Kind
+        var command: ProtoSystemCommand.OneOf_Kind
         var version = FeatureVersion.recovery
         let change = try Self.change(in: body)
         switch change {
@@ -73,20 +73,25 @@ struct AdminSettings: AdminRoute {
             (name, value) = ("DEFAULT_OBJECT_OWNERSHIP", ownership?.rawValue ?? "none")
             command = .setDefaultOwnership(.with { $0.ownership = ownership?.rawValue ?? "" })
             version = FeatureVersion.interoperability
-        case .replicationFactor(let factor):
+        case .replicationFactor(let factor, _):
             (name, value) = ("REPLICATION_FACTOR", "\(factor)")
             command = .raiseReplication(.with { $0.factor = UInt32(factor) })
             version = FeatureVersion.interoperability
         }
         try await context.require(version, for: "Changing \(name)")
-        if case .replicationFactor(let factor) = change {
+        if case .replicationFactor(let factor, let isForced) = change {
             // Nodes that have just become ready may not be in this gateway's view yet.
             _ = await context.follower.wait(atMost: Self.newNodeWait) {
                 factor < $0.targetReplicationFactor
                     || ReplicationSurvey($0).refusal(of: factor) == nil
             }
             let state = try await context.surveyWithLeader().state
-            if let refusal = ReplicationSurvey(state).refusal(of: factor) {
+            if factor < state.targetReplicationFactor {
+                try await context.require(FeatureVersion.integrity, for: "Lowering \(name)")
+                command = .raiseReplication(
+                    .with { ($0.factor, $0.mayLower) = (UInt32(factor), true) })
+            }
+            if let refusal = ReplicationSurvey(state).refusal(of: factor, isForced: isForced) {
                 throw S3Error(.invalidRequest, "Nothing was changed: \(refusal).")
             }
         }
@@ -123,7 +128,7 @@ struct AdminSettings: AdminRoute {
                     "REPLICATION_FACTOR must be a number from 1 to \(Limits.replicationFactorMax); "
                         + "'\(change.value.prefix(100).printable)' is not.")
             }
-            return .replicationFactor(factor)
+            return .replicationFactor(factor, isForced: change.force == true)
         default:
             throw S3Error(
                 .invalidRequest,

@@ -3,7 +3,7 @@ import ClusterView
 import Core
 import Placement
 
-/// Whether the replication factor can be raised, how far that is, and what redundancy is missing.
+/// Whether the replication factor can be changed, how far that is, and what redundancy is missing.
 /// Pure.
 struct ReplicationSurvey {
     private let state: ClusterState
@@ -15,14 +15,11 @@ struct ReplicationSurvey {
     }
 
     /// - Returns: Why the factor cannot be set; `nil` also if it is the target already.
-    func refusal(of factor: Int) -> String? {
+    func refusal(of factor: Int, isForced: Bool = false) -> String? {
         let target = state.targetReplicationFactor
         if factor == target { return nil }
-        if factor < target {
-            return "REPLICATION_FACTOR cannot be lowered, and it is "
-                + (state.isRaisingReplication ? "being raised to \(target)" : "\(target)")
-        }
         if let shortage = nodeShortage(for: factor) { return shortage }
+        if factor < target { return refusal(ofLoweringTo: factor, isForced: isForced) }
         let disks = disks
         let absent = members.filter { disks[$0.id] == nil }.map(\.label)
         guard members.count - absent.count >= factor else {
@@ -38,6 +35,35 @@ struct ReplicationSurvey {
         return "too little free space for \(factor) copies: one copy of all chunks takes about "
             + "\(ByteSize.format(Int(clamping: stored))), and the storage nodes can hold \(factor) "
             + "copies of \(ByteSize.format(Int(clamping: fitting))). Add nodes or larger disks"
+    }
+
+    private func refusal(ofLoweringTo factor: Int, isForced: Bool) -> String? {
+        if let profile = state.activeProfiles.filter({ factor < $0.copiesNeeded }).max() {
+            return "\(profile) needs \(profile.copiesNeeded) copies of small chunks: first choose "
+                + "another profile, or off, with `dstnode erasure set`"
+        }
+        // The cluster has not reported the copies of an unfinished raise yet.
+        if factor >= state.replicationFactor { return nil }
+        let absent: [String] = state.nodes(of: .storage).filter {
+            ($0.isMember || $0.membership == .draining) && state.liveness[$0.id]?.state != .up
+                && state.partitionCount(of: $0.id) > 0
+        }.map(\.label).sorted()
+        guard absent.isEmpty else {
+            return
+                "the remaining copies cannot be verified without \(absent.joined(separator: ", "))"
+                + ": start each, or run `dstnode node remove --force NAME` if it will not return"
+        }
+        let dropsCopies: Bool = state.partitions.contains { place in
+            place.nodes.count { state.nodes[$0]?.membership != .left } > factor
+        }
+        guard dropsCopies, !isForced else { return nil }
+        let risk: String =
+            factor == 1
+            ? "losing any storage node loses data"
+            : "losing \(factor) storage nodes loses data, and writes need "
+                + "\(Redundancy.writeQuorum(of: factor)) of the \(factor) copies"
+        return "lowering REPLICATION_FACTOR from \(state.replicationFactor) to \(factor) deletes "
+            + "copies, after which \(risk). To accept that, add --force"
     }
 
     /// Call it after the census and the ranges are in the report.
@@ -123,7 +149,8 @@ struct ReplicationSurvey {
     }
 
     private func change(_ report: ClusterReport) -> ReplicationChange? {
-        guard state.isRaisingReplication else { return nil }
+        let isLowering: Bool = !state.isRaisingReplication
+        if isLowering, state.surplusPartitionCount == 0 { return nil }
         let target = state.targetReplicationFactor
         var blockers = nodeShortage(for: target).map { [$0] } ?? []
         for node in report.nodes where node.role == NodeRole.storage.rawValue {
@@ -133,6 +160,12 @@ struct ReplicationSurvey {
             } else if node.usedBytes > 0, node.freeBytes < PlacementLimits.refusalBytes {
                 blockers.append("\(node.label) is full: add space, or delete objects")
             }
+        }
+        if isLowering {
+            return ReplicationChange(
+                target: target,
+                partitionsDone: state.partitions.count - state.surplusPartitionCount,
+                partitionsTotal: state.partitions.count, blockers: blockers, isLowering: true)
         }
         if let count = report.census?.damagedObjects, count > 0 {
             blockers.append(

@@ -2,6 +2,7 @@ import AdminAPI
 import ClusterView
 import Core
 import Messages
+import Placement
 
 /// States of the whole cluster that refuse writes, or that keep a refusal from ending. Pure.
 enum WriteObstacles {
@@ -14,6 +15,11 @@ enum WriteObstacles {
             problems.append(
                 "too few storage nodes have joined, so no chunk can be stored: \(members) of "
                     + "REPLICATION_FACTOR=\(state.replicationFactor). Start more")
+        } else if members > 0, members < Redundancy.writeQuorum(of: state.replicationFactor) {
+            problems.append(
+                "too few storage nodes are left for a write quorum: \(members) of "
+                    + "REPLICATION_FACTOR=\(state.replicationFactor). Start or add nodes, or run "
+                    + "`dstnode settings set REPLICATION_FACTOR \(members)`")
         }
         if state.featureVersion < FeatureVersion.interoperability, let fence = futureFence(survey) {
             problems.append(

@@ -1,7 +1,7 @@
 import AdminAPI
 import Core
 
-/// Follows a raise of the replication factor, and prints its progress.
+/// Follows a change of the replication factor, and prints its progress.
 struct ReplicationWait {
     let client: SignedClient
     /// Standard output is then reserved for the result.
@@ -34,13 +34,18 @@ struct ReplicationWait {
                         + "wait: \(error)")
             }
         }
-        guard settings.replicationFactor >= target else {
+        let isLowering: Bool = first.replicationChange?.isLowering == true
+        let factor: Int = settings.replicationFactor
+        guard isLowering ? factor == target : factor >= target else {
             throw CommandFailure(
-                "the catalogue was restored to a state before the change: run this command again")
+                "REPLICATION_FACTOR is \(factor): it was changed again, or the catalogue was "
+                    + "restored to a state before the change. Run this command again")
         }
         say(
-            "every chunk has \(settings.replicationFactor) copies. Take a new backup: older ones "
-                + "restore the old factor")
+            (isLowering
+                ? "the factor is \(factor), and surplus copies are deleted in the background"
+                : "every chunk has \(factor) copies")
+                + ". Take a new backup: older ones restore the old factor")
         return settings
     }
 

@@ -36,8 +36,8 @@ struct SettingsCommand: AsyncParsableCommand {
                 new buckets: BucketOwnerEnforced (ACLs disabled), BucketOwnerPreferred, \
                 ObjectWriter or none.
 
-                REPLICATION_FACTOR can be raised, and never lowered. Exits with code 0 once every \
-                chunk has its copies. Exits with code 2 if that takes longer than --wait: copying \
+                REPLICATION_FACTOR can be raised or lowered. Exits with code 0 once every chunk \
+                has its copies. Exits with code 2 if that takes longer than --wait: copying \
                 continues, and the same command waits again.
                 """)
 
@@ -51,6 +51,8 @@ struct SettingsCommand: AsyncParsableCommand {
         var value: String
         @Option(help: "How long to wait for the copies of REPLICATION_FACTOR; 0s only starts.")
         var wait: DurationOption = "1h"
+        @Flag(help: "Lower REPLICATION_FACTOR although that deletes copies.")
+        var force: Bool = false
         @Flag(help: "Print JSON.")
         var json = false
         @OptionGroup var options: ClientOptions
@@ -58,7 +60,7 @@ struct SettingsCommand: AsyncParsableCommand {
         func run() async throws {
             let timeout = try wait.value(of: "--wait")
             let client = try options.client()
-            let change = SettingChange(name: name, value: value)
+            let change = SettingChange(name: name, value: value, force: force ? true : nil)
             var settings = try await client.jsonOfNewRoute(
                 "POST", AdminPaths.settings, body: change, as: ClusterSettings.self)
             let isFactor = change.canonicalName == "REPLICATION_FACTOR"

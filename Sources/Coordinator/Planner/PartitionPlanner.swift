@@ -180,9 +180,9 @@ package struct PartitionPlanner: Sendable {
         moves.flatMap { partition, place -> [Pull] in
             let sources = place.nodes.filter { living.contains($0) }
             guard place.hasSources(among: living) else { return [] }
-            return place.destinations.filter(up.contains).map {
+            return place.receivers(among: living).filter(up.contains).map { taker in
                 Pull(
-                    partition: partition, taker: $0, sources: sources,
+                    partition: partition, taker: taker, sources: sources.filter { $0 != taker },
                     epoch: state.epoch(of: partition))
             }
         }
@@ -192,7 +192,7 @@ package struct PartitionPlanner: Sendable {
     package var arrivals: Set<Arrival> {
         Set(
             moves.flatMap { partition, place in
-                place.destinations.map {
+                place.receivers(among: living).map {
                     Arrival(partition: partition, taker: $0, epoch: state.epoch(of: partition))
                 }
             })
@@ -206,9 +206,9 @@ package struct PartitionPlanner: Sendable {
     {
         let ready = moves.filter { partition, place in
             let epoch = state.epoch(of: partition)
-            return place.next.allSatisfy {
+            return place.receivers(among: living).allSatisfy {
                 let arrival = Arrival(partition: partition, taker: $0, epoch: epoch)
-                return place.nodes.contains($0) || Mutation.isOn(.commitUnpulledMove)
+                return Mutation.isOn(.commitUnpulledMove)
                     || living.contains($0) && done.contains(arrival)
             }
         }
