@@ -36,16 +36,26 @@ extension SystemChange {
         let others = try storageMemberCount() - 1
         let row = try connection.statement(
             """
-            SELECT coalesce(max(length(nodes)), 0) FROM partitions
-            WHERE partition >= ?1 AND instr(nodes, ?2)
+            SELECT max(length(nodes)), partition >> 12 FROM partitions
+            WHERE partition >= ?1 AND instr(nodes, ?2) GROUP BY 2 ORDER BY 1 DESC
             """)
         row.bind(1, PartitionID.count).bind(2, node.id)
         defer { row.reset() }
-        let width = try row.step() ? Int(row.integer(0)) / NodeID.byteCount : 0
-        guard width > 0, others < width else { return nil }
-        return result(
-            .preconditionFailed,
-            "without \(node.label) there are \(others) storage nodes for \(width) fragments")
+        while try row.step() {
+            let width: Int = Int(row.integer(0)) / NodeID.byteCount
+            guard others < width else { break }
+            // Conversion empties a pool that no policy uses.
+            if writer.rules >= FeatureVersion.integrity,
+                let profile = ErasureProfile(code: UInt32(clamping: row.integer(1))),
+                try !isInUse(profile)
+            {
+                continue
+            }
+            return result(
+                .preconditionFailed,
+                "without \(node.label) there are \(others) storage nodes for \(width) fragments")
+        }
+        return nil
     }
 
     /// The rows stay, without nodes, so that the change feed carries the change.

@@ -27,16 +27,20 @@ extension ClusterState {
 
     /// Why the other members cannot take over from these nodes, with the remedy; `nil` if they can.
     /// It completes a sentence such as "Without storage-1".
-    package func shortage(without leaving: Set<NodeID>) -> String? {
+    ///
+    /// - Parameter afterConversion: Ignores the pools that no policy uses. A draining node keeps
+    ///   their fragments until they are converted.
+    package func shortage(without leaving: Set<NodeID>, afterConversion: Bool = false) -> String? {
         let others = nodes(of: .storage).count { $0.isMember && !leaving.contains($0.id) }
         let active = activeProfiles
-        guard let widest = active.union(codedPartitions.keys).max(),
+        guard let widest = (afterConversion ? active : active.union(codedPartitions.keys)).max(),
             widest.width > max(others, targetReplicationFactor)
         else {
             let missing = targetReplicationFactor - others
             guard missing > 0 else { return nil }
             return "there are \(others) storage nodes for \(targetReplicationFactor) copies: add "
                 + (missing == 1 ? "one first" : "\(missing) first")
+                + (others > 0 ? ", or lower REPLICATION_FACTOR" : "")
         }
         let remedy =
             active.contains(widest)

@@ -43,6 +43,10 @@ package struct ClusterState: PartitionMap, Sendable {
         package let isShortOfRoom: Bool
         /// Of a coordinator: its disk is close to that, so gateways store nothing inline.
         package let isLowOnSpace: Bool
+        /// Whether these figures come from a heartbeat, to this leader or an earlier one.
+        package let isReported: Bool
+
+        package var disk: DiskUse { DiskUse(usedBytes: usedBytes, freeBytes: freeBytes) }
     }
 
     package struct RangeBounds: Hashable, Sendable {
@@ -301,7 +305,7 @@ extension ClusterState.Liveness {
         self.init(
             state: entry.state, usedBytes: entry.usedBytes, freeBytes: entry.freeBytes,
             refusesWrites: entry.refusesWrites, isBehind: entry.isBehind,
-            isShortOfRoom: entry.isShortOfRoom, isLowOnSpace: entry.isLowOnSpace)
+            isShortOfRoom: entry.isShortOfRoom, isLowOnSpace: entry.isLowOnSpace, isReported: true)
     }
 
     fileprivate init(unheard entry: ProtoNodeLiveness, _ before: Self?) {
@@ -310,7 +314,7 @@ extension ClusterState.Liveness {
             usedBytes: before?.usedBytes ?? 0, freeBytes: before?.freeBytes ?? 0,
             refusesWrites: before?.refusesWrites ?? true, isBehind: before?.isBehind ?? true,
             isShortOfRoom: before?.isShortOfRoom ?? false,
-            isLowOnSpace: before?.isLowOnSpace ?? false)
+            isLowOnSpace: before?.isLowOnSpace ?? false, isReported: before?.isReported ?? false)
     }
 }
 

@@ -79,7 +79,12 @@ struct ChunkUpload {
         _ writing: ChunkWriting, sealedBytes: Int, owner: [UInt8], _ layout: ChunkLayout
     ) throws(ObjectStoreError) -> Attempt {
         let now = writing.clocks.monotonic
-        let snapshot = writing.cluster.snapshot
+        var snapshot: ClusterSnapshot = writing.cluster.snapshot
+        if case .exactly = layout {
+            for (node, health) in snapshot.health where !health.acceptsConversion {
+                snapshot.health[node]?.acceptsWrites = false
+            }
+        }
         var random = writing.random
         let slowNodes = writing.stragglers.slowNodes
         let (choice, stripes) = try choose(

@@ -56,6 +56,8 @@ package struct ClusterSnapshot: PartitionMap, Sendable {
         package var hasLeft: Bool
         /// Would accept writes if it had free space.
         package var isFull: Bool
+        /// ``DiskUse/acceptsConversion``.
+        package var acceptsConversion: Bool = true
         package init(
             state: State, acceptsWrites: Bool, isSameZone: Bool = false, hasLeft: Bool = false,
             isFull: Bool = false

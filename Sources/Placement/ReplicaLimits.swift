@@ -18,6 +18,14 @@ package struct DiskUse: Hashable, Sendable {
         usedBytes + freeBytes - min(freeBytes, UInt64(PlacementLimits.refusalBytes))
     }
 
+    /// The free space that conversion leaves: twice the levels at which backup pins are released
+    /// for space, so that it never costs a backup its chunks.
+    package var conversionReserveBytes: UInt64 {
+        max(4 * UInt64(PlacementLimits.refusalBytes), (usedBytes + freeBytes) / 10)
+    }
+
+    package var acceptsConversion: Bool { freeBytes >= conversionReserveBytes }
+
     /// What a partition takes on a node: the lower median of the nodes. Some hold more than their
     /// partitions, such as chunks that have moved away and are not dropped yet; none holds less.
     ///

@@ -59,7 +59,7 @@ class Pools(ErasureCase):
         self.assertEqual(self.report("erasure")["profile"], "3+2")
 
     def test_shrinking_after_conversion(self):
-        """a drain is refused until the last fragment is gone, even one of an open upload"""
+        """a drain waits until the last fragment is gone, even one of an open upload"""
         self.start()
         self.fill()
         upload = {"Bucket": BUCKET, "Key": "open"}
@@ -68,7 +68,8 @@ class Pools(ErasureCase):
         self.command("erasure", "set", "off")
         self.command("erasure", "status", "--wait")
         self.wait_collected()
-        self.assertIn("converted and deleted", self.command("drain", "s1", code=1).stderr)
+        self.command("drain", "s1", "--wait", "3s", code=2)
+        self.assertIn("wait for conversion", self.cluster.dstnode("repair", "status").stdout)
         self.s3.abort_multipart_upload(**upload)
         self.wait_retired()
         self.command("drain", "s1")

@@ -51,7 +51,7 @@ import Testing
         #expect(reason(state()).isEmpty)
         #expect(reason(state { $0.hold.isSet = true }).contains("on hold"))
         #expect(reason(state(last: { $0.state = .down })).contains("s4 is not up"))
-        #expect(reason(state(last: { $0.usedBytes = 10 << 30 })).contains("s4 has 1 GiB free"))
+        #expect(reason(state(last: { $0.usedBytes = 40 << 30 })).contains("less than 10 % free"))
         #expect(reason(state { $0.nodes[0].membership = .lost }).isEmpty)
         let rebuilding = state {
             $0.nodes[0].membership = .lost
@@ -79,6 +79,16 @@ import Testing
         survey.queues[range] = .with { ($0.taskCount, $0.policy.profile) = (1, 1) }
         #expect(survey.query(at: WallTime(milliseconds: 0)).blockedProfiles == 2)
         #expect(survey.status().summary.hasPrefix("conversion: waiting: no partition for 2+1"))
+    }
+
+    @Test func `a nearly full node blocks only a profile that cannot avoid it`() {
+        let aside = ConversionObstacles(state: state(last: { $0.usedBytes = 10 << 30 }))
+        #expect(aside.reason == nil && aside.canWrite(ErasureProfile("2+1")))
+        let needed: ClusterState = state(
+            { $0.partitions[1].nodes[0] = ids[3].data }, last: { $0.usedBytes = 10 << 30 })
+        var survey = ConversionSurvey(state: needed, control: .init())
+        survey.queues[range] = .with { ($0.taskCount, $0.policy.profile) = (1, 1) }
+        #expect(survey.status().summary.contains("waiting: storage node s4 has 1 GiB free"))
     }
 
     @Test func `another gateway's lease expires after a term without a renewal`() {

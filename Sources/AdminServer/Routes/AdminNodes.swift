@@ -49,7 +49,10 @@ struct AdminNodes: Sendable {
                 "\(node.label) is a \(node.role.rawValue): it holds no chunks. Stop it, then remove "
                     + "it.")
         }
-        if let shortage = cluster.shortage(without: Set(nodes.map(\.id))) {
+        if let shortage = cluster.shortage(
+            without: Set(nodes.map(\.id)),
+            afterConversion: cluster.featureVersion >= FeatureVersion.integrity)
+        {
             throw Self.refused("Without \(name) \(shortage).")
         }
     }

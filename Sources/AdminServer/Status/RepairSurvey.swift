@@ -136,9 +136,11 @@ struct RepairSurvey {
                 members < needed
                 ? "\(needed) storage nodes are needed\(purpose), and the cluster has \(members)"
                 : "no other node has free space"
+            let isConverting: Bool = widest.map { !state.activeProfiles.contains($0) } ?? false
             blockers.append(
                 "\(moves.noDestination) copies of partitions have no destination: \(reason); add "
-                    + "a storage node")
+                    + "a storage node"
+                    + (isConverting ? ", or wait for conversion (`dstnode erasure status`)" : ""))
         }
         if moves.noSource > 0 {
             blockers.append(

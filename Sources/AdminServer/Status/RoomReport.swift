@@ -10,15 +10,26 @@ enum RoomReport {
         of node: ClusterState.Node, _ liveness: ClusterState.Liveness?
     ) -> String? {
         guard node.role == .storage, node.isMember, let liveness else { return nil }
-        let disk = DiskUse(usedBytes: liveness.usedBytes, freeBytes: liveness.freeBytes)
+        guard liveness.isReported else {
+            return liveness.state == .up ? "it has not reported the state of its disk yet" : nil
+        }
+        let disk: DiskUse = liveness.disk
         let all = disk.usedBytes + disk.freeBytes
         let isShort =
             disk.freeBytes < all / 100 * AdminLimits.nodeFreePercentMin
             || disk.freeBytes < PlacementLimits.refusalBytes
-        // Not heard yet, or nothing is known of its disk.
-        guard all > 0, isShort else { return nil }
+        guard all > 0 else {
+            return isFull(liveness) ? "it is full: its disk has no free space for chunks" : nil
+        }
+        guard isShort else { return nil }
         return "it is nearly full: \(ByteSize.format(Int(disk.freeBytes))) are free of "
             + ByteSize.format(Int(all))
+    }
+
+    /// A disk that other files have filled before its first chunk reports no bytes at all.
+    private static func isFull(_ disk: ClusterState.Liveness) -> Bool {
+        disk.isReported && disk.freeBytes < PlacementLimits.refusalBytes
+            && (disk.refusesWrites || disk.usedBytes > 0 || disk.freeBytes > 0)
     }
 
     static func space(of state: ClusterState) -> ClusterReport.Space {
@@ -60,16 +71,12 @@ enum RoomReport {
 
     /// Of all together: where all are full, none can relieve another.
     static func problem(of state: ClusterState) -> String? {
-        let disks = state.nodes(of: .storage).filter(\.isMember).compactMap { node in
-            state.liveness[node.id].map {
-                DiskUse(usedBytes: $0.usedBytes, freeBytes: $0.freeBytes)
-            }
+        let disks = state.nodes(of: .storage).filter(\.isMember).compactMap {
+            state.liveness[$0.id]
         }
-        let free = disks.reduce(0) { $0 + $1.freeBytes / 100 }
-        let all = disks.reduce(free) { $0 + $1.usedBytes / 100 }
-        let fullCount = disks.count {
-            $0.usedBytes + $0.freeBytes > 0 && $0.freeBytes < PlacementLimits.refusalBytes
-        }
+        let free = disks.reduce(0) { $0 + $1.disk.freeBytes / 100 }
+        let all = disks.reduce(free) { $0 + $1.disk.usedBytes / 100 }
+        let fullCount: Int = disks.count(where: isFull)
         let quorum = Redundancy.writeQuorum(of: state.replicationFactor)
         if fullCount > 0, disks.count - fullCount < quorum {
             return "the cluster is full: add nodes or larger disks, or delete objects"

@@ -104,6 +104,7 @@ package final class ClusterByWatch: CatalogueLoadDoor {
                 isFull: node.isMember && !takesWrites
                     && liveness?.freeBytes ?? .max < PlacementLimits.refusalBytes)
             health[node.id]?.isLocal = node.address == address
+            health[node.id]?.acceptsConversion = liveness?.disk.acceptsConversion ?? false
         }
         return health
     }

@@ -5,10 +5,8 @@ import Placement
 
 /// Why conversion must wait. Pure.
 struct ConversionObstacles {
-    /// Twice the levels at which backup pins are released for space, so that conversion never costs
-    /// a backup its chunks.
-    private static let freePercentMin: UInt64 = 10
-    private static let freeBytesMin = 4 * UInt64(PlacementLimits.refusalBytes)
+    private static let spaceAdvice: String =
+        "replaced chunks are deleted after GARBAGE_GRACE, unless a backup pins them"
 
     let state: ClusterState
 
@@ -17,19 +15,18 @@ struct ConversionObstacles {
     var reason: String? {
         if state.hold.isSet { return "the cluster is on hold; see `dstnode hold status`" }
         var active: Set<NodeID> = []
+        var (used, free): (UInt64, UInt64) = (0, 0)
         for node in state.nodes(of: .storage) where node.isMember || node.membership == .draining {
             active.insert(node.id)
             guard let disk = state.liveness[node.id], disk.state == .up else {
                 return "storage node \(node.label) is not up"
             }
-            let needed = max(
-                Self.freeBytesMin,
-                (disk.usedBytes / 100 + disk.freeBytes / 100) * Self.freePercentMin)
-            if node.isMember, disk.freeBytes < needed {
-                return "storage node \(node.label) has \(ByteSize.format(disk.freeBytes)) free and "
-                    + "needs \(ByteSize.format(needed)); replaced chunks are deleted after "
-                    + "GARBAGE_GRACE, unless a backup pins them"
-            }
+            guard node.isMember else { continue }
+            used += disk.disk.usedBytes
+            free += disk.disk.freeBytes
+        }
+        if free < (used + free) / 10 {
+            return "the storage nodes together have less than 10 % free; \(Self.spaceAdvice)"
         }
         let isRebuilding = state.allPlaces.contains { place in
             !place.next.isEmpty
@@ -46,11 +43,29 @@ struct ConversionObstacles {
         }
     }
 
+    /// The node that keeps the most partitions of the profile from taking converted chunks for lack
+    /// of space, with the remedy.
+    func spaceShortage(for profile: ErasureProfile?) -> String? {
+        var counts: [NodeID: Int] = [:]
+        for place in state.pool(of: profile) {
+            for node in place.nodes
+            where state.nodes[node]?.isMember == true
+                && state.liveness[node]?.disk.acceptsConversion == false
+            { counts[node, default: 0] += 1 }
+        }
+        guard let id = counts.max(by: { ($0.value, $0.key) < ($1.value, $1.key) })?.key,
+            let node = state.nodes[id], let disk = state.liveness[id]?.disk
+        else { return nil }
+        return "storage node \(node.label) has \(ByteSize.format(disk.freeBytes)) free and needs "
+            + "\(ByteSize.format(disk.conversionReserveBytes)): drain it, add a disk or choose a "
+            + "narrower profile; \(Self.spaceAdvice)"
+    }
+
     private func acceptsWrites(_ node: NodeID) -> Bool {
         guard state.nodes[node]?.isMember == true, let disk = state.liveness[node] else {
             return false
         }
-        return disk.state == .up && !disk.refusesWrites
+        return disk.state == .up && !disk.refusesWrites && disk.disk.acceptsConversion
     }
 }
 

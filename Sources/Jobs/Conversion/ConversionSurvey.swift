@@ -90,6 +90,11 @@ struct ConversionSurvey: Sendable {
     }
 
     private var blockedReason: String {
+        for profile in blocked.map({ ErasureProfile(code: $0) }) {
+            if let text = ConversionObstacles(state: state).spaceShortage(for: profile) {
+                return text
+            }
+        }
         let names = blocked.map { ErasureProfile(code: $0)?.description ?? "copies" }
         return "no partition for \(names.joined(separator: " or ")) has all its storage nodes "
             + "accepting writes; see `dstnode status`"
