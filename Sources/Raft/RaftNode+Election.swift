@@ -29,7 +29,27 @@ extension RaftNode {
         let timeout = configuration.electionTimeoutMilliseconds
         let most = Mutation.isOn(.electionsCollide) ? timeout + 1 : timeout * 2
         electionDeadline = now + .random(in: timeout..<most, using: &random)
+        isElectionSlow = false
     }
+
+    /// A vote in an undecided election is on its way to the disk.
+    var isVotePending: Bool {
+        hardState != hardStateDurable && hardState.votedFor != nil && leader == nil
+    }
+
+    /// What a disk like this one may need for a write: the sync in progress, and then its own.
+    private var slowDiskMilliseconds: UInt64 {
+        min(writeMilliseconds * 2, timeoutMilliseconds * RaftLimits.slowTimeoutsMax)
+    }
+
+    /// This node's vote is durable, and the other voters get time to store theirs. Heartbeats need
+    /// no disk, so neither leases nor the detection of a failed leader depend on this.
+    mutating func extendElection(now: UInt64) {
+        electionDeadline = max(electionDeadline, now) + slowDiskMilliseconds
+        isElectionSlow = isDiskSlow
+    }
+
+    private var isDiskSlow: Bool { slowDiskMilliseconds * 2 >= timeoutMilliseconds }
 
     /// A voter; also one that the last entry of its log removes while that isn't committed: it may
     /// be the only one that has the entry (4.2.2).
@@ -50,6 +70,7 @@ extension RaftNode {
             return false
         }
         return now >= oldest.at + timeoutMilliseconds * RaftLimits.stuckTimeoutsMax
+            + slowDiskMilliseconds
     }
 
     /// Whether a leader was heard so lately that its lease may not have ended.
@@ -63,6 +84,7 @@ extension RaftNode {
 
     /// Pre-vote (9.6): asks whether an election could be won, before any term grows.
     mutating func campaignRehearsal(now: UInt64) {
+        if role == .candidate { lateVotes = votes }
         role = .preCandidate
         leader = nil
         startTally(now: now)
@@ -72,6 +94,7 @@ extension RaftNode {
     }
 
     mutating func campaign(isForced: Bool, now: UInt64) {
+        lateVotes = nil
         role = .candidate
         leader = nil
         hardState = HardState(term: term.next, votedFor: id)
@@ -109,6 +132,8 @@ extension RaftNode {
         let isGranted = grants(request, from: message, now: now)
         let reply = RaftMessage.VoteReply(isPreVote: request.isPreVote, isGranted: isGranted)
         if request.isPreVote {
+            // A split vote costs several syncs, so one of two simultaneous rivals yields.
+            if isGranted, role == .preCandidate, isDiskSlow, message.from < id { role = .follower }
             send(.voteReply(reply), to: message.from, term: isGranted ? message.term : term)
             return
         }
@@ -125,7 +150,10 @@ extension RaftNode {
         // 3.6.1: whoever lacks a committed entry does not win.
         guard request.last >= log.last || Mutation.isOn(.voteForShorterLog) else { return false }
         if !request.isForced, hearsLeader(now: now) { return false }
-        if request.isPreVote, message.term > term { return true }
+        if request.isPreVote, message.term > term {
+            // A new term would discard the votes that are being stored.
+            return !isVotePending && !(isElectionSlow && now < electionDeadline)
+        }
         // 3.4: one vote a term, first come, first served.
         if let votedFor = hardState.votedFor, !Mutation.isOn(.voteTwice) {
             return votedFor == message.from
@@ -137,8 +165,10 @@ extension RaftNode {
         if reply.isPreVote {
             let isCurrent = reply.isGranted ? message.term == term.next : message.term == term
             guard role == .preCandidate, isCurrent else { return }
-        } else {
-            guard role == .candidate else { return }
+        } else if role != .candidate {
+            lateVotes?.record(message.from, isGranted: reply.isGranted)
+            if lateVotes?.outcome(in: membership) == .won, canCampaign { becomeLeader(now: now) }
+            return
         }
         votes.record(message.from, isGranted: reply.isGranted)
         concludeElection(now: now)
@@ -156,6 +186,7 @@ extension RaftNode {
             abandonLeadership()
             resetElectionDeadline(now: now)
         }
+        lateVotes = nil
         role = .follower
         leader = newLeader
     }

@@ -8,6 +8,7 @@ extension RaftNode {
         guard role != .leader else { return false }
         role = .follower
         leader = node
+        lateVotes = nil
         leaderHeardAt = now
         resetElectionDeadline(now: now)
         return true

@@ -4,6 +4,7 @@ extension RaftNode {
     mutating func becomeLeader(now: UInt64) {
         role = .leader
         leader = id
+        lateVotes = nil
         progress = []
         isLeaseForfeited = false
         heartbeatDue = now
@@ -57,6 +58,15 @@ extension RaftNode {
             return peer.match > durable || isUnfed && !Mutation.isOn(.unfedNotCounted)
         }
         return able >= Quorum.majority(of: membership.voters.count)
+    }
+
+    /// Whether this leader's disk is much slower than those of a majority.
+    package func isDiskLagging(now: MonotonicTime) -> Bool {
+        guard isLeader, let write = pendingWrites.first, let committedAt = write.committedAt else {
+            return false
+        }
+        let others: UInt64 = committedAt - min(write.at, committedAt)
+        return now.milliseconds > write.at + others * RaftLimits.lagFactor
     }
 
     /// When the leader sent what a majority has answered.
@@ -315,6 +325,10 @@ extension RaftNode {
         guard reached > commit, reached >= termStart || Mutation.isOn(.commitOlderTerm)
         else { return }
         commit = reached
+        for slot in pendingWrites.indices {
+            guard pendingWrites[slot].last <= commit else { break }
+            if pendingWrites[slot].committedAt == nil { pendingWrites[slot].committedAt = now }
+        }
         concludeReads()
         guard memberships.currentIndex <= commit else { return }
         if !membership.isVoter(id) { leaveAsRemoved(now: now) }

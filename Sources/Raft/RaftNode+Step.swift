@@ -72,7 +72,7 @@ extension RaftNode {
         if role == .leader {
             tickLeader(now: now)
         } else if now >= electionDeadline {
-            if canCampaign, !isDiskStuck(now: now) {
+            if canCampaign, !isVotePending, !isDiskStuck(now: now) {
                 campaignRehearsal(now: now)
             } else {
                 resetElectionDeadline(now: now)

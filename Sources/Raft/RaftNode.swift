@@ -18,6 +18,8 @@ package struct RaftNode: Hashable, Sendable {
     var durable: LogIndex
     var pendingWrites: Deque<PendingWrite> = []
     var nextWrite: UInt64 = 1
+    /// How long the latest writes took to become durable.
+    var writeMilliseconds: UInt64 = 0
 
     // What is committed. `applied` <= `handedOut` <= `commit`, and `handedOut` <= `durable`.
     var commit: LogIndex
@@ -38,6 +40,11 @@ package struct RaftNode: Hashable, Sendable {
     /// When a leader was last heard. Outlives terms: it is what leases of leaders rest on.
     package internal(set) var leaderHeardAt: UInt64?
     var votes = VoteTally()
+    /// Of this node's candidacy in the current term, after its timeout. Votes from slow disks still
+    /// count until another term or a leader is known.
+    var lateVotes: VoteTally?
+    /// This node's vote was slow to store, so the election has until `electionDeadline`.
+    var isElectionSlow: Bool = false
     /// Cleared by the shell while the state machine is unusable. The node votes and takes entries,
     /// but does not campaign; a leader steps down unless it is transferring leadership.
     package var mayLead = true
@@ -121,6 +128,8 @@ package struct RaftNode: Hashable, Sendable {
         var hardState: HardState
         /// When it was given to the shell.
         var at: UInt64
+        /// Of a leader: when the other members had committed it.
+        var committedAt: UInt64?
     }
 
     struct PendingRead: Hashable, Sendable {
@@ -222,11 +231,14 @@ extension RaftNode {
     /// All writes up to this one are durable.
     package mutating func persisted(write number: UInt64, now: MonotonicTime) {
         precondition(number < nextWrite, "only what was handed out can be durable")
+        let wasVotePending: Bool = isVotePending
         while let write = pendingWrites.first, write.number <= number {
+            writeMilliseconds = now.milliseconds - min(write.at, now.milliseconds)
             durable = max(durable, write.last)
             hardStateDurable = write.hardState
             pendingWrites.removeFirst()
         }
+        if wasVotePending, !isVotePending { extendElection(now: now.milliseconds) }
         if role == .candidate, hardStateDurable == hardState, membership.isVoter(id) {
             votes.record(id, isGranted: true)
             concludeElection(now: now.milliseconds)
