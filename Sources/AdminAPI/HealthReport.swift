@@ -27,7 +27,7 @@ package struct HealthReport: Codable, Sendable, Equatable {
                 Problem(
                     text: "\(range.name) has no leader",
                     remedy: "An election takes a few seconds. If this persists, start the missing "
-                        + "coordinators and check the network between them."))
+                        + "coordinators, and check their disks and the network between them."))
         }
         if report.partitions.underReplicated > 0 {
             problems.append(

@@ -63,9 +63,11 @@ package final class CatalogueClient: Sendable {
         return (try decode(reply.result), mayHaveRun)
     }
 
+    /// - Parameter isConfirmed: Whether a second replica must give the same answer, and know of no
+    ///   hold. Required for an answer on which something is deleted.
     package func query<Answer: SwiftProtobuf.Message>(
         _ query: some SwiftProtobuf.Message, of range: RangeID, deadline: NIODeadline,
-        isLongPoll: Bool = false, as answer: Answer.Type = Answer.self
+        isLongPoll: Bool = false, isConfirmed: Bool = false, as answer: Answer.Type = Answer.self
     ) async throws(CatalogueClientError) -> Answer {
         let request: ProtoQueryRequest
         do {
@@ -78,8 +80,8 @@ package final class CatalogueClient: Sendable {
             throw .malformed("cannot encode the query: \(error)")
         }
         let (reply, _): (ProtoQueryReply, Bool) = try await ask(
-            .query, request, range, deadline: deadline, isIdempotent: true,
-            monitor: isLongPoll ? nil : monitor)
+            isConfirmed ? .confirmedQuery : .query, request, range, deadline: deadline,
+            isIdempotent: true, monitor: isLongPoll ? nil : monitor)
         return try decode(reply.answer)
     }
 
@@ -121,14 +123,18 @@ package final class CatalogueClient: Sendable {
         var search = LeaderSearch(hint: hints[range])
         var mayHaveRun = false
         var reason = "no coordinator is known"
-        while pool.now < deadline, !Task.isCancelled {
+        attempts: while pool.now < deadline, !Task.isCancelled {
             guard let node = search.next(among: coordinators()) else {
                 try await pause(&search, deadline, mayHaveRun, reason)
                 continue
             }
             var isFull = false
             do throws(WireError) {
-                let attempt = min(deadline, pool.now + ClusterViewLimits.attemptDeadline)
+                // A repeated command would only queue behind itself on a slow disk, and the monitor
+                // ends the attempt if another coordinator leads.
+                let attempt: NIODeadline =
+                    monitor != nil && !isIdempotent
+                    ? deadline : min(deadline, pool.now + ClusterViewLimits.attemptDeadline)
                 let target = LeaderMonitor.Target(range: range, node: node)
                 monitor?.requestBegan(to: target)
                 defer { monitor?.requestEnded(to: target) }
@@ -150,6 +156,9 @@ package final class CatalogueClient: Sendable {
                 case .overloaded:
                     isFull = (reply as? ProtoProposeReply)?.isFull == true
                     throw .remote(WireFailure(.overloaded, "\(range) is overloaded"))
+                case .damaged:
+                    reason = "\(range) of the catalogue is damaged; see `dstnode status`"
+                    break attempts
                 case .noSuchRange, .unknown, .UNRECOGNIZED:
                     search.failed(node)
                     reason = "coordinator \(node) does not have \(range)"

@@ -18,6 +18,8 @@ package enum ClusterViewLimits {
     /// retries sooner, and does not warn.
     static let firstContactMilliseconds: UInt64 = 1_000
     static let heartbeatDeadline = TimeAmount.milliseconds(2_000)
+    /// For the retry of a heartbeat whose reply waits for a commit.
+    static let slowHeartbeatDeadline: TimeAmount = .seconds(8)
     /// How long a node that stops looks for a leader to say goodbye to, and between two tries.
     static let goodbyeMilliseconds: UInt64 = 2_000
     static let goodbyePause = Duration.milliseconds(50)

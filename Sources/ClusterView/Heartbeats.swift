@@ -52,6 +52,8 @@ package final class Heartbeats: Sendable {
     private let isLeaving = Atomic(false)
     private let wantsDrain = Atomic(false)
     private let standing = Mutex<Standing>(Standing())
+    /// It has not answered a request for a census in time. That takes a commit, which may be slow.
+    private let lateLeader: Mutex<NodeID?> = Mutex(nil)
 
     /// - Parameters:
     ///   - heard: Told when a heartbeat was sent that the leader has answered.
@@ -168,10 +170,13 @@ package final class Heartbeats: Sendable {
             let sent = follower.clocks.monotonic
             // As it is now: one that was begun before the goodbye would call this node back.
             let request = self.request
+            let timeout: TimeAmount =
+                request.wantsCensus && lateLeader.withLock { $0 == next }
+                ? ClusterViewLimits.slowHeartbeatDeadline : ClusterViewLimits.heartbeatDeadline
             do {
                 let reply = try await pool.call(
                     .heartbeat, to: next, request,
-                    deadline: pool.now + ClusterViewLimits.heartbeatDeadline,
+                    deadline: pool.now + timeout,
                     as: ProtoHeartbeatReply.self)
                 switch reply.status {
                 case .done:
@@ -180,6 +185,7 @@ package final class Heartbeats: Sendable {
                         throw HeartbeatRefused(
                             reason: reply.refusal, isFinal: reply.membership == .left)
                     }
+                    lateLeader.withLock { $0 = nil }
                     answered(request, reply)
                     heard(sent)
                     standing.withLock {
@@ -193,6 +199,7 @@ package final class Heartbeats: Sendable {
                 default: search.failed(next)
                 }
             } catch let error as WireError {
+                if request.wantsCensus, error.mayHaveRun { lateLeader.withLock { $0 = next } }
                 logger.debug(
                     "a heartbeat was not answered",
                     metadata: ["coordinator": "\(next)", "error": "\(error)"])

@@ -115,6 +115,7 @@ package final class Coordinator: Service {
     let running = Mutex<(any RunningConsensus)?>(nil)
     private let heartbeats = Mutex<Heartbeats?>(nil)
     private let census = Mutex<CensusService?>(nil)
+    private let stalls: Mutex<StallMonitor?> = Mutex(nil)
     private let backlog = RepairBacklog()
     private let obstacles = MoveObstacles()
     package let lifecycle = LifecycleProgress()
@@ -149,8 +150,10 @@ package final class Coordinator: Service {
     /// - Returns: Why not, for operators; `nil` where it is ready.
     package func unreadiness() async -> String? {
         guard let consensus = running.withLock({ $0 }) else {
+            guard await formation.formed == nil else { return "it is still loading its data" }
             return "not part of a cluster yet: \(await formation.waitsFor)"
         }
+        if let stall = stalls.withLock({ $0 })?.unreadiness { return stall }
         guard follower.isFresh else {
             return "no contact with the cluster leader: "
                 + (follower.problem ?? "contacting the coordinators")
@@ -273,6 +276,7 @@ package final class Coordinator: Service {
             report: { [self] in report(of: services) })
         self.heartbeats.withLock { $0 = heartbeats }
         census.withLock { $0 = services.census }
+        stalls.withLock { $0 = services.stalls }
         let supersession = SupersessionCheck(
             proposal: proposal, follower: follower, pool: base.pool, seeds: base.seeds,
             clocks: base.clocks)
@@ -331,6 +335,7 @@ package final class Coordinator: Service {
         if consensus?.isLogSlow == true {
             report.notes.append("its disk is slow, so other coordinators lead: check the disk")
         }
+        if let note = services.slowDiskNote { report.notes.append(note) }
         guard let room = consensus?.room else { return report }
         report.freeBytes = UInt64(room.freeBytes)
         report.isShortOfRoom = room.isShort
@@ -389,6 +394,7 @@ package protocol RunningConsensus: Consensus, LogHistory, ReplicaControl {
     var logProgress: UInt64? { get }
     /// The same for the thread that applies a group's entries.
     func applyProgress(of range: RangeID) -> UInt64?
+    var syncTime: SyncTime { get }
     /// Whether leadership was transferred recently because of the log's disk.
     var isLogSlow: Bool { get }
     /// Leaves these groups to other voters, and no others. To be repeated every second.

@@ -104,11 +104,24 @@ struct CoordinatorServices: Sendable {
         return try await sweep.answer(request, deadline: call.deadline)
     }
 
+    var slowDiskNote: String? {
+        context.consensus.syncTime.note(now: context.clocks.monotonic.milliseconds)
+    }
+
     private func answerStatus(_ request: ProtoStatusRequest) async throws -> ProtoStatusReply {
-        var reply = try await status.answer(request)
-        await census.describe(in: &reply)
-        await comparison.describe(in: &reply)
-        guard reply.isSystemLeader else { return reply }
+        let mayRead: Bool = stalls?.blocksReads != true
+        var reply = try await status.answer(request, mayRead: mayRead)
+        if mayRead {
+            await census.describe(in: &reply)
+            await comparison.describe(in: &reply)
+        }
+        guard reply.isSystemLeader else {
+            // Without a leader, no heartbeat delivers these.
+            reply.problems += [slowDiskNote, stalls?.problem].compactMap { $0 }.map { text in
+                .with { ($0.node, $0.text) = (context.me.data, text) }
+            }
+            return reply
+        }
         if let upgrade = await upgrade.status() { reply.upgrade = upgrade }
         reply.unresolvedRollback = await rollback.unresolved ?? ""
         return reply

@@ -17,18 +17,21 @@ struct StatusService: Sendable {
     /// Queued repairs of one range that are examined for each request.
     private static let repairRowsMax: UInt32 = 1_000
 
-    func answer(_ request: ProtoStatusRequest) async throws -> ProtoStatusReply {
+    /// - Parameter mayRead: If not, the reply has only what is in memory, and is not a leader's.
+    func answer(_ request: ProtoStatusRequest, mayRead: Bool = true) async throws
+        -> ProtoStatusReply
+    {
         var reply = ProtoStatusReply()
         reply.node = me.data
         reply.cluster = proposal.cluster.data
         reply.clusterName = proposal.settings.clusterName
-        reply.isSystemLeader = consensus.isLeader(.system)
+        reply.isSystemLeader = mayRead && consensus.isLeader(.system)
         for range in consensus.ranges {
             guard let state = await consensus.state(of: range) else { continue }
             var group = ProtoGroupStatus.of(range, state)
             // Where it can't be read just now, another coordinator has a copy of the range as well.
-            if range != .system { try? await addUsage(of: range, to: &group) }
-            if range != .system,
+            if mayRead, range != .system { try? await addUsage(of: range, to: &group) }
+            if mayRead, range != .system,
                 let missing = try? await RepairCount.read(range, consensus, now: clocks.wall)
             {
                 group.missingCopies = missing.copies
@@ -39,7 +42,8 @@ struct StatusService: Sendable {
         guard reply.isSystemLeader else {
             let hasLeader = await consensus.state(of: .system)?.leader != nil
             // A replica that cannot be read still reports its groups.
-            reply.state = (hasLeader ? nil : try? await localState()) ?? coordinatorsOnly
+            reply.state =
+                (hasLeader || !mayRead ? nil : try? await localState()) ?? coordinatorsOnly
             return reply
         }
         reply.state = try await localState(nodesOnly: request.omitsMap)

@@ -42,6 +42,19 @@ import Testing
         return cores
     }
 
+    @Test func `a proposal gets more time after a slow save, and after a timeout`() {
+        var core: FormationCore = trio()[0]
+        _ = core.tick(now: 0)
+        core.saved(milliseconds: 4_000)
+        let steps: [(now: UInt64, isOpen: Bool)] = [
+            (16_000, true), (17_000, false), (20_000, true), (29_000, true), (30_000, false),
+        ]
+        for step in steps {
+            _ = core.tick(now: step.now)
+            #expect((core.record.proposal != nil) == step.isOpen)
+        }
+    }
+
     @Test func `the lowest of three that see each other proposes, the others wait`() throws {
         var cores = trio()
         let actions = cores[0].tick(now: 1)

@@ -36,8 +36,24 @@ struct QuorumReport {
                     + "missing: \(names(of: missing))")
         }
         guard survey.leader == nil else { return lines }
+        lines += localFaults
+        // A leader that cannot read its replica replies as a follower does, and says why.
+        if survey.replies.contains(where: { $0.systemGroup?.leader == $0.node }),
+            !localFaults.isEmpty
+        {
+            return lines
+        }
         // An election takes less time than a gateway needs to go stale.
         return lines + (survey.isStale ? diagnosis : ["the system range has no leader"])
+    }
+
+    /// Slow disks and stalls, as the coordinators report them while there is no leader.
+    private var localFaults: [String] {
+        survey.replies.flatMap { reply in
+            reply.problems.filter { $0.node == reply.node }.compactMap { problem in
+                NodeID(bytes: problem.node).map { "\(names(of: [$0])): \(problem.text)" }
+            }
+        }.sorted()
     }
 
     private var diagnosis: [String] {
@@ -74,7 +90,9 @@ struct QuorumReport {
         guard responding.intersection(voters).count <= voters.count / 2 else {
             return [
                 "the system range has no leader, although a majority of its voters answers",
-                "next: check the network between the coordinators, and their logs",
+                localFaults.isEmpty
+                    ? "next: check the network between the coordinators, and their logs"
+                    : "next: check the disks of those coordinators; an election needs three syncs",
             ]
         }
         return [

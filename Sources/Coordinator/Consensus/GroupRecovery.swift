@@ -61,6 +61,8 @@ struct GroupRecovery {
     let note: StoreNote
     let applied: LogPosition
 
+    /// A group that is new to the log is durable after the log's next sync.
+    ///
     /// - Parameter first: The group's first membership, where this node is one of its founders;
     ///   else ``Membership/none``.
     init(
@@ -72,7 +74,6 @@ struct GroupRecovery {
             guard index == .zero else { throw .logLost(range) }
             do throws(RaftLogError) {
                 try log.reset(range, to: SnapshotMark(position: .zero, membership: first))
-                try log.sync()
             } catch { throw .log(error) }
         }
         let note = try Self.note(of: store, range: range)

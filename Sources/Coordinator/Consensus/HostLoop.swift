@@ -183,8 +183,8 @@ final class HostLoop {
         turn(now: now, isTick: true, &effects)
     }
 
-    /// An election needs a sync on the candidate and then one on a voter, within its timeout. A
-    /// transfer that cannot get them leaves the group without a leader, which stops reads too.
+    /// An election needs a sync on the candidate and then one on a voter, and a transfer
+    /// leaves the group without a leader for that long, which stops reads too.
     ///
     /// - Returns: Whether a pending write shows that so many syncs would take too long.
     func isLogTooSlow(forSyncs count: UInt64, now: MonotonicTime) -> Bool {
@@ -197,16 +197,22 @@ final class HostLoop {
         }
     }
 
+    private var oldestPendingWriteAt: UInt64? {
+        groups.lazy.compactMap { $0.look { $0.oldestPendingWriteAt } }.min()
+    }
+
     private func checkLogSpeed(now: MonotonicTime) {
-        if isLogTooSlow(forSyncs: 2, now: now) {
+        let since: UInt64? = oldestPendingWriteAt
+        log.syncTime.withLock { $0.wait(since: since) }
+        if log.syncTime.withLock({ $0.isSlow }) || isLogTooSlow(forSyncs: 2, now: now) {
             balancingResumesAt = now.milliseconds + SlowLog.balancingPauseMilliseconds
         }
         var isBehind = false
         for group in groups {
-            let (isLeader, durable, commit) = group.look {
-                ($0.isLeader, $0.durableIndex, $0.commitIndex)
+            let (isLagging, durable, commit) = group.look {
+                ($0.isDiskLagging(now: now), $0.durableIndex, $0.commitIndex)
             }
-            if isLeader, durable < group.earlierCommit { isBehind = true }
+            if isLagging, durable < group.earlierCommit { isBehind = true }
             group.earlierCommit = commit
         }
         guard slowLog.tick(isBehind: isBehind),
@@ -351,6 +357,11 @@ final class HostLoop {
         segmentCount = report.metrics.segmentCount
         isShortOfRoom = report.isShortOfRoom
         counters.add(report)
+        let since: UInt64? = oldestPendingWriteAt
+        log.syncTime.withLock {
+            $0.wait(since: since)
+            $0.complete(total: report.metrics.syncCount, now: now.milliseconds)
+        }
         for acknowledgement in report.acknowledgements {
             group(acknowledgement.range)?.persisted(acknowledgement, now: now, &effects)
         }

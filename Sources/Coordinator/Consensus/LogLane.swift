@@ -56,6 +56,8 @@ final class LogLane: Sendable {
     let thread: DiskThread
     /// Until when `status` says that leadership was moved off this disk.
     let slowUntil = Atomic<UInt64>(0)
+    /// Measured by the loop, whose clock a simulation controls.
+    let syncTime: Mutex<SyncTime> = Mutex(SyncTime())
     private let inbox: HostInbox
     private let state = Mutex(State())
 

@@ -169,7 +169,11 @@ package final class RaftHost: Sendable {
         }.get()
         for range in ranges { handles[range]?.lane.changeWaiters.close() }
         await log.end()
-        for range in ranges { await handles[range]?.lane.end(isClosing: isClosing) }
+        await withTaskGroup(of: Void.self) { group in
+            for range in ranges {
+                group.addTask { await self.handles[range]?.lane.end(isClosing: isClosing) }
+            }
+        }
         readers.stop()
         snapshotThread.stop()
     }
@@ -200,6 +204,12 @@ private struct Parts: Sendable {
     var endOfFailures: AsyncStream<RaftHostError>.Continuation
 }
 
+private struct OpenedStore: Sendable {
+    var group: RaftHost.Configuration.Group
+    var store: any CatalogueStore
+    var isQuarantined: Bool
+}
+
 /// A group whose log and state machine agree.
 private struct OpenedGroup: Sendable {
     var range: RangeID
@@ -220,7 +230,9 @@ extension RaftHost {
     ) async throws -> RaftHost {
         RaftHostLimits.check()
         let thread = DiskThread(name: "raft-snapshots", jobCountMax: 1_024)
-        let (log, opened) = try await thread.run { try openFiles(configuration) }
+        let log: RaftLog = try await thread.run { try openLog(configuration) }
+        let stores: [OpenedStore] = try await openStores(configuration)
+        let opened: [OpenedGroup] = try await thread.run { try recover(stores, log, configuration) }
         let loop = NIOLoopBoundBox<HostLoop?>.makeEmptyBox(
             valueType: HostLoop.self, eventLoop: eventLoop)
         let inbox = HostInbox { eventLoop.execute { loop.value?.drain() } }
@@ -260,9 +272,7 @@ extension RaftHost {
     }
 
     /// Blocks.
-    private static func openFiles(
-        _ configuration: Configuration
-    ) throws(RaftHostError) -> (RaftLog, [OpenedGroup]) {
+    private static func openLog(_ configuration: Configuration) throws(RaftHostError) -> RaftLog {
         let snapshots = configuration.directory + "/snapshots"
         let logs = configuration.directory + "/raft-log"
         // Snapshots on their way when the process ended are useless.
@@ -280,33 +290,72 @@ extension RaftHost {
                 disk: configuration.logDisk ?? FileDisk(directory: logs),
                 segmentBytes: configuration.segmentBytes, seed: configuration.seed)
         } catch { throw .log(error) }
-        let beginning = BeginningRecord(directory: configuration.directory)
-        let hasBegun = beginning.isThere
-        var opened: [OpenedGroup] = []
-        for group in configuration.groups.sorted(by: { $0.range < $1.range }) {
-            if hasBegun, log.group(group.range) == nil { throw .logLost(group.range) }
-            let files = QuarantineFiles(
-                directory: configuration.directory, range: group.range, me: configuration.me)
-            let isQuarantined = files.hasMarker
-            let store: any CatalogueStore
-            do { store = try isQuarantined ? openQuarantined(group, files) : group.open() } catch {
-                guard let error = error as? CatalogueError else {
-                    throw .damaged(group.range, "\(error)")
-                }
-                throw .catalogue(group.range, error)
+        if BeginningRecord(directory: configuration.directory).isThere,
+            let lost = configuration.groups.map(\.range).filter({ log.group($0) == nil }).min()
+        {
+            throw .logLost(lost)
+        }
+        return log
+    }
+
+    /// Each store needs several syncs to open, so they open concurrently.
+    ///
+    /// - Returns: In the order of their ranges.
+    private static func openStores(_ configuration: Configuration) async throws -> [OpenedStore] {
+        let groups: [Configuration.Group] = configuration.groups
+        let threads: [DiskThread] = groups.prefix(RaftHostLimits.openingThreadsMax).map { _ in
+            DiskThread(name: "raft-open", jobCountMax: groups.count)
+        }
+        defer { for thread in threads { thread.stop() } }
+        return try await withThrowingTaskGroup(of: OpenedStore.self) { tasks in
+            for (number, group) in groups.enumerated() {
+                let thread: DiskThread = threads[number % threads.count]
+                tasks.addTask { try await thread.run { try openStore(group, configuration) } }
             }
-            let (range, first) = (group.range, group.firstMembership ?? .none)
+            var stores: [OpenedStore] = []
+            for try await store in tasks { stores.append(store) }
+            return stores.sorted { $0.group.range < $1.group.range }
+        }
+    }
+
+    /// Blocks.
+    private static func openStore(
+        _ group: Configuration.Group, _ configuration: Configuration
+    ) throws(RaftHostError) -> OpenedStore {
+        let files = QuarantineFiles(
+            directory: configuration.directory, range: group.range, me: configuration.me)
+        let isQuarantined = files.hasMarker
+        let store: any CatalogueStore
+        do { store = try isQuarantined ? openQuarantined(group, files) : group.open() } catch {
+            guard let error = error as? CatalogueError else {
+                throw .damaged(group.range, "\(error)")
+            }
+            throw .catalogue(group.range, error)
+        }
+        return OpenedStore(group: group, store: store, isQuarantined: isQuarantined)
+    }
+
+    /// Blocks.
+    private static func recover(
+        _ stores: [OpenedStore], _ log: RaftLog, _ configuration: Configuration
+    ) throws(RaftHostError) -> [OpenedGroup] {
+        var opened: [OpenedGroup] = []
+        for one in stores {
+            let (range, first) = (one.group.range, one.group.firstMembership ?? .none)
             let found =
-                try isQuarantined
-                ? GroupRecovery(quarantined: store, range: range, log: log)
-                : GroupRecovery(range: range, first: first, store: store, log: log)
+                try one.isQuarantined
+                ? GroupRecovery(quarantined: one.store, range: range, log: log)
+                : GroupRecovery(range: range, first: first, store: one.store, log: log)
             opened.append(
                 OpenedGroup(
-                    range: group.range, store: store, recovery: found.recovery, note: found.note,
-                    applied: found.applied, isQuarantined: isQuarantined))
+                    range: range, store: one.store, recovery: found.recovery, note: found.note,
+                    applied: found.applied, isQuarantined: one.isQuarantined))
         }
+        // One sync for all new groups.
+        do { try log.sync() } catch { throw .log(error) }
+        let beginning = BeginningRecord(directory: configuration.directory)
         do { try beginning.write() } catch { throw .directory("\(error)") }
-        return (log, opened)
+        return opened
     }
 
     /// An empty store stands in for a file that cannot be opened: it is to be replaced anyway.

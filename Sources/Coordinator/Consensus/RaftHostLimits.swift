@@ -17,6 +17,8 @@ package enum RaftHostLimits {
     /// Questions that wait for a reader thread; more are refused.
     static let readerJobsMax = 2_048
     package static let readerCount = 2
+    /// Stores that are opened at once.
+    static let openingThreadsMax: Int = 32
     /// Object look-ups in one job of a reader thread. The first is answered with the last.
     static let lookupsPerBatchMax = 32
     /// Rounds of one group's core within one turn of the loop.

@@ -207,7 +207,9 @@ package actor Formation {
     ) throws(FormationError) -> [FormationCore.Action] {
         var next = core
         let actions = step(&next)
+        let began: UInt64 = clocks.monotonic.milliseconds
         try save(actions)
+        next.saved(milliseconds: clocks.monotonic.milliseconds - began)
         core = next
         return actions
     }

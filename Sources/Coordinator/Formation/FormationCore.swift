@@ -58,11 +58,14 @@ package struct FormationCore: Equatable, Sendable {
     private var acceptedBy: Set<NodeID> = []
     /// Proposing: when to give up. Blank: not to propose before.
     private var deadline: UInt64 = 0
+    /// Doubles with each proposal that times out, since a member's disk may be slow.
+    private var timeoutMilliseconds: UInt64 = Self.proposalMilliseconds
     private var random: SeededRandom
 
     /// Milliseconds that a proposal may take before it is withdrawn, and the pause after that.
     package static let proposalMilliseconds: UInt64 = 5_000
     package static let pauseMilliseconds: Range<UInt64> = 200..<1_500
+    private static let proposalMillisecondsMax: UInt64 = 40_000
 
     package init(
         me: FormationProposal.Member, record: FormationRecord, policy: Policy, seed: UInt64,
@@ -118,6 +121,12 @@ package struct FormationCore: Equatable, Sendable {
         }
     }
 
+    /// Storing the record took this long. Each member of a proposal gets as much for its own.
+    package mutating func saved(milliseconds: UInt64) {
+        guard case .proposing(let proposal) = record.phase else { return }
+        deadline += min(milliseconds * UInt64(proposal.members.count), Self.proposalMillisecondsMax)
+    }
+
     /// A probe was not answered.
     package mutating func lost(_ node: NodeID) {
         if !Mutation.isOn(.goneFounderCounted) { peers[node] = nil }
@@ -128,6 +137,9 @@ package struct FormationCore: Equatable, Sendable {
         switch record.phase {
         case .blank: return propose(now: now)
         case .proposing(let proposal):
+            if now >= deadline {
+                timeoutMilliseconds = min(timeoutMilliseconds * 2, Self.proposalMillisecondsMax)
+            }
             if now >= deadline || !policy.mayForm { return withdraw(proposal, now: now) }
             return proposal.members
                 .filter { $0.node != me.node && !acceptedBy.contains($0.node) }
@@ -206,7 +218,7 @@ package struct FormationCore: Equatable, Sendable {
             settings: policy.settings, proposer: me.node)
         record.phase = .proposing(proposal)
         acceptedBy = [me.node]
-        deadline = now + Self.proposalMilliseconds
+        deadline = now + timeoutMilliseconds
         if members.count == 1 { return form(proposal) }
         return [.persist(record)]
             + members.dropFirst().map { .propose(to: $0, proposal) }

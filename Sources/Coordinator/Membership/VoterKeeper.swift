@@ -65,7 +65,7 @@ struct VoterKeeper: Sendable {
         }
         guard let (change, node) = Self.describe(step, in: group) else { return false }
         let isDone = await consensus.change(
-            range, step, deadline: consensus.now + Self.changeDeadline)
+            range, step, deadline: consensus.commitDeadline(Self.changeDeadline))
         logger.notice(
             isDone ? "Raft membership changed" : "Raft membership change failed; retrying",
             metadata: [

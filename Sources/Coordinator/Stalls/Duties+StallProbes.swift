@@ -9,12 +9,14 @@ extension Duties {
             StallProbe.ping("event loop \(number)", send: { loop.execute($0) })
         }
         let threads = context.consensus.threads.map { thread, range in
-            StallProbe(
+            var probe: StallProbe = StallProbe(
                 "thread \(thread.name)", range: range,
                 roundsMax: range == nil ? StallLimits.rounds : StallLimits.applyRounds
             ) {
                 if let range { context.consensus.applyProgress(of: range) } else { thread.progress }
             }
+            probe.isReader = range == nil
+            return probe
         }
         let descriptors = StallProbe("no free file descriptor") {
             let descriptor = open("/dev/null", O_RDONLY | O_CLOEXEC)

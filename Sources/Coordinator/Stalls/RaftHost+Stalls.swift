@@ -1,4 +1,13 @@
 import Core
+import NIOCore
+
+extension Consensus {
+    /// The deadline of a commit that begins now, and gets `timeout` on fast disks.
+    func commitDeadline(_ timeout: TimeAmount) -> NIODeadline {
+        let extra: UInt64 = (self as? any RunningConsensus)?.syncTime.allowanceMilliseconds ?? 0
+        return now + timeout + .milliseconds(Int64(extra))
+    }
+}
 
 extension RaftHost {
     package var threads: [(thread: DiskThread, range: RangeID?)] {
@@ -12,6 +21,8 @@ extension RaftHost {
     package var logProgress: UInt64? { log.thread.progress }
 
     package func applyProgress(of range: RangeID) -> UInt64? { handles[range]?.lane.progress }
+
+    package var syncTime: SyncTime { log.syncTime.withLock { $0 } }
 
     package var isLogSlow: Bool {
         clocks.monotonic.milliseconds < log.slowUntil.load(ordering: .relaxed)

@@ -12,7 +12,7 @@ struct SlowLog {
 
     private var history: UInt16 = 0
 
-    /// - Parameter isBehind: The disk lacks an entry that was committed a whole tick ago.
+    /// - Parameter isBehind: The disk lags, and lacks an entry that was committed a whole tick ago.
     /// - Returns: Whether to transfer leadership.
     mutating func tick(isBehind: Bool) -> Bool {
         history = (history << 1 | (isBehind ? 1 : 0)) & 0x3FF

@@ -10,6 +10,8 @@ enum StallLimits {
     static let applyRounds = 4
     /// The same for components that watches and commits do not wait for.
     static let backgroundRounds = 6
+    /// Rounds without progress after which the node is not ready: requests have timed out by then.
+    static let unreadyRounds: Int = 11
     /// From a round to the refusal of waiting calls: time for a transfer to complete.
     static let refusalDelay = TimeAmount.milliseconds(250)
     /// Calls tracked at once. Further ones end by their deadlines.

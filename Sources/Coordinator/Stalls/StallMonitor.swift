@@ -27,6 +27,14 @@ final class StallMonitor: Sendable {
             + "check its disk, CPU and open file limit, or restart it"
     }
 
+    /// The ``problem``, once it has lasted longer than requests wait.
+    var unreadiness: String? {
+        probes.withLock { $0.contains(where: \.makesUnready) } ? problem : nil
+    }
+
+    /// Whether a query of a local replica could hang.
+    var blocksReads: Bool { probes.withLock { $0.contains { $0.isReader && $0.isStalled } } }
+
     /// Probes until the returned task is cancelled.
     func start(_ probes: [StallProbe]) -> RepeatedTask {
         self.probes.withLock { $0 = probes }
@@ -43,8 +51,10 @@ final class StallMonitor: Sendable {
 
     private func round() {
         calls.withLock { $0.removeAll(where: \.isOver) }
+        let allowance: TimeAmount = .milliseconds(Int64(consensus.syncTime.allowanceMilliseconds))
+        let slowRounds: Int = Int(allowance.nanoseconds / StallLimits.interval.nanoseconds)
         let stalled = probes.withLock { probes in
-            for index in probes.indices { probes[index].sample() }
+            for index in probes.indices { probes[index].sample(slowRounds: slowRounds) }
             return probes.filter(\.isStalled)
         }
         let current = stalled.map(\.name)

@@ -13,10 +13,13 @@ struct StallProbe: Sendable {
     let range: RangeID?
     /// Otherwise a stall is only reported.
     var movesLeadership: Bool = true
+    /// Whether the component answers queries.
+    var isReader: Bool = false
     private let roundsMax: Int
     private let progress: @Sendable () -> UInt64?
     private var last: UInt64?
     private var rounds = 0
+    private var extraRounds: Int = 0
 
     /// - Parameter progress: Changes as work completes, and is `nil` without work. Must not block.
     init(
@@ -48,12 +51,16 @@ struct StallProbe: Sendable {
         }
     }
 
-    var isStalled: Bool { rounds >= roundsMax }
+    var isStalled: Bool { rounds >= roundsMax + extraRounds }
+    var makesUnready: Bool { rounds >= StallLimits.unreadyRounds + extraRounds }
 
     /// One round.
-    mutating func sample() {
+    ///
+    /// - Parameter slowRounds: Rounds that slow syncs may add to a step of the component.
+    mutating func sample(slowRounds: Int = 0) {
         let now = progress()
         rounds = now != nil && now == last ? rounds + 1 : 0
+        extraRounds = rounds == 0 ? slowRounds : max(extraRounds, slowRounds)
         last = now
     }
 

@@ -120,7 +120,7 @@ struct UpgradeController: Sendable {
         }
         do {
             let result: ProtoRangeResult = try await client.propose(
-                command, to: range, deadline: client.now + NodeKeeper.proposeDeadline)
+                command, to: range, deadline: consensus.commitDeadline(NodeKeeper.proposeDeadline))
             return result.failure == .none ? nil : result.failure.summary(result.detail)
         } catch {
             return "\(error)"

@@ -32,9 +32,12 @@ struct NodeChecks: Sendable {
             if let problem = disk?.problem { return problem }
             return await problem()
         }
-        ready = unreadiness
-        redundant = { [latch = Latch()] in
-            if let problem = await unreadiness() { return problem }
+        ready = {
+            if let problem = disk?.problem { return problem }
+            return await unreadiness()
+        }
+        redundant = { [ready, latch = Latch()] in
+            if let problem = await ready() { return problem }
             if latch.hasPassed.load(ordering: .relaxed) { return nil }
             if let obstacle = await redundancy() { return obstacle }
             latch.hasPassed.store(true, ordering: .relaxed)

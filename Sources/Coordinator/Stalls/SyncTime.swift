@@ -1,0 +1,42 @@
+/// Measures how long a sync of the Raft log takes. Pure; times in milliseconds.
+package struct SyncTime: Sendable {
+    /// From this on, `status` names the disk and leaderships are not balanced.
+    private static let slowMilliseconds: UInt64 = 500
+    /// A commit may wait for two syncs of the log, and for three of a checkpoint.
+    private static let syncsPerCommit: UInt64 = 5
+    private static let allowanceMillisecondsMax: UInt64 = 30_000
+
+    private var latest: UInt64 = 0
+    private var completedAt: UInt64 = 0
+    private var syncCount: UInt64?
+    private var waitingSince: UInt64?
+
+    /// - Parameter since: When the oldest write that is not durable was handed to the log.
+    mutating func wait(since: UInt64?) { waitingSince = since.map { max($0, completedAt) } }
+
+    /// The log has finished a batch.
+    ///
+    /// - Parameter total: Its syncs since it was opened.
+    mutating func complete(total: UInt64, now: UInt64) {
+        let count: UInt64 = syncCount.map { total - min($0, total) } ?? 1
+        syncCount = total
+        guard count > 0, let since = waitingSince else { return }
+        (latest, completedAt, waitingSince) = ((now - min(since, now)) / count, now, nil)
+    }
+
+    var isSlow: Bool { latest >= Self.slowMilliseconds }
+
+    /// Added to timeouts that include syncs. Only completed syncs count, so a disk that hangs does
+    /// not postpone its own detection.
+    var allowanceMilliseconds: UInt64 {
+        min(latest * Self.syncsPerCommit, Self.allowanceMillisecondsMax)
+    }
+
+    /// For `status`; `nil` unless the current sync or a recent one is slow.
+    func note(now: UInt64) -> String? {
+        let recent: UInt64 = now < completedAt + SlowLog.noteMilliseconds ? latest : 0
+        let time: UInt64 = max(recent, now - min(waitingSince ?? now, now))
+        guard time >= Self.slowMilliseconds else { return nil }
+        return "slow disk: a sync of its Raft log takes \(time / 1_000).\(time % 1_000 / 100) s"
+    }
+}

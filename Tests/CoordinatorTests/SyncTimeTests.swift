@@ -1,0 +1,35 @@
+import Testing
+
+@testable import Coordinator
+
+@Suite struct SyncTimeTests {
+    @Test func `it measures one sync, without the wait for the one before`() {
+        var time: SyncTime = SyncTime()
+        time.wait(since: 1_000)
+        time.complete(total: 1, now: 3_000)
+        time.wait(since: 1_100)
+        time.complete(total: 3, now: 7_000)
+        time.complete(total: 3, now: 7_001)
+        #expect(time.note(now: 8_000) == "slow disk: a sync of its Raft log takes 2.0 s")
+        #expect(time.allowanceMilliseconds == 10_000)
+        time.wait(since: 9_000)
+        time.complete(total: 4, now: 9_001)
+        #expect(time.note(now: 9_001) == nil && !time.isSlow)
+    }
+
+    @Test func `a sync that hangs is reported, and extends no timeout`() {
+        var time: SyncTime = SyncTime()
+        time.wait(since: 1_000)
+        #expect(time.note(now: 61_000) != nil)
+        #expect(time.allowanceMilliseconds == 0)
+    }
+
+    @Test(arguments: [0, 10]) func `slow syncs postpone a stall`(slowRounds: Int) {
+        var probe: StallProbe = StallProbe("thread", roundsMax: 3) { 1 }
+        for round in 0...30 {
+            probe.sample(slowRounds: slowRounds)
+            #expect(probe.isStalled == (round >= 3 + slowRounds))
+            #expect(probe.makesUnready == (round >= StallLimits.unreadyRounds + slowRounds))
+        }
+    }
+}

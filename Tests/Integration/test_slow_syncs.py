@@ -1,0 +1,98 @@
+"""Slow disks make a cluster slow, not down. A node whose disk hangs is not ready."""
+
+import contextlib
+
+import pytest
+from botocore.exceptions import BotoCoreError, ClientError
+
+from all_in_one import AllInOneCluster
+from cluster import Cluster, http_get, wait_until
+from cluster_case import ClusterCase
+from frozen_threads import FrozenThreads
+from slow_nodes import slow_disk, wait_for_health, with_slow_disks
+from test_stalls import RANGES, led_by
+
+pytestmark = pytest.mark.extended
+
+
+@contextlib.contextmanager
+def slow_disks(nodes, milliseconds):
+    with contextlib.ExitStack() as stack:
+        for node in nodes:
+            stack.enter_context(slow_disk(node, milliseconds))
+        yield
+
+
+class SlowCase(ClusterCase):
+    def setUp(self):
+        wait_for_health(self.cluster.start())
+        self.name = self.bucket()
+
+    def writes(self, seconds=15):
+        client = self.cluster.s3(attempts=1, read_timeout=seconds)
+        try:
+            return client.put_object(Bucket=self.name, Key="key", Body=b"value")
+        except (BotoCoreError, ClientError):
+            return None
+
+    def status_with(self, *texts):
+        def status():
+            output = self.cluster.dstnode("status").stdout
+            return all(text in output for text in texts) and output
+
+        return wait_until(f"status says {texts}", status, pause=0.5)
+
+
+class ThreeCoordinators(SlowCase):
+    @classmethod
+    def make_cluster(cls):
+        settings = {"REPLICATION_FACTOR": 1, "METADATA_RANGES": 1}
+        return with_slow_disks(Cluster("slow-syncs", storage=1, gateways=1, **settings))
+
+    @pytest.mark.ci
+    def test_failover(self):
+        leader = self.cluster.leader()
+        others = [node for node in self.cluster.of("coordinator") if node is not leader]
+        with slow_disks(others, 1100):
+            leader.kill()
+            wait_until("new leaders", lambda: led_by(*others) == RANGES, pause=0.5)
+            wait_until("a write", self.writes)
+            self.status_with(*(f"{node.name}: slow disk" for node in others))
+
+    def test_status_names_the_disks_during_an_election(self):
+        leader = self.cluster.leader()
+        with slow_disks(self.cluster.of("coordinator"), 20_000):
+            leader.kill()
+            self.assertNotIn("network", self.status_with("slow disk", "next: check the disks"))
+
+    def test_formation(self):
+        cluster = self.make_cluster()
+        self.addCleanup(cluster.close)
+        with slow_disks(cluster.of("coordinator"), 2000):
+            cluster.start(seconds=240)
+
+
+class SingleNode(SlowCase):
+    @classmethod
+    def make_cluster(cls):
+        return with_slow_disks(AllInOneCluster("slow-syncs-single"))
+
+    def test_restart(self):
+        self.cluster.kill_all()
+        with slow_disks(self.cluster.nodes, 2000):
+            self.cluster.start(seconds=180)
+            wait_until("a write", self.writes)
+
+    def test_a_hung_disk_fails_readiness(self):
+        node = self.cluster.node("n1")
+        with slow_disk(node):
+            self.assertFalse(self.writes(seconds=2))
+            wait_until("unreadiness", lambda: not node.is_ready(), 25)
+            self.assertIn("disk of the Raft log", http_get(node.address, "/ready")[1])
+        self.cluster.wait_ready()
+        wait_until("a write", self.writes)
+
+    def test_status_names_hung_reads(self):
+        """a frozen file system blocks SQLite's readers too"""
+        with FrozenThreads(self.cluster.node("n1"), "read-1"):
+            self.assertNotIn("missing", self.status_with("is stalled (thread read-1)"))
