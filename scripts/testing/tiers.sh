@@ -27,16 +27,6 @@ set_up() {
 
 build_and_set_up() { beside_release_build "set_up $*"; }
 
-# The rolling update needs prompt elections, and so prompt syncs. On a disk that the pods share with other
-# suites, a burst of writes delays the syncs of all three by seconds. Their volumes take about 1 GB.
-helm_beside_other_suites() {
-    local directory=${TMPDIR:-/tmp}
-    if [ -w /dev/shm ] && [ "$(df --block-size=G --output=avail /dev/shm | tr -dc 0-9)" -ge 4 ]; then
-        directory=/dev/shm
-    fi
-    DST_TEST_DIR=${DST_TEST_DIR:-$directory} helm_suite ci
-}
-
 quick_tier() {
     build_and_set_up proof
     test_build
@@ -74,7 +64,7 @@ ci_tier() {
     together "[ $group = more ] || socket_tests" "proof_suite $group"
     # Fewer clusters at once use less CPU time in all.
     together "JOBS=$((JOBS - 1)) integration_suite $group" 'templates_suite ci; packaging_suite ci; console_suite ci'
-    together 'compose_suite ci; monitoring_suite ci' 'helm_beside_other_suites; JOBS=2 cloud_suite ci' &
+    together 'compose_suite ci; monitoring_suite ci' 'helm_suite ci; JOBS=2 cloud_suite ci' &
     deployments=$!
     wait "$previous"
     upgrade_suite
