@@ -79,4 +79,55 @@ import Testing
             }
         }
     }
+
+    @Test(arguments: [20_000, 600_000])
+    func `filled holes are punched again, and no byte changes whatever the index lacks`(bytes: Int)
+        async throws
+    {
+        let folder = TemporaryFolder()
+        var random = SeededRandom(seed: 1)
+        var store = try await ChunkStore.open(directory: folder.path, capacityBytes: 1 << 30)
+        let ids: [ChunkID] = (0..<24).map { chunk($0) }
+        for id in ids {
+            let content: [UInt8] =
+                id == ids[5] ? Array(repeating: 0, count: bytes) : payload(id, bytes: bytes)
+            _ = try await store.writeInPieces(id, payload: content, using: &random)
+        }
+        try await store.delete(Array(ids[..<4] + ids[6..<23]))
+        store.flush()
+        try store.index.write(IndexBatch(entries: [(ids[4], .dropped), (ids[5], .dropped)]))
+        await store.close()
+        let file = URL(filePath: folder.path + "/segments/" + SegmentHeader.fileName(1))
+        func allocated() throws -> Int { try FileStatus(path: file.path)?.allocatedBytes ?? 0 }
+        let (sparse, content): (Int, Data) = try (allocated(), Data(contentsOf: file))
+        try content.write(to: file)
+        #expect(try allocated() > sparse + 20 * bytes)
+        store = try await ChunkStore.open(directory: folder.path, capacityBytes: 1 << 30)
+        for _ in 0..<100 where store.holes.withLock({ $0.filled.segments != [] }) {
+            await store.maintain()
+        }
+        #expect(abs(try allocated() - sparse) < bytes)
+        #expect(try Data(contentsOf: file) == content && store.failure == nil)
+        await store.close()
+    }
+
+    @Test func `an index opened on a full disk is written once its changes fit`() throws {
+        let folder = TemporaryFolder()
+        let path: String = folder.path + "/index.sqlite"
+        try ChunkIndex(path: path, defersWrites: false).close()
+        let index = try ChunkIndex(path: path, defersWrites: true)
+        _ = try index.prepareSums()
+        try index.write(IndexBatch(entries: [(chunk(1), .deleted(1))]))
+        index.pool.refuseDeferredWrites()
+        try index.pool.resumeWrites(freeBytes: 4096)
+        let later = IndexBatch(entries: [(chunk(2), .deleted(2))])
+        let error = #expect(throws: (any Error).self) { try index.write(later) }
+        #expect(error.map(Recovery.isFull) == true)
+        #expect(throws: (any Error).self) { try index.makeDurable() }
+        #expect(try index.entries(of: [chunk(1), chunk(2)]) == [.deleted(1), nil])
+        #expect(try FileStatus(path: path + "-wal")?.bytes == 0)
+        try index.pool.resumeWrites(freeBytes: 8 << 20)
+        try index.write(later)
+        #expect(try index.entries(of: [chunk(1), chunk(2)]) == [.deleted(1), .deleted(2)])
+    }
 }
