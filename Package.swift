@@ -165,7 +165,8 @@ let package = Package(
             name: "CConsole", exclude: ["Assets", "biome.json", "tsconfig.json", "types"],
             linkerSettings: [.linkedLibrary("z")]),
         .target(name: "CKafka"),
-        .target(name: "CSQLite", linkerSettings: [.linkedLibrary("sqlite3")]),
+        .target(
+            name: "CSQLite", dependencies: ["CCore"], linkerSettings: [.linkedLibrary("sqlite3")]),
         .systemLibrary(
             name: "CLibCrypto", pkgConfig: "libcrypto", providers: [.apt(["libssl-dev"])]),
         .systemLibrary(name: "CISAL", pkgConfig: "libisal", providers: [.apt(["libisal-dev"])]),
@@ -298,14 +299,15 @@ let package = Package(
             "Coordinator",
             [
                 "Core", "Messages", "Raft", "Placement", "ClusterView", "Wire", "Discovery",
-                "RaftLog", "Catalogue", "S3Base", "S3Lifecycle", lifecycle, logging, metrics,
+                "RaftLog", "Catalogue", "SQLite", "S3Base", "S3Lifecycle", lifecycle, logging,
+                metrics,
                 nioCore, nioPosix,
             ]),
         module(
             "StorageNode",
             [
                 "Core", "Messages", "Placement", "ErasureCoding", "ClusterView", "Wire",
-                "ChunkStore", lifecycle,
+                "ChunkStore", "SQLite", lifecycle,
                 logging, metrics, nioCore, nioPosix,
             ]),
         .target(
@@ -337,7 +339,8 @@ let package = Package(
         module(
             "NodeAssembly",
             [
-                "AdminAPI", "Audit", "Backup", "CAllocator", "ChunkStore", "Cloud", "ClusterView",
+                "AdminAPI", "Audit", "Backup", "CAllocator", "Catalogue", "ChunkStore", "Cloud",
+                "ClusterView",
                 "Coordinator", "Core", "Delivery", "Discovery", "Gateway", "HTTPServer", "Jobs",
                 "Messages", "NodeConfiguration", "S3", "SQLite", "StorageNode", "Telemetry",
                 "Vault", "Wire", lifecycle, logging, nioCore, nioPosix, nioSSL, unixSignals,
@@ -346,7 +349,8 @@ let package = Package(
             "CLI",
             [
                 "Access", "AdminAPI", "AdminServer", "Backup", "Benchmark", "CTasks", "Catalogue",
-                "Cloud", "ClusterView", "Coordinator", "Core", "Discovery", "EventSinks", "IAM",
+                "ChunkStore", "Cloud", "ClusterView", "Coordinator", "Core", "Discovery",
+                "EventSinks", "IAM",
                 "Jobs", "Messages", "MinIO", "NodeAssembly", "NodeConfiguration", "ObjectStore",
                 "Provisioning", "Replication", "S3", "S3Client", "Simulation", "Telemetry", "Vault",
                 "Wire", argumentParser, asyncHTTPClient, logging, nioCore, nioHTTP1, nioPosix,

@@ -1,29 +1,5 @@
 import CSQLite
 
-/// What SQLite said.
-package struct SQLiteError: Error, Equatable, CustomStringConvertible {
-    package let code: Int32
-    package let message: String
-
-    static let full = SQLiteError(code: SQLITE_FULL, message: "the disk is full")
-    static let closed = SQLiteError(code: SQLITE_MISUSE, message: "the database is closed")
-
-    package var description: String { "SQLite error \(code & 0xFF): \(message)" }
-
-    /// A row that cannot be what was written.
-    package static func damage(_ detail: String) -> SQLiteError {
-        SQLiteError(code: SQLITE_CORRUPT, message: detail)
-    }
-
-    package var isFull: Bool { code & 0xFF == SQLITE_FULL }
-    package var isDamage: Bool { code & 0xFF == SQLITE_CORRUPT || code & 0xFF == SQLITE_NOTADB }
-    /// While applying, where all is checked first: a row or table is there that should not be, or
-    /// the reverse.
-    package var isInconsistency: Bool {
-        code & 0xFF == SQLITE_CONSTRAINT || message.hasPrefix("no such ")
-    }
-}
-
 /// One connection to one file, confined to whoever holds its lock: opened without SQLite's own
 /// mutexes.
 ///
@@ -34,9 +10,11 @@ package final class SQLiteConnection: @unchecked Sendable {
         case readWrite, readOnly
         /// The only connection to its file, which therefore needs no shared memory file.
         case exclusive
+        /// Read-only, for ``copyAddingChecksums(of:to:until:)``.
+        case copySource
     }
 
-    private let handle: OpaquePointer
+    let handle: OpaquePointer
     /// Pages in the write-ahead log after the last commit of this connection.
     private let logPages: UnsafeMutablePointer<Int32>
     /// By the address of the SQL literal.
@@ -47,9 +25,10 @@ package final class SQLiteConnection: @unchecked Sendable {
     package init(path: String, mode: Mode, cacheKiB: Int) throws(SQLiteError) {
         var handle: OpaquePointer?
         let flags =
-            mode != .readOnly
+            mode == .readWrite || mode == .exclusive
             ? SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE : SQLITE_OPEN_READONLY
-        let code = sqlite3_open_v2(path, &handle, flags | SQLITE_OPEN_NOMUTEX, nil)
+        let vfs = dst_checksum_vfs(mode == .copySource)
+        let code = sqlite3_open_v2(path, &handle, flags | SQLITE_OPEN_NOMUTEX, vfs)
         guard code == SQLITE_OK, let handle else {
             let message = handle.map { String(cString: sqlite3_errmsg($0)) } ?? "out of memory"
             sqlite3_close_v2(handle)
@@ -127,7 +106,7 @@ package final class SQLiteConnection: @unchecked Sendable {
     }
 
     /// A statement that has not reached its last row keeps its snapshot open.
-    func resetStatements() {
+    package func resetStatements() {
         var statement: OpaquePointer? = sqlite3_next_stmt(handle, nil)
         while statement != nil {
             if sqlite3_stmt_busy(statement) != 0 { sqlite3_reset(statement) }
@@ -150,7 +129,7 @@ package final class SQLiteConnection: @unchecked Sendable {
     }
 
     /// Waits for readers of older snapshots, copies the whole log into the file and syncs it.
-    func checkpointFully() throws(SQLiteError) {
+    package func checkpointFully() throws(SQLiteError) {
         try check(sqlite3_wal_checkpoint_v2(handle, nil, SQLITE_CHECKPOINT_FULL, nil, nil))
     }
 
@@ -230,7 +209,7 @@ package final class SQLiteConnection: @unchecked Sendable {
         }
     }
 
-    private func check(_ code: Int32) throws(SQLiteError) {
+    func check(_ code: Int32) throws(SQLiteError) {
         if code != SQLITE_OK { throw error(code) }
     }
 

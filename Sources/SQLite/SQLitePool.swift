@@ -102,6 +102,38 @@ package final class SQLitePool: Sendable {
         }
     }
 
+    /// As ``SQLiteConnection/verifyPages(_:)``, while the database is in use.
+    package func verifyPages(_ pages: Range<Int>) throws -> Bool {
+        do {
+            return try read { try $0.verifyPages(pages) }
+        } catch let error as SQLiteError where error.isChecksumFailure {
+            return try writer.withLock { writer in
+                if defersWrites { throw SQLiteError.full }
+                try usable(writer).checkpointFully()
+                return try usable(writer).verifyPages(pages)
+            }
+        }
+    }
+
+    /// Replaces the file with a synced one. Other calls wait. After an error, the pool is unusable.
+    package func replaceFile(with copy: String) throws {
+        try writer.withLock { writer in
+            for _ in 0..<readerCountMax { readerSlots.wait() }
+            defer { for _ in 0..<readerCountMax { readerSlots.signal() } }
+            idleReaders.withLock { $0 = nil }
+            try usable(writer).checkpointFully()
+            writer = nil
+            for suffix in ["-wal", "-shm"] { try FileSync.remove(path + suffix) }
+            try FileSync.syncDirectory(of: path)
+            try FileSync.rename(copy, to: path)
+            try FileSync.syncDirectory(of: path)
+            writer = try Self.openWriter(path, .readWrite, cacheKiB)
+            // Enabling the log used a rollback journal, which a power cut must not bring back.
+            try FileSync.syncDirectory(of: path)
+            idleReaders.withLock { $0 = [] }
+        }
+    }
+
     // MARK: Deferred writes
 
     package var defersWrites: Bool { isDeferring.load(ordering: .acquiring) }

@@ -1,3 +1,4 @@
+import CSQLite
 import Core
 
 #if canImport(Glibc)
@@ -26,7 +27,7 @@ package enum FileSync {
     }
 
     /// Makes the file's content durable; `false` where there is no such file.
-    static func syncFile(_ path: String) throws(CatalogueError) -> Bool {
+    package static func syncFile(_ path: String) throws(SQLiteError) -> Bool {
         announce(.sync(path), isDone: false)
         let file = openWaiting(path, O_RDONLY)
         if file < 0 {
@@ -40,18 +41,18 @@ package enum FileSync {
     }
 
     /// Makes names in the file's directory durable.
-    static func syncDirectory(of path: String) throws(CatalogueError) {
+    package static func syncDirectory(of path: String) throws(SQLiteError) {
         let slash = path.lastIndex(of: "/")
         let directory = slash.map { String(path[..<$0]) } ?? "."
         _ = try syncFile(directory.isEmpty ? "/" : directory)
     }
 
-    static func size(_ path: String) -> Int? {
+    package static func size(_ path: String) -> Int? {
         var status = stat()
         return stat(path, &status) == 0 ? Int(status.st_size) : nil
     }
 
-    static func rename(_ path: String, to target: String) throws(CatalogueError) {
+    package static func rename(_ path: String, to target: String) throws(SQLiteError) {
         announce(.rename(path, to: target), isDone: false)
         #if canImport(Darwin)
             let result = Darwin.rename(path, target)
@@ -60,19 +61,25 @@ package enum FileSync {
         #else
             let result = Glibc.rename(path, target)
         #endif
-        guard result == 0 else { throw failure(path, "rename to \(target)") }
+        guard result == 0 else { throw failure(path, "rename") }
         announce(.rename(path, to: target), isDone: true)
     }
 
     /// Removes the file if it is there.
-    static func remove(_ path: String) throws(CatalogueError) {
+    package static func remove(_ path: String) throws(SQLiteError) {
         announce(.remove(path), isDone: false)
         guard unlink(path) == 0 || errno == ENOENT else { throw failure(path, "unlink") }
     }
 
-    private static func failure(_ path: String, _ call: String) -> CatalogueError {
+    /// Removes a closed database with its companion files.
+    package static func removeDatabase(_ path: String) throws(SQLiteError) {
+        for suffix in ["-wal", "-shm", "-journal", ""] { try remove(path + suffix) }
+    }
+
+    static func failure(_ path: String, _ call: String) -> SQLiteError {
         let number = errno
-        if number == ENOSPC { return .full(path: path) }
-        return .failed(path: path, detail: "\(call): \(String(cString: strerror(number)))")
+        if number == ENOSPC { return .full }
+        return SQLiteError(
+            code: SQLITE_IOERR, message: "\(call) \(path): \(String(cString: strerror(number)))")
     }
 }
