@@ -26,6 +26,9 @@ package protocol CatalogueStore: AnyObject, Sendable {
     /// Of the change log, by what is applied; 0 without one.
     var changeRevision: UInt64 { get }
 
+    /// Whether every page is verified when it is read.
+    var hasChecksums: Bool { get }
+
     /// Bytes of the store's files: about what a snapshot takes. Looks at the disk.
     var byteCount: Int { get }
 
@@ -109,6 +112,7 @@ extension CatalogueStore {
     }
 
     package var changeRevision: UInt64 { 0 }
+    package var hasChecksums: Bool { false }
     package func digest(token: UInt64) -> ProtoSpanDigest? { nil }
     package func checkFileExists() throws(CatalogueError) {}
 }

@@ -8,7 +8,7 @@ import SQLite
 struct ConversionTables {
     let connection: SQLiteConnection
 
-    private static let schema = [
+    static let schema = [
         "CREATE TABLE bucket_profiles (bucket INTEGER PRIMARY KEY, profile INTEGER NOT NULL)",
         // value: ConversionTask, of which the other columns are copies.
         """

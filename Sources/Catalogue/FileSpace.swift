@@ -17,6 +17,11 @@ package enum FileSpace: Hashable, Sendable {
         _ = try writer.integer("PRAGMA journal_size_limit = \(bytes)")
     }
 
+    /// Bytes by which the write-ahead log may grow before a check ends its read transaction.
+    var growthDuringCheckMax: Int {
+        if case .returned(let bytes) = self { bytes } else { 256 << 20 }
+    }
+
     /// Whether the writer itself copies back a write-ahead log of this length.
     func isCheckpointDue(writeAheadPages pages: Int) -> Bool {
         // A reader may hold the log (a snapshot is being written): do not try at every commit.

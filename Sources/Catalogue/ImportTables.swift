@@ -8,7 +8,7 @@ import SQLite
 struct ImportTables {
     let connection: SQLiteConnection
 
-    private static let schema = [
+    static let schema = [
         // The position of each imported version with an id. A row lasts as long as its version.
         """
         CREATE TABLE version_aliases (

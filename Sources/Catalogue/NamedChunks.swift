@@ -20,6 +20,11 @@ struct NamedChunks {
         return Array(bytes[2..<6] + bytes[..<2] + bytes[6...])
     }
 
+    static func chunk(key: [UInt8]) -> ChunkID? {
+        key.count == ChunkID.byteCount
+            ? ChunkID(bytes: Array(key[4..<6] + key[..<4] + key[6...])) : nil
+    }
+
     func add(_ body: ProtoBody) throws(SQLiteError) {
         for chunk in body.chunked.chunks { try add(Self.key(chunk.id)) }
     }

@@ -14,28 +14,32 @@ extension RangeReader {
             query.withBody
             ? """
             SELECT (SELECT settings FROM bucket_usage WHERE bucket = ?1), heads.head, heads.body,
-                bodies.body
+                bodies.body, heads.bucket, heads.key
             FROM heads LEFT JOIN bodies ON bodies.row = heads.body_row
             WHERE heads.bucket = ?1 AND heads.key = ?2 AND heads.version = 0
             """
             : """
-            SELECT (SELECT settings FROM bucket_usage WHERE bucket = ?1), head, NULL, NULL
+            SELECT (SELECT settings FROM bucket_usage WHERE bucket = ?1), head, NULL, NULL,
+                bucket, key
             FROM heads WHERE bucket = ?1 AND key = ?2 AND version = 0
             """
         let row = try connection.statement(sql)
         row.bind(1, RangeSchema.column(query.bucket)).bind(2, query.key)
         defer { row.reset() }
         guard try row.step() else { return nil }
+        try row.checkAddress(query.bucket, query.key, from: 4)
         var answer = row.withBytes(1) { head in
             row.withBytes(row.isNothing(2) ? 3 : 2) { body in
                 let size =
                     ProtoWriter.size(field: 1, count: head.count)
+                    + ProtoWriter.size(field: 5, count: query.key.count)
                     + (query.withBody ? ProtoWriter.size(field: 2, count: body.count) : 0)
                 var found = ProtoWriter(capacity: size + 16)
                 found.varint(3 << 3 | 2)
                 found.varint(UInt64(size))
                 found.message(1, head)
                 if query.withBody { found.message(2, body) }
+                row.withBytes(5) { found.message(5, $0) }
                 return found
             }
         }
@@ -60,6 +64,7 @@ extension RangeReader {
             if query.withBody { found.message(2, try table.serializedBody(of: version)) }
             if query.withTags { found.message(3, encode(try table.tags(of: version))) }
             found.number(4, UInt64(clamping: version.noncurrentMs))
+            found.blob(5, Array(version.key))
             answer.message(3, found.bytes)
         } else {
             if version == nil, try isFenced(query.bucket) { return Self.failure(.noSuchBucket) }

@@ -283,7 +283,12 @@ struct RangeWalk {
     private mutating func add(
         _ entry: ProtoWalkEntry, _ body: ProtoBody, from first: Int
     ) throws(SQLiteError) {
-        if let task { return select(entry, body.chunked, from: first, profile: task.profile) }
+        if let task {
+            // A length that is too small would replace the chunk with a truncated copy.
+            guard try ReferenceCheck.isComplete(body, size: Int64(entry.size), on: connection)
+            else { throw .damage("an object's chunks do not add up to its size") }
+            return select(entry, body.chunked, from: first, profile: task.profile)
+        }
         var entry = entry
         if query.withBodies { entry.body = body }
         if case .chunked(let chunked) = body.kind {

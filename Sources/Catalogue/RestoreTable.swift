@@ -5,6 +5,8 @@ import SQLite
 ///
 /// A row outlasts its restore, so that a late command cannot begin it again.
 struct RestoreTable {
+    static let schema = "CREATE TABLE restores (bucket INTEGER PRIMARY KEY, value BLOB NOT NULL)"
+
     let connection: SQLiteConnection
 
     func state(of bucket: UInt64) throws(SQLiteError) -> ProtoRestoreState? {
@@ -22,7 +24,7 @@ struct RestoreTable {
     func save(_ state: ProtoRestoreState, of bucket: UInt64) throws(SQLiteError) {
         if try !exists() {
             try connection.execute(
-                "CREATE TABLE restores (bucket INTEGER PRIMARY KEY, value BLOB NOT NULL)")
+                Self.schema)
         }
         try connection.statement("INSERT OR REPLACE INTO restores VALUES (?1, ?2)")
             .bind(1, RangeSchema.column(bucket)).bind(2, encode(state)).run()

@@ -95,7 +95,7 @@ struct SpanDigest {
     }
 
     /// Quoted column names.
-    private func primaryKey(of table: String) throws(SQLiteError) -> [String] {
+    func primaryKey(of table: String) throws(SQLiteError) -> [String] {
         let columns = try connection.prepare(
             "SELECT name FROM pragma_table_info(?1) WHERE pk > 0 ORDER BY pk")
         columns.bind(1, table)
@@ -104,7 +104,7 @@ struct SpanDigest {
         return key.isEmpty ? ["rowid"] : key
     }
 
-    private static func quoted(_ name: String) -> String {
+    static func quoted(_ name: String) -> String {
         "\"" + name.replacing("\"", with: "\"\"") + "\""
     }
 }

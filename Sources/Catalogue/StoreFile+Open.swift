@@ -4,10 +4,14 @@ import SQLite
 /// Opening, copying back, closing.
 extension StoreFile {
     static func openWriter(
-        path: String, machine: any StoreMachine, identity: Int64, space: FileSpace
+        path: String, machine: any StoreMachine, identity: Int64, space: FileSpace,
+        check: StoreSchema.Check = .atOpen
     ) throws(CatalogueError) -> (writer: StoreWriter, note: [UInt8]) {
-        do {
+        try CatalogueError.at(path) {
             try DurableFile.confirm(path + "-wal")
+            if SQLiteConnection.hasDamagedLog(at: path) {
+                throw SQLiteError.damage("its write-ahead log is corrupt")
+            }
             let connection = try SQLiteConnection(
                 path: path, mode: .readWrite, cacheKiB: CatalogueLimits.writerCacheKiB)
             let isNew = try StoreSchema.isEmpty(connection)
@@ -16,7 +20,7 @@ extension StoreFile {
             } else {
                 try StoreSchema.verify(
                     connection, path: path, machine: machine, identity: identity,
-                    isThorough: false)
+                    check: check)
             }
             try space.configure(connection, isNew: isNew)
             let mode = try connection.text("PRAGMA journal_mode = WAL")
@@ -31,13 +35,10 @@ extension StoreFile {
             } else {
                 try StoreSchema.upgrade(connection, path: path, machine: machine)
             }
+            // A new file or a snapshot had a rollback journal until now. Were it back after a power
+            // cut, it would be played over what a checkpoint has brought meanwhile.
+            try FileSync.syncDirectory(of: path)
             return (try StoreWriter(connection: connection), try StoreSchema.note(on: connection))
-        } catch let error as SQLiteError {
-            throw translate(error, path: path)
-        } catch let error as CatalogueError {
-            throw error
-        } catch {
-            throw .failed(path: path, detail: "\(error)")
         }
     }
 
@@ -48,7 +49,7 @@ extension StoreFile {
             return try finishCheckpoint(index: appliedIndex, isComplete: true)
         }
         return try checkpointer.withLock { (connection) throws(CatalogueError) -> UInt64 in
-            do {
+            try CatalogueError.at(path) {
                 let copier = try connection ?? openCheckpointer()
                 connection = copier
                 _ = try copier.checkpointPassively()
@@ -57,12 +58,6 @@ extension StoreFile {
                     (appliedIndex, try copier.checkpointPassively())
                 }
                 return try finishCheckpoint(index: index, isComplete: isComplete)
-            } catch let error as SQLiteError {
-                throw translate(error)
-            } catch let error as CatalogueError {
-                throw error
-            } catch {
-                throw .failed(path: path, detail: "\(error)")
             }
         }
     }
@@ -71,7 +66,7 @@ extension StoreFile {
     private func finishCheckpoint(
         index: UInt64, isComplete: Bool
     ) throws(CatalogueError) -> UInt64 {
-        if !isComplete { _ = try FileSync.syncFile(path + "-wal") }
+        if !isComplete { _ = try CatalogueError.at(path) { try FileSync.syncFile(path + "-wal") } }
         durable.store(index, ordering: .releasing)
         return index
     }
@@ -86,7 +81,7 @@ extension StoreFile {
 
     func close() {
         // What cannot be copied back now is recovered from the log at the next start.
-        _ = try? checkpoint()
+        if isOpen.exchange(false, ordering: .relaxed) { _ = try? checkpoint() }
         writer.withLock { $0 = nil }
         checkpointer.withLock { $0 = nil }
         for slot in readers { slot.connection.withLock { $0 = nil } }

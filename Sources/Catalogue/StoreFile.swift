@@ -23,38 +23,56 @@ final class StoreFile: Sendable {
     let identity: Int64
     let space: FileSpace
     /// `nil` once closed.
-    let writer: Mutex<StoreWriter?>
-    let checkpointer: Mutex<SQLiteConnection?>
+    let writer = Mutex<StoreWriter?>(nil)
+    let checkpointer = Mutex<SQLiteConnection?>(nil)
     let readers: [ReaderSlot]
     /// Held while a snapshot is written or taken in: one after the other.
     let snapshots = Mutex(())
     private let turn = Atomic<Int>(0)
-    let applied: Atomic<UInt64>
-    let durable: Atomic<UInt64>
-    let noteBytes: Mutex<[UInt8]>
-    let rulesInForce: Atomic<Int>
-    let changeRevision: Atomic<UInt64>
+    let applied = Atomic<UInt64>(0)
+    let durable = Atomic<UInt64>(0)
+    let noteBytes = Mutex<[UInt8]>([])
+    let rulesInForce = Atomic<Int>(1)
+    let changeRevision = Atomic<UInt64>(0)
     let digests = RecentDigests()
 
-    init(path: String, machine: any StoreMachine, identity: Int64, space: FileSpace = .kept)
-        throws(CatalogueError)
-    {
+    /// Held by a check or a conversion for as long as its own connection is open.
+    let longReadTurn = Mutex(())
+    let longRead = Mutex<Interruption?>(nil)
+    let isOpen = Atomic(false)
+    let hasChecksums = Atomic(false)
+    /// Whether this process has applied every entry.
+    let isNew = Atomic(false)
+
+    init(
+        path: String, machine: any StoreMachine, identity: Int64, space: FileSpace = .kept,
+        opening: StoreOpening = .checked
+    ) throws(CatalogueError) {
         self.space = space
         self.path = path
         self.machine = machine
         self.identity = identity
-        let opened = try Self.openWriter(
-            path: path, machine: machine, identity: identity, space: space)
-        applied = Atomic(UInt64(bitPattern: opened.writer.registers[.applied]))
-        durable = Atomic(0)
-        noteBytes = Mutex(opened.note)
-        rulesInForce = Atomic(opened.writer.rules)
-        changeRevision = Atomic(opened.writer.changeRevision)
-        writer = Mutex(opened.writer)
-        checkpointer = Mutex(nil)
         readers = (0..<CatalogueLimits.readersMax).map { _ in ReaderSlot() }
-        try FileSync.syncDirectory(of: path)
+        try Self.removeFiles(at: ChecksumConversion.copyPath(of: path))
+        try Self.removeFiles(at: ChecksumConversion.backlogPath(of: path))
+        guard opening != .none else { return }
+        let opened = try open(check: opening == .checked ? .atOpen : .byChecksums)
+        writer.withLock { $0 = opened }
+        isNew.store(appliedIndex == 0, ordering: .relaxed)
         _ = try checkpoint()
+    }
+
+    /// Opens the file, and publishes its state.
+    func open(check: StoreSchema.Check) throws(CatalogueError) -> StoreWriter {
+        let (writer, note) = try Self.openWriter(
+            path: path, machine: machine, identity: identity, space: space, check: check)
+        noteBytes.withLock { $0 = note }
+        changeRevision.store(writer.changeRevision, ordering: .releasing)
+        rulesInForce.store(writer.rules, ordering: .releasing)
+        applied.store(UInt64(bitPattern: writer.registers[.applied]), ordering: .releasing)
+        hasChecksums.store(writer.connection.hasChecksums, ordering: .relaxed)
+        isOpen.store(true, ordering: .relaxed)
+        return writer
     }
 
     var appliedIndex: UInt64 { applied.load(ordering: .acquiring) }
@@ -111,6 +129,7 @@ final class StoreFile: Sendable {
             rulesInForce.store(writer.rules, ordering: .releasing)
             changeRevision.store(writer.changeRevision, ordering: .releasing)
             if let note { noteBytes.withLock { $0 = note } }
+            writer.conversion?.record(entries)
             return results
         }
     }
@@ -202,6 +221,7 @@ final class StoreFile: Sendable {
     ) throws(CatalogueError) -> [UInt8] {
         func use(_ connection: inout SQLiteConnection?) throws(SQLiteError) -> [UInt8] {
             if let connection { return try body(connection) }
+            guard isOpen.load(ordering: .relaxed) else { throw .closed }
             let opened = try SQLiteConnection(
                 path: path, mode: .readOnly, cacheKiB: CatalogueLimits.readerCacheKiB)
             connection = opened

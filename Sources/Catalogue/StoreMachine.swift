@@ -43,6 +43,8 @@ final class StoreWriter: @unchecked Sendable {
     var consumers = ConsumerCache()
     /// Set by an error: memory and file may differ, so nothing more is applied.
     var isBroken = false
+    /// Gets every batch that is applied.
+    var conversion: ChecksumConversion?
     /// Taken in the current batch; published when it commits.
     var digests: [(token: UInt64, digest: ProtoSpanDigest)] = []
     /// The read errors of the current batch's digests, by token.

@@ -2,7 +2,16 @@ import SQLite
 
 /// Tables that every store has, and what tells one store's file from another's.
 enum StoreSchema {
-    static let pageBytes = 4096
+    static let pageBytes = SQLiteConnection.pageBytes
+
+    /// How much of a file is read before it is used.
+    enum Check {
+        case whole
+        /// All of a small file, and the small tables of a large one.
+        case atOpen
+        /// None, if each page is verified when it is read.
+        case byChecksums
+    }
 
     private static let tables =
         [
@@ -31,13 +40,11 @@ enum StoreSchema {
     }
 
     /// Refuses a file that is not what it should be.
-    ///
-    /// - Parameter isThorough: Read all of it, whatever its size.
     static func verify(
         _ connection: SQLiteConnection, path: String, machine: any StoreMachine, identity: Int64,
-        isThorough: Bool
+        check: Check
     ) throws(CatalogueError) {
-        do {
+        try CatalogueError.at(path) {
             guard try connection.integer("PRAGMA application_id") == machine.applicationID else {
                 throw CatalogueError.foreign(
                     path: path, detail: "the file was not written by this kind of store")
@@ -53,18 +60,15 @@ enum StoreSchema {
                     path: path,
                     detail: "the file is of range \(found ?? -1), not of range \(identity)")
             }
-            try checkIntegrity(of: connection, path: path, machine: machine, isThorough: isThorough)
+            if check != .byChecksums || !connection.hasChecksums {
+                try checkIntegrity(
+                    of: connection, path: path, machine: machine, isThorough: check == .whole)
+            }
             let rules = Int(try Registers.read(.rules, on: connection))
             guard rules <= machine.rules.newest else {
                 throw CatalogueError.unknownRules(
                     path: path, found: rules, known: machine.rules.newest)
             }
-        } catch let error as SQLiteError {
-            throw StoreFile.translate(error, path: path)
-        } catch let error as CatalogueError {
-            throw error
-        } catch {
-            throw .failed(path: path, detail: "\(error)")
         }
     }
 

@@ -24,7 +24,7 @@ struct VersionTable {
     func head(_ bucket: UInt64, _ key: Data) throws(SQLiteError) -> StoredVersion? {
         try first(
             """
-            SELECT 0, 0, size, modified, etag, kind, body_row, head, body FROM heads
+            SELECT 0, 0, size, modified, etag, kind, body_row, head, body, bucket, key FROM heads
             WHERE bucket = ?1 AND key = ?2 AND version = 0
             """, bucket, key)
     }
@@ -35,7 +35,8 @@ struct VersionTable {
     ) throws(SQLiteError) -> StoredVersion? {
         try first(
             """
-            SELECT position, noncurrent, size, modified, etag, kind, body_row, head, body
+            SELECT position, noncurrent, size, modified, etag, kind, body_row, head, body,
+                    bucket, key
             FROM versions WHERE bucket = ?1 AND key = ?2 AND position > ?3
             ORDER BY position LIMIT 1
             """, bucket, key
@@ -48,7 +49,8 @@ struct VersionTable {
     ) throws(SQLiteError) -> StoredVersion? {
         let row = try first(
             """
-            SELECT position, noncurrent, size, modified, etag, kind, body_row, head, body
+            SELECT position, noncurrent, size, modified, etag, kind, body_row, head, body,
+                    bucket, key
             FROM versions WHERE bucket = ?1 AND key = ?2 AND position <= ?3
             ORDER BY position DESC LIMIT 1
             """, bucket, key
@@ -76,7 +78,8 @@ struct VersionTable {
         if id.isEmpty {
             return try first(
                 """
-                SELECT position, noncurrent, size, modified, etag, kind, body_row, head, body
+                SELECT position, noncurrent, size, modified, etag, kind, body_row, head, body,
+                    bucket, key
                 FROM versions INDEXED BY null_versions WHERE bucket = ?1 AND key = ?2 AND id = x''
                 """, bucket, key)
         }
@@ -91,7 +94,8 @@ struct VersionTable {
     ) throws(SQLiteError) -> StoredVersion? {
         try first(
             """
-            SELECT position, noncurrent, size, modified, etag, kind, body_row, head, body
+            SELECT position, noncurrent, size, modified, etag, kind, body_row, head, body,
+                    bucket, key
             FROM versions WHERE bucket = ?1 AND key = ?2 AND position = ?3 AND id = ?4
             """, bucket, key
         ) { $0.bind(3, position).bind(4, id) }
@@ -161,6 +165,18 @@ struct VersionTable {
         bind(row.bind(1, RangeSchema.column(bucket)).bind(2, key))
         defer { row.reset() }
         guard try row.step() else { return nil }
+        try row.checkAddress(bucket, key, from: 9)
         return try StoredVersion(row: row, bucket: bucket, key: key, decodesState: hasVersions)
+    }
+}
+
+extension SQLiteStatement {
+    /// In a B-tree whose keys are out of order, a search can return another row.
+    ///
+    /// - Parameter column: Of the row's bucket, which its key follows.
+    func checkAddress(_ bucket: UInt64, _ key: Data, from column: Int32) throws(SQLiteError) {
+        guard integer(column) == RangeSchema.column(bucket),
+            withBytes(column + 1, { found in key.withUnsafeBytes { $0.elementsEqual(found) } })
+        else { throw .damage("a search for one key has found another") }
     }
 }

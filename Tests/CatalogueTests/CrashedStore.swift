@@ -1,5 +1,6 @@
 import Core
 import Foundation
+import SQLite
 import Simulation
 import Synchronization
 
