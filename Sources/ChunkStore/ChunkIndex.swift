@@ -93,7 +93,7 @@ final class ChunkIndex: Sendable {
         }
     }
 
-    private static func entry(of chunk: ChunkID, in db: SQLiteConnection) throws -> ChunkEntry? {
+    static func entry(of chunk: ChunkID, in db: SQLiteConnection) throws -> ChunkEntry? {
         let row = try db.statement(
             "SELECT segment, offset, header, bytes FROM chunks WHERE high = ? AND low = ?"
         ).bind(1, signed(chunk.high)).bind(2, signed(chunk.low))

@@ -155,7 +155,7 @@ extension ChunkStore {
         }
     }
 
-    private func stop(for damage: String) {
+    func stop(for damage: String) {
         state.withLock { state in
             state.fileDamage = state.fileDamage ?? damage
             state.failure = state.failure ?? damage

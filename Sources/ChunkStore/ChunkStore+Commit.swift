@@ -220,6 +220,6 @@ extension ChunkStore {
         let isFarBehind = state.withLock { state in
             state.recent.count >= ChunkStoreLimits.recentCountMax && state.failure == nil
         }
-        if isFarBehind { flush() }
+        if isFarBehind { indexConversion.withLock { _ in flush() } }
     }
 }

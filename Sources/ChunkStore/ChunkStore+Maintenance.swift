@@ -39,7 +39,7 @@ extension ChunkStore {
     /// is there. Blocks.
     package func flush() {
         tombstoneLog.withLock { log in
-            guard failure == nil else { return }
+            guard failure == nil, !state.withLock({ $0.isIndexFrozen }) else { return }
             var batch = IndexBatch()
             let recent = state.withLock { state in
                 (batch.marks, batch.ends, batch.removedSegments) = state.segments.takeChanges()
@@ -177,7 +177,10 @@ extension ChunkStore {
         let most = ChunkStoreLimits.recoveryBatchCount
         for start in stride(from: 0, to: chunks.count, by: most) {
             let some = chunks[start..<min(start + most, chunks.count)]
-            try tombstoneLog.withLock { _ in try index.forgetTombstones(some, before: cutoff) }
+            try tombstoneLog.withLock { _ in
+                if state.withLock({ $0.isIndexFrozen }) { throw ChunkStoreError.overloaded }
+                try index.forgetTombstones(some, before: cutoff)
+            }
         }
         try tombstoneLog.withLock { log in
             try index.makeDurable()

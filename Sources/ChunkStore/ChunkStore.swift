@@ -38,6 +38,8 @@ package final class ChunkStore: Sendable {
         var stale: [StaleCopy]
         var buried: [Extent] = []
         var isFlushing = false
+        /// The index is being copied, and must not change.
+        var isIndexFrozen = false
         var isClosed = false
         /// Why nothing is acknowledged any more.
         var failure: String?
@@ -59,6 +61,8 @@ package final class ChunkStore: Sendable {
     let damageRecord: DamageRecord
     /// Held during a check of all files.
     let fileCheck = Mutex(FileCheck())
+    /// Held while the index is frozen.
+    let indexConversion = Mutex<Void>(())
     let pageMemory = PageMemoryPool()
     let state: Mutex<State>
     /// Held while a segment is made.
@@ -263,6 +267,7 @@ package final class ChunkStore: Sendable {
         let reason = "the index failed: \(error)"
         if Recovery.isDamage(error) {
             try? IndexDoubt.note(error, at: Recovery.markerPath(ofIndex: indexPath))
+            stop(for: reason)
         }
         poison(reason)
         return .diskFailed(reason)

@@ -1,5 +1,6 @@
 import Core
 import Foundation
+import SQLite
 
 /// Whether the index was found damaged while the store ran: a file beside it, for the next start.
 enum IndexDoubt: UInt8 {
@@ -18,7 +19,9 @@ enum IndexDoubt: UInt8 {
     }
 
     static func note(_ error: any Error, at path: String) throws(DurableFileError) {
-        let doubt: Self = error is ChunkIndex.ImpossibleRow ? .certain : .possible
+        let isCertain =
+            error is ChunkIndex.ImpossibleRow || (error as? SQLiteError)?.isChecksumFailure == true
+        let doubt: Self = isCertain ? .certain : .possible
         try DurableFile.replace(path, with: [doubt.rawValue])
     }
 }

@@ -126,8 +126,10 @@ struct Recovery {
                     "the chunk store has format version \(version); this binary supports "
                         + "1 to \(StoreFile.fragmentVersion)")
             } catch is HeaderProblem {
-                // Cut off while it was made, or damaged: then there is something to lose.
-                if isUsed { throw ChunkStoreError.unusable("the file 'store' is damaged") }
+                // Cut off while it was made, or damaged: then the other files name the store.
+                if isUsed, try formerIdentity(disk, names) == nil {
+                    throw ChunkStoreError.unusable("the file 'store' is damaged")
+                }
             }
         }
         var random = Randomness.system
@@ -138,13 +140,16 @@ struct Recovery {
         return store
     }
 
-    /// The store that the other files name, for when the file `store` was deleted.
+    /// The store that the other files name, for when the file `store` is deleted or damaged.
     private static func formerIdentity(
         _ disk: any ChunkDisk, _ names: [String]
     ) throws -> StorageIdentity? {
-        for name in names.sorted() where SegmentHeader.number(ofFile: name) != nil {
+        for name in names.sorted(by: >)
+        where SegmentHeader.number(ofFile: name) ?? TombstoneLog.number(ofFile: name) != nil {
             let bytes = try disk.open(name).read(0..<SegmentHeader.byteCount)
-            if let header = try? SegmentHeader.decode(bytes) { return header.store }
+            if let header = try? SegmentHeader.decode(bytes, versions: StoreFile.versions) {
+                return header.store
+            }
         }
         return nil
     }
@@ -156,11 +161,12 @@ struct Recovery {
         _ path: String, oldestTombstones: UInt32?, isDiskFull: Bool
     ) throws -> (ChunkIndex, isNew: Bool, isLost: Bool) {
         try DurableFile.confirm(path + "-wal")
+        try FileSync.removeDatabase(ChunkStore.conversionPath(ofIndex: path))
         let marker = markerPath(ofIndex: path)
         let isMissing = try FileStatus(path: path)?.bytes ?? 0 == 0
         let doubt = IndexDoubt(at: marker)
         var isLost = true
-        if doubt != .certain, !isMissing {
+        if doubt != .certain, !isMissing, !SQLiteConnection.hasDamagedLog(at: path) {
             do {
                 let index = try ChunkIndex(path: path, defersWrites: isDiskFull)
                 // A disk that failed for a moment looks the same, and to make it anew takes hours.

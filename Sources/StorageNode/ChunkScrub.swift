@@ -2,6 +2,7 @@ import ChunkStore
 import Core
 import Logging
 import Messages
+import SQLite
 
 /// Reads every copy that is here, in the order of the ids, and has bad ones replaced: what goes bad
 /// unread is found while other copies are good.
@@ -41,6 +42,7 @@ struct ChunkScrub: Sendable {
             bytesPerSecond: care.scrubBytesPerSecond)
         var pause: Duration?
         let position = ChunkID(bytes: round.position)
+        if position == nil { try await verifyIndex() }
         for partition in store.partitions where partition >= position?.partition ?? partition {
             var after = partition == position?.partition ? position : nil
             repeat {
@@ -69,6 +71,18 @@ struct ChunkScrub: Sendable {
                 "chunks": "\(finished.chunks)", "corrupt": "\(finished.corrupt)",
                 "repaired": "\(finished.repaired)",
             ])
+    }
+
+    private func verifyIndex() async throws {
+        let step = StorageNodeLimits.indexPagesPerStep
+        let pause = Duration.seconds(step * SQLiteConnection.pageBytes) / care.scrubBytesPerSecond
+        for first in stride(from: 1, to: .max, by: step) {
+            let hasMore = try await whenFree { store throws(ChunkStoreError) in
+                try store.verifyIndexPages(first..<first + step)
+            }
+            guard hasMore else { return }
+            try await clocks.sleep(for: pause)
+        }
     }
 
     /// - Returns: Whether `round` is still the current one.

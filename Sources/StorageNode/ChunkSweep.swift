@@ -14,6 +14,9 @@ import Synchronization
 /// nothing will: see decision 7. Each holder of a chunk finds out by itself; tombstones keep a copy
 /// from being made again meanwhile.
 ///
+/// The catalogue may be damaged, so the chunks stay readable until every range has then passed an
+/// integrity check, and has been asked again (decision 61).
+///
 /// The catalogue may be an older copy, so a round counts before it deletes (``SweepBrake``), and
 /// deletes only while this node knows that the cluster is not on hold.
 struct ChunkSweep: Sendable {
@@ -22,6 +25,8 @@ struct ChunkSweep: Sendable {
         case stale = "no contact with the cluster leader"
         case hold = "the cluster was put on hold"
         case timeline = "the catalogue was restored or rolled back"
+        case unconfirmed = "a range's leader runs an older release, or counts other ranges"
+        case unchecked = "the integrity check of a range has not ended"
 
         var description: String { rawValue }
     }
@@ -79,6 +84,8 @@ struct ChunkSweep: Sendable {
                     "unreferenced": "\(brake.unexplainedCount)", "stored": "\(brake.storedCount)",
                 ])
         }
+        if found?.isEmpty == true { return }
+        try await awaitChecks(since: start)
         guard let found else {
             return try await walk(bornBefore: fence, since: start) {
                 try await delete($0, since: start)
@@ -86,8 +93,29 @@ struct ChunkSweep: Sendable {
         }
         for first in stride(from: 0, to: found.count, by: StorageNodeLimits.sweepBatch) {
             if first > 0 { try await clocks.sleep(for: StorageNodeLimits.sweepBatchPause) }
-            try await delete(
-                Array(found[first...].prefix(StorageNodeLimits.sweepBatch)), since: start)
+            let batch = Array(found[first...].prefix(StorageNodeLimits.sweepBatch))
+            try await delete(unreferenced(batch, since: start), since: start)
+        }
+    }
+
+    /// Waits until every range has passed an integrity check that begins from now on.
+    private func awaitChecks(since start: ClusterState) async throws {
+        let begun = clocks.monotonic.milliseconds
+        var pending = start.ranges.map(\.range)
+        while true {
+            try checkCatalogue(since: start)
+            let elapsed = clocks.monotonic.milliseconds - begun
+            for range in pending
+            where try await questions.isChecked(
+                range, within: elapsed, of: start.ranges.map(\.range))
+            {
+                pending.removeAll { $0 == range }
+            }
+            if pending.isEmpty { return }
+            guard elapsed < StorageNodeLimits.sweepCheckWaitMilliseconds else {
+                throw Interruption.unchecked
+            }
+            try await clocks.sleep(for: .milliseconds(min(100 + elapsed / 4, 10_000)))
         }
     }
 
@@ -223,6 +251,12 @@ protocol SweepAsking: Sendable {
     func unnamed(
         _ chunks: [ChunkID], in range: RangeID
     ) async throws -> (chunks: [ChunkID], fence: UInt32)
+
+    /// Whether the range has passed an integrity check that began at most so many milliseconds ago.
+    /// Asking starts one.
+    ///
+    /// - Throws: Also unless `all` are all ranges of the cluster.
+    func isChecked(_ range: RangeID, within age: UInt64, of all: [RangeID]) async throws -> Bool
 }
 
 struct SweepQuestions: SweepAsking {
@@ -232,13 +266,25 @@ struct SweepQuestions: SweepAsking {
     func unnamed(
         _ chunks: [ChunkID], in range: RangeID
     ) async throws -> (chunks: [ChunkID], fence: UInt32) {
-        let request = ProtoSweepRequest.with {
-            $0.range = range.rawValue
-            $0.timeMs = clocks.wall.milliseconds
-            $0.chunks = chunks.map(\.data)
+        let reply = try await ask(range, .with { $0.chunks = chunks.map(\.data) })
+        return (reply.unnamed.compactMap { ChunkID(bytes: $0) }, reply.fenceS)
+    }
+
+    func isChecked(_ range: RangeID, within age: UInt64, of all: [RangeID]) async throws -> Bool {
+        let reply = try await ask(range, .with { $0.checkWithinMs = age })
+        guard all.map(\.rawValue).sorted().elementsEqual(1...reply.rangeCount) else {
+            throw ChunkSweep.Interruption.unconfirmed
         }
+        return reply.isChecked
+    }
+
+    private func ask(_ range: RangeID, _ request: ProtoSweepRequest) async throws -> ProtoSweepReply
+    {
+        var request = request
+        (request.range, request.timeMs) = (range.rawValue, clocks.wall.milliseconds)
         let reply = try await client.sweep(
             request, deadline: client.now + StorageNodeLimits.sweepDeadline)
-        return (reply.unnamed.compactMap { ChunkID(bytes: $0) }, reply.fenceS)
+        guard reply.rangeCount > 0 else { throw ChunkSweep.Interruption.unconfirmed }
+        return reply
     }
 }

@@ -100,6 +100,11 @@ extension StorageNode {
             me: me, store: store, gate: gate, puller: puller, census: census,
             clocks: clocks, logger: logger)
         let sweep = sweep(of: store)
+        let conversion = IndexConversion(
+            store: store, featureVersion: { self.follower.state.featureVersion },
+            report: { note in self.indexNote.withLock { $0 = note } }, clocks: clocks,
+            logger: logger)
+        async let _: Void = conversion.run()
         return try await withThrowingTaskGroup(of: Void.self) { group in
             defer { group.cancelAll() }
             group.addTask { try await strays.run() }

@@ -100,6 +100,7 @@ package final class StorageNode: Service {
     let scrubProgress: ScrubProgress
     /// Why the disk mark, the scrub's position or the list of corrupt copies was not written.
     let saveFailure = Mutex<String?>(nil)
+    let indexNote = Mutex<String?>(nil)
     let damageCount = ChunkCount()
     private let heartbeats = Mutex<Heartbeats?>(nil)
     private let capacity = Mutex(AdvertisedCapacity())
@@ -360,6 +361,7 @@ package final class StorageNode: Service {
             report.omitsMachine = activeFeatureVersion < FeatureVersion.interoperability
         }
         keyRing.describe(in: &report)
+        if let note = indexNote.withLock({ $0 }) { report.notes.append(note) }
         if let problem = lastSweep.problem(in: gate.map) { report.problems.append(problem) }
         if let reason = departure.withLock({ $0 }) {
             report.problems.append("\(reason): \(keepsIt ?? "it is safe to terminate")")

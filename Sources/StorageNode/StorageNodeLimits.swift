@@ -79,6 +79,9 @@ package enum StorageNodeLimits {
     /// How often, and how long each time, a scrub waits for clients before it backs off.
     static let scrubWaitsMax = 60
     static let scrubWait = Duration.seconds(1)
+    static let indexPagesPerStep = 256
+    /// How long a round of the sweep waits for the integrity check of a range.
+    static let sweepCheckWaitMilliseconds: UInt64 = 24 * 3_600_000
     /// Writes under way that a graceful stop waits for.
     static let stopWait = Duration.seconds(10)
     /// A node with less room than this takes no new chunks, and no copies but those that replace

@@ -25,6 +25,13 @@ import Testing
         /// Runs when a range is asked about chunks.
         let onQuestion = Mutex<@Sendable () -> Void>({})
 
+        let onCheck = Mutex<@Sendable () throws -> Void>({})
+
+        func isChecked(_ range: RangeID, within age: UInt64, of all: [RangeID]) throws -> Bool {
+            try onCheck.withLock { $0 }()
+            return true
+        }
+
         func unnamed(
             _ chunks: [ChunkID], in range: RangeID
         ) async throws -> (chunks: [ChunkID], fence: UInt32) {
@@ -153,6 +160,23 @@ import Testing
         }
     }
 
+    @Test func `chunks stay until a check has passed, and the ranges are asked again`() async throws
+    {
+        try await withStore { store, sweep in
+            let old = try await write(5, born: 500, to: store)
+            ranges.onCheck.withLock { $0 = { throw Ranges.Away() } }
+            await #expect(throws: Ranges.Away.self) { try await sweep.round() }
+            #expect(try stored(old, in: store) == old)
+            ranges.onCheck.withLock {
+                $0 = {
+                    ranges.ranges.withLock { $0[RangeID(rawValue: 1)] = .init(named: [old[0]]) }
+                }
+            }
+            try await sweep.round()
+            #expect(try stored(old, in: store) == [old[0]])
+        }
+    }
+
     @Test func `many chunks are asked about batch by batch`() async throws {
         try await withStore { store, sweep in
             let count = StorageNodeLimits.sweepBatch + 200
@@ -162,7 +186,7 @@ import Testing
             #expect(try stored(old, in: store) == [])
             let asked = ranges.asked.withLock { $0.map(\.count) }
             #expect(asked.allSatisfy { $0 <= StorageNodeLimits.sweepBatch })
-            #expect(asked.reduce(0, +) == 2 * count)
+            #expect(asked.reduce(0, +) == 4 * count)
         }
     }
 
@@ -196,6 +220,7 @@ import Testing
         case .stale: cluster.isFresh.store(false, ordering: .relaxed)
         case .hold: cluster.change { $0.hold.isSet = true }
         case .timeline: cluster.change { $0.timeline = 1_800_000_000_000 }
+        case .unconfirmed, .unchecked: Issue.record("no state of the cluster causes \(cause)")
         }
     }
 

@@ -1,0 +1,56 @@
+import Core
+import SQLite
+
+/// The page checksums of the index.
+extension ChunkStore {
+    /// Free space that a conversion leaves, beyond its copy.
+    private static let conversionMarginBytes: Int = 4 << 20
+
+    static func conversionPath(ofIndex path: String) -> String { path + ".converted" }
+
+    /// Rewrites an index that has no checksums. Meanwhile changes stay in memory, up to a limit.
+    /// Release 0.3.0 must not open the store afterwards. Blocks: O(chunks).
+    ///
+    /// - Returns: Whether it was rewritten.
+    package func addIndexChecksums(until interruption: Interruption) throws -> Bool {
+        if try index.pool.read(\.hasChecksums) { return false }
+        let bytes: Int = [indexPath, indexPath + "-wal"].compactMap(FileSync.size).reduce(0, +)
+        guard !index.pool.defersWrites, try disk.freeBytes() > bytes + Self.conversionMarginBytes
+        else { throw ChunkStoreError.full }
+        do {
+            try index.pool.read { try $0.checkIntegrity(until: interruption) }
+        } catch let error as SQLiteError where error.isDamage {
+            throw indexFailed(ChunkIndex.damage(error.message))
+        }
+        try indexConversion.withLock { _ in try rewriteIndex(until: interruption) }
+        return true
+    }
+
+    private func rewriteIndex(until interruption: Interruption) throws {
+        let copy: String = Self.conversionPath(ofIndex: indexPath)
+        // Every write to the index holds this lock.
+        tombstoneLog.withLock { _ in state.withLock { $0.isIndexFrozen = true } }
+        defer { state.withLock { $0.isIndexFrozen = false } }
+        do {
+            try SQLiteConnection.copyAddingChecksums(of: indexPath, to: copy, until: interruption)
+        } catch {
+            try FileSync.removeDatabase(copy)
+            throw error
+        }
+        try fileCheck.withLock { check in
+            check.index = [:]
+            do { try index.pool.replaceFile(with: copy) } catch { throw indexFailed(error) }
+        }
+    }
+
+    /// Damage stops the store, and its next opening rebuilds the index. Blocks.
+    ///
+    /// - Returns: Whether the index has further pages.
+    package func verifyIndexPages(_ pages: Range<Int>) throws(ChunkStoreError) -> Bool {
+        do {
+            return try index.pool.verifyPages(pages)
+        } catch {
+            throw Recovery.isFull(error) ? .full : indexFailed(error)
+        }
+    }
+}
