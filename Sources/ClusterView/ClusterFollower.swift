@@ -377,6 +377,7 @@ package final class ClusterFollower: Sendable {
                 shared.withLock { $0.troubles.add("\(address): \(error)") }
             }
         }
+        nodes += pool.localCoordinators.filter { !nodes.contains($0) }
         if nodes.isEmpty { return true }
         let isNews = found.withLock { found in
             defer { found = nodes }

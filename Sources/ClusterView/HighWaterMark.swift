@@ -27,12 +27,16 @@ package final class HighWaterMark: Sendable {
     private static let headerBytes = 5
 
     private let path: String
+    private let isSaved: Bool
     private let state: Mutex<State>
     /// A slow disk must not delay the watch.
     private let thread = DiskThread(name: "catalogue-mark", jobCountMax: 1)
 
     /// Reads the file. Without a usable one the node begins with no mark: the others have theirs.
-    package init(directory: String, logger: Logger) {
+    ///
+    /// - Parameter isSaved: `false` keeps later marks in memory only.
+    package init(directory: String, isSaved: Bool = true, logger: Logger) {
+        self.isSaved = isSaved
         path = directory + "/catalogue-mark"
         var mark = ProtoCatalogueMark()
         if FileManager.default.fileExists(atPath: path) {
@@ -71,7 +75,7 @@ package final class HighWaterMark: Sendable {
     package func record(_ mark: ProtoCatalogueMark, at now: MonotonicTime) {
         let isDue = state.withLock { state in
             state.mark = mark
-            guard Self.isSaveDue(state, at: now) else { return false }
+            guard isSaved, Self.isSaveDue(state, at: now) else { return false }
             (state.isSaving, state.savedAt) = (true, now)
             return true
         }

@@ -165,7 +165,9 @@ package final class Coordinator: Service {
             me: configuration.me.node, coordinators: probes.coordinators(of: follower.state),
             expectedCount: configuration.policy.expectedCount)
         var pending: RangeID?
-        for range in consensus.ranges {
+        // The other ranges serve, and no other node could serve these.
+        for range in consensus.ranges
+        where consensus.health(of: range).isTrusted || !consensus.isOnlyVoter(of: range) {
             let group = await consensus.state(of: range)
             if let problem = readiness.problem(of: range, group) { return problem }
             if let group, readiness.awaitsPromotion(in: group) { pending = pending ?? range }
@@ -248,6 +250,7 @@ package final class Coordinator: Service {
         }
         adoptIncarnation(of: proposal)
         try base.clusterIsKnown(proposal.cluster)
+        try FormationStore(directory: configuration.directory).protect()
         for member in proposal.members { base.addresses.set(member.address, of: member.node) }
         let leadership = LeadershipRelay()
         let consensus = try await base.openConsensus(proposal, leadership)
@@ -275,6 +278,7 @@ package final class Coordinator: Service {
             node: .of(configuration), pool: base.pool, follower: follower, logger: base.logger,
             report: { [self] in report(of: services) })
         self.heartbeats.withLock { $0 = heartbeats }
+        defer { self.heartbeats.withLock { $0 = nil } }
         census.withLock { $0 = services.census }
         stalls.withLock { $0 = services.stalls }
         let supersession = SupersessionCheck(
@@ -328,9 +332,12 @@ package final class Coordinator: Service {
             report.notes.append(note)
         }
         if let problem = services.stalls?.problem { report.problems.append(problem) }
+        report.notes += services.comparison.checksums.notes
         report.refusesWrites = isDeparting.load(ordering: .relaxed)
         let consensus = running.withLock { $0 }
-        report.omitsMachine = (consensus?.rules(of: .system) ?? 0) < FeatureVersion.interoperability
+        report.omitsMachine =
+            max(consensus?.rules(of: .system) ?? 0, follower.state.featureVersion)
+            < FeatureVersion.interoperability
         report.isBehind = consensus?.isBehind ?? true
         if consensus?.isLogSlow == true {
             report.notes.append("its disk is slow, so other coordinators lead: check the disk")
@@ -344,7 +351,10 @@ package final class Coordinator: Service {
     }
 
     private var formationRoutes: WireRoutes {
-        FormationService.routes(to: formation) { [follower] in follower.hasStorageInService }
+        FormationService.routes(to: formation) { [weak self] reply in
+            reply.isInService = self?.follower.hasStorageInService ?? false
+            reply.hasQuorum_p = self?.hasQuorum ?? false
+        }
     }
 
     /// Before the node says in any handshake that it belongs to the cluster.
@@ -386,6 +396,9 @@ package protocol RunningConsensus: Consensus, LogHistory, ReplicaControl {
     var room: HostRoom.Left? { get }
     /// Says which coordinators have too little room for more objects, and the bytes left there.
     func setCramped(_ freeBytes: [NodeID: UInt64])
+    /// The leader and the voters of each group, without asking the event loop.
+    var memberships: [(leader: NodeID?, voters: [NodeID])] { get }
+
     /// Where the groups run.
     var eventLoop: any EventLoop { get }
     /// The threads that read and apply, each with its group if it serves only one.

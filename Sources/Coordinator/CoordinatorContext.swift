@@ -1,6 +1,8 @@
 import ClusterView
 import Core
 import Logging
+import Messages
+import NIOCore
 import Wire
 
 /// What the services and background work of a running coordinator share.
@@ -20,5 +22,11 @@ struct CoordinatorContext: Sendable {
         CatalogueClient(pool: pool, clocks: clocks) { [mirror] in
             mirror.state.nodes(of: .coordinator).filter { $0.membership != .left }.map(\.id)
         }
+    }
+
+    /// An answer of the system range on which something may be deleted.
+    func confirmedAnswer(to query: ProtoSystemQuery) async throws -> ProtoSystemAnswer {
+        try await client.query(
+            query, of: .system, deadline: pool.now + NewestMap.callDeadline, isConfirmed: true)
     }
 }

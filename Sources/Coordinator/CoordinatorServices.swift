@@ -10,6 +10,7 @@ struct CoordinatorServices: Sendable {
     let backups: BackupService
     let census: CensusService
     let comparison: CatalogueComparison
+    let witnesses: Witnesses
     let repairStatus: RepairStatusService
     /// `nil` in simulations.
     let stalls: StallMonitor?
@@ -42,7 +43,8 @@ struct CoordinatorServices: Sendable {
         backups = BackupService(context, nodes: keeper)
         let interval = configuration.fsckIntervalMilliseconds
         census = CensusService(context, intervalMilliseconds: interval)
-        comparison = CatalogueComparison(context, intervalMilliseconds: interval)
+        witnesses = Witnesses(context: context, checks: ReplicaChecks(context))
+        comparison = CatalogueComparison(witnesses, intervalMilliseconds: interval)
         repairStatus = RepairStatusService(context, nodes: keeper)
         watch = WatchService(
             consensus: consensus, mirror: mirror, nodes: keeper, changed: changed, clocks: clocks,
@@ -51,7 +53,7 @@ struct CoordinatorServices: Sendable {
             me: context.me, proposal: proposal, consensus: consensus, mirror: mirror,
             nodes: keeper, obstacles: obstacles, clocks: clocks)
         sweep = SweepService(
-            consensus: consensus, clocks: clocks, logger: logger,
+            consensus: consensus, witnesses: witnesses, clocks: clocks, logger: logger,
             ageMilliseconds: configuration.sweepAgeMilliseconds)
     }
 
@@ -76,6 +78,7 @@ struct CoordinatorServices: Sendable {
         routes.on(.control) { call in call.respond { try await control.answer(try $0.decode()) } }
         backups.addRoutes(to: &routes)
         comparison.addRoutes(to: &routes)
+        witnesses.addRoutes(to: &routes)
         repairStatus.addRoutes(to: &routes)
         UnreferencedService(context).addRoutes(to: &routes)
     }

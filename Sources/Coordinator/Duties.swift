@@ -53,7 +53,7 @@ struct Duties: Sendable {
         services.start(in: &group)
         group.addTask {
             var worker = LifecycleWorker(
-                context, settings: configuration.lifecycle, progress: lifecycle)
+                services.witnesses, settings: configuration.lifecycle, progress: lifecycle)
             try await worker.run()
         }
     }
@@ -65,7 +65,8 @@ struct Duties: Sendable {
         return Housekeeper(
             consensus: consensus, allowsDeletion: { [mirror] in mirror.allowsDeletion },
             garbage: GarbageWorker(
-                consensus: consensus, mirror: mirror, pool: base.pool, clocks: base.clocks,
+                consensus: consensus, witnesses: services.witnesses, mirror: mirror,
+                pool: base.pool, clocks: base.clocks,
                 logger: base.logger, graceMilliseconds: configuration.garbageGraceMilliseconds),
             repairs: RepairWorker(
                 consensus: consensus, mirror: mirror, backlog: backlog, pool: base.pool,
@@ -77,7 +78,8 @@ struct Duties: Sendable {
                     pool: base.pool, clocks: base.clocks, coordinators: coordinators),
                 clocks: base.clocks, logger: base.logger),
             uploads: StaleUploadWorker(
-                consensus: consensus, clocks: base.clocks, logger: base.logger,
+                consensus: consensus, witnesses: services.witnesses, clocks: base.clocks,
+                logger: base.logger,
                 expiryMilliseconds: configuration.staleUploadsExpiryMilliseconds,
                 sweepAgeMilliseconds: configuration.sweepAgeMilliseconds),
             usage: UsageWorker(consensus: consensus, clocks: base.clocks, logger: base.logger),

@@ -90,6 +90,7 @@ package enum DataDirectoryError: Error, Equatable, CustomStringConvertible {
 /// | file | |
 /// |---|---|
 /// | `node.json` | identity, see ``NodeIdentity``; replaced as a whole, never changed in place |
+/// | `node.json.copy` | repairs it, see ``ShadowCopy`` |
 /// | `lock` | held (`flock`) while a process works here; says its process id |
 ///
 /// The lock ends with the process, however that ends. Roles keep their own folders beside these.
@@ -125,6 +126,7 @@ package final class DataDirectory: Sendable {
             }
             // What it keeps is wanted, however full the disk is: its role refuses what has no room.
             do { try checkWritable(path) } catch .full {}
+            try protectIdentity(in: path)
             return DataDirectory(path: path, lock: lock, identity: identity)
         }
         if let found = try files(in: path).first(where: { !isOurs($0) }) {
@@ -160,11 +162,29 @@ package final class DataDirectory: Sendable {
         identity.cluster = cluster
         try Self.write(identity, to: path)
         state.value = identity
+        try Self.protectIdentity(in: path)
+    }
+
+    /// Makes the directory that of a new node in the same cluster.
+    package func replaceNode(with node: NodeID) throws(DataDirectoryError) {
+        let new = NodeIdentity(node: node, cluster: identity.cluster, role: identity.role)
+        try Self.write(new, to: path)
+        state.value = new
+        try Self.protectIdentity(in: path)
     }
 
     // MARK: Files
 
+    private static func protectIdentity(in path: String) throws(DataDirectoryError) {
+        do { try ShadowCopy.synchronize(path + "/" + fileName) } catch {
+            throw translate(SystemFile.Failure(operation: error.call, code: error.code), path: path)
+        }
+    }
+
     static func identityBytes(in path: String) throws(DataDirectoryError) -> Data? {
+        if let corrected = ShadowCopy.correction(of: path + "/" + fileName) {
+            return Data(corrected)
+        }
         do {
             return try SystemFile.read(path + "/" + fileName, bytesMax: 64 << 10)
         } catch {

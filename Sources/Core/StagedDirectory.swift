@@ -60,6 +60,14 @@ package struct StagedDirectory: Sendable {
         var offset = 0
         while true {
             var count = pread(from.descriptor, &piece, piece.count, off_t(offset))
+            if count < 0, errno == EIO {
+                count = pread(from.descriptor, &piece, 4096, off_t(offset))
+                // The copy has zeros for an unreadable page, which its checks then find.
+                if count < 0, errno == EIO, offset < lseek(from.descriptor, 0, SEEK_END) {
+                    count = 4096
+                    piece.replaceSubrange(0..<count, with: repeatElement(0, count: count))
+                }
+            }
             if count == 0 { break }
             if count > 0 { count = pwrite(to.descriptor, piece, count, off_t(offset)) }
             if count < 0, errno != EINTR { throw failure("copy \(source)") }

@@ -63,11 +63,19 @@ extension ObjectService {
     ) async throws(ObjectStoreError) -> ProtoRangeAnswer {
         var query = ProtoRangeQuery()
         query.kind = kind
+        let answer: ProtoRangeAnswer
         do {
-            return try await catalogue.query(query, bucket: bucket, deadline: deadline)
+            answer = try await catalogue.query(query, bucket: bucket, deadline: deadline)
         } catch {
             throw ObjectStoreError(error)
         }
+        // Coordinators before release 0.4.0 do not send the key.
+        if case .getObject(let wanted) = kind, case .object(let found) = answer.kind,
+            !found.key.isEmpty, found.key != wanted.key
+        {
+            throw .damaged("the catalogue returned the row of another key")
+        }
+        return answer
     }
 
     /// A query that release 0.1.0 lacks. It is sent whatever the watch says, which may lag behind

@@ -52,6 +52,9 @@ package final class RaftLog: Sendable {
         state = Mutex(opened)
     }
 
+    /// Closes the files, so that their disk can be unmounted. The log is not used afterwards.
+    package func close() { state.withLock { $0.close() } }
+
     // MARK: Writing
 
     /// Begins the group's log anew behind `mark`: a new group (mark zero, with its first

@@ -31,6 +31,8 @@ package final class PortListener: Sendable {
         package var sharedWire: (@Sendable (NodeID?) -> WireServer?)?
         /// For nodes that have no certificate yet; coordinators only.
         package var enrolment: EnrolmentServer?
+        /// In its place, for a process whose coordinators come and go.
+        package var sharedEnrolment: (@Sendable () -> EnrolmentServer?)?
         package var http: Initializer?
         /// Returns the TLS context for a new HTTPS connection, which ``http`` then serves.
         package var https: (@Sendable () -> NIOSSLContext)?

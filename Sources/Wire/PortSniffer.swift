@@ -53,7 +53,7 @@ final class PortSniffer: ChannelDuplexHandler, RemovableChannelHandler {
                 context.eventLoop.makeCompletedFuture { try wire.initialize(context.channel) }
             }
         case .tls(let alpn, _) where alpn.contains(EnrolmentChannel.alpn):
-            guard let enrolment = configuration.enrolment else {
+            guard let enrolment = configuration.enrolment ?? configuration.sharedEnrolment?() else {
                 refuse(context, "nodes join at coordinators only")
                 return
             }

@@ -15,6 +15,8 @@ package enum WireDialer: Sendable {
 package struct LocalNodes: Sendable {
     let address: String
     let server: @Sendable (NodeID?) -> WireServer?
+    /// A call by address reaches only one of them.
+    package var coordinators: @Sendable () -> [NodeID] = { [] }
 
     /// - Parameters:
     ///   - address: The one that they advertise. It need not resolve or route here.

@@ -66,6 +66,8 @@ package final class WirePool: Sendable {
 
     package var roundTrips: RoundTrips { configuration.roundTrips }
 
+    package var localCoordinators: [NodeID] { configuration.localNodes?.coordinators() ?? [] }
+
     package var identity: PeerIdentity { configuration.certificates.identity }
 
     /// What deadlines of calls are counted from.

@@ -62,6 +62,16 @@ import Wire
         #expect(consensus.count == 1)
     }
 
+    @Test func `garbage that no second replica has stays`() async throws {
+        let consensus = GarbageQueue(
+            rows: [.with { ($0.row, $0.isLastBatch) = (1, true) }], holder: NodeID(high: 0, low: 1))
+        let worker = try await worker(
+            consensus, mirror(of: consensus), witness: .init(isEmpty: true))
+        var place = GarbagePlace()
+        await #expect(throws: Unconfirmed.disputed) { try await worker.round(range, &place) }
+        #expect(consensus.count == 1)
+    }
+
     /// A minute of grace, and a look every half.
     @Test func `a row is known once this node has had it for the grace period`() {
         var place = GarbagePlace()
@@ -147,11 +157,12 @@ import Wire
 
     private func worker(
         _ consensus: GarbageQueue, _ mirror: SystemMirror, _ clocks: any Clocks = SystemClocks(),
-        graceMilliseconds: Int64 = 0
+        graceMilliseconds: Int64 = 0, witness: FakeWitness = FakeWitness()
     ) throws -> GarbageWorker {
         let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
         return GarbageWorker(
-            consensus: consensus, mirror: mirror, pool: try .reachingNobody(logger), clocks: clocks,
+            consensus: consensus, witnesses: witness, mirror: mirror,
+            pool: try .reachingNobody(logger), clocks: clocks,
             logger: logger, graceMilliseconds: graceMilliseconds)
     }
 }

@@ -125,10 +125,11 @@ private final class LoneRange: Consensus {
     private let range = RangeID(rawValue: 1)
 
     private func worker(
-        _ group: LoneRange, _ clock: WallClock, expiry: Int64? = 7 * Self.day
+        _ group: LoneRange, _ clock: WallClock, expiry: Int64? = 7 * Self.day,
+        witness: FakeWitness = FakeWitness()
     ) -> StaleUploadWorker {
         StaleUploadWorker(
-            consensus: group, clocks: clock,
+            consensus: group, witnesses: witness, clocks: clock,
             logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() },
             expiryMilliseconds: expiry, sweepAgeMilliseconds: Self.day)
     }
@@ -157,6 +158,16 @@ private final class LoneRange: Consensus {
         #expect(try await worker.round(range, &place) == 1)
         #expect(try group.uploads() == ["alive", "young"])
         #expect(try await worker.round(range, &place) == 0)
+    }
+
+    @Test func `an upload that only one replica finds stale stays`() async throws {
+        let group = try threeUploads()
+        let worker = worker(
+            group, WallClock(Self.start + 8 * Self.day), witness: .init(isEmpty: true))
+        var place = StaleUploadPlace()
+        _ = try await worker.round(range, &place)
+        await #expect(throws: Unconfirmed.disputed) { try await worker.round(range, &place) }
+        #expect(try group.uploads().count == 3)
     }
 
     @Test func `a clock that is ahead alone makes no upload old`() async throws {

@@ -51,6 +51,23 @@ import Testing
         #expect(plan(voters: [1, 2, 3, 4], healthy: [1, 2, 3, 4, 5]) == .addLearner(node(5)))
     }
 
+    @Test func `voters share a machine only until there are three machines`() {
+        func preferred(_ machines: [String]) -> Set<NodeID> {
+            var all: [NodeID: VoterPlan.Coordinator] = [:]
+            for (number, machine) in zip(UInt64(1)..., machines) {
+                all[node(number)] = .init(.healthy, zone: "", joinedMilliseconds: Int64(number))
+                all[node(number)]?.machine = machine
+            }
+            let voters = [1, 2, 3].map(node)
+            let learners = all.filter { !voters.contains($0.key) }.mapValues { _ in true }
+            return Set(
+                VoterPlan(voters: voters, learners: learners, coordinators: all, expectedCount: 1)
+                    .preferredVoters)
+        }
+        #expect(preferred(["a", "a", "a", "b", "b"]) == Set([1, 2, 3].map(node)))
+        #expect(preferred(["a", "a", "a", "b", ""]) == Set([1, 4, 5].map(node)))
+    }
+
     @Test func `a silent voter is waited for`() {
         #expect(
             plan(voters: [1, 2, 3], learners: [4: true], healthy: [1, 2, 4], silent: [3]) == .none)

@@ -35,7 +35,7 @@ final class BackupSnapshots: Sendable {
         let request: ProtoSnapshotRequest = try call.decode()
         let range = RangeID(rawValue: request.range)
         guard let store = context.consensus.store(of: range) else {
-            throw WireFailure(.badRequest, "there is no \(range)")
+            throw WireFailure(.badRequest, "its replica of \(range) is damaged or missing")
         }
         if request.followersOnly, context.consensus.isLeader(range) {
             throw WireFailure(.unavailable, "it leads \(range)")
@@ -53,6 +53,7 @@ final class BackupSnapshots: Sendable {
             context.logger.error(
                 "cannot write a snapshot for a backup",
                 metadata: ["range": "\(range)", "error": "\(error)"])
+            if error.isDamage { await context.consensus.report(error, of: range) }
             throw WireFailure(.internalError, "\(error)")
         }
         call.finish()

@@ -9,10 +9,8 @@ import NIOCore
 /// pins that no record holds, so a writer that dies at any point leaves nothing behind.
 struct PinController {
     static let pause = Duration.seconds(2)
-    private static let callDeadline = TimeAmount.seconds(10)
 
     private let context: CoordinatorContext
-    private let client: CatalogueClient
     private let nodes: NodeKeeper
     private var plan = PinPlan()
 
@@ -21,7 +19,6 @@ struct PinController {
     init(_ context: CoordinatorContext, nodes: NodeKeeper) {
         self.nodes = nodes
         self.context = context
-        client = context.client
     }
 
     mutating func round() async {
@@ -48,7 +45,11 @@ struct PinController {
             return
         }
         for id in PinPlan.expired(in: records, at: context.clocks.wall) {
-            guard await change(id, .releasePin(.expired)) else { return }
+            guard
+                PinPlan.expired(in: try await confirmedRecords(), at: context.clocks.wall).contains(
+                    id),
+                await change(id, .releasePin(.expired))
+            else { return }
             context.logger.notice("backup pin expired", metadata: ["backup": "\(id)"])
         }
         let isSharedDiskFull = await isSharedDiskFull
@@ -108,19 +109,21 @@ struct PinController {
         guard !pins.isEmpty else { return }
         let known = Self.held(in: try await consensus.localBackups())
         guard pins.contains(where: { !known.contains($0.backup) }) else { return }
-        let answer: ProtoSystemAnswer = try await client.query(
-            ProtoSystemQuery.with { $0.listBackups = ProtoListBackups() }, of: .system,
-            deadline: client.now + Self.callDeadline)
-        guard case .backups(let list) = answer.kind else {
-            throw CatalogueClientError.malformed("no list of backups: \(answer.detail)")
-        }
-        let held = Self.held(in: list.backups)
+        let held = Self.held(in: try await confirmedRecords())
         for (range, backup) in pins where !held.contains(backup) {
             // Repeated in the next round if it does not get through.
             _ = await SystemProposal.propose(range, consensus, context.clocks, context.logger) {
                 $0.unpinGarbage.backup = backup
             }
         }
+    }
+
+    private func confirmedRecords() async throws -> [ProtoBackupRecord] {
+        let answer = try await context.confirmedAnswer(to: .with { $0.listBackups = .init() })
+        guard case .backups(let list) = answer.kind else {
+            throw CatalogueClientError.malformed("no list of backups: \(answer.detail)")
+        }
+        return list.backups
     }
 
     private static func held(in records: [ProtoBackupRecord]) -> Set<String> {

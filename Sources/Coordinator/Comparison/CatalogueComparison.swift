@@ -16,16 +16,26 @@ struct CatalogueComparison: Sendable {
     private let peers: ComparisonPeers
     private let intervalMilliseconds: Int64?
 
-    init(_ context: CoordinatorContext, intervalMilliseconds: Int64?) {
+    let checksums: ChecksumController
+
+    init(_ witnesses: Witnesses, intervalMilliseconds: Int64?) {
+        let (context, checks) = (witnesses.context, witnesses.checks)
         self.context = context
         self.intervalMilliseconds = intervalMilliseconds
-        records = ComparisonRecords(context, isScheduled: intervalMilliseconds != nil)
-        peers = ComparisonPeers(context: context, records: records)
+        records = ComparisonRecords(context, checks, isScheduled: intervalMilliseconds != nil)
+        peers = ComparisonPeers(context: context, records: records, witnesses: witnesses)
+        checksums = ChecksumController(context, checks: checks, records: records)
     }
 
     func addRoutes(to routes: inout WireRoutes) {
         routes.on(.digest) { call in
             call.respond { try await peers.answer(try $0.decode(), from: $0.peer.node) }
+        }
+        routes.on(.scrub) { call in
+            for range in context.consensus.ranges {
+                peers.witnesses.checks.hasPassed(range, within: 0, isUrgent: true)
+            }
+            call.reply(ProtoScrubReply())
         }
     }
 
@@ -33,10 +43,11 @@ struct CatalogueComparison: Sendable {
     func describe(in reply: inout ProtoStatusReply) async {
         reply.comparedRows = records.comparedRows.load(ordering: .relaxed)
         for slot in reply.groups.indices {
-            guard let status = records[RangeID(rawValue: reply.groups[slot].range)] else {
-                continue
+            let range = RangeID(rawValue: reply.groups[slot].range)
+            if let status = records[range] { reply.groups[slot].comparison = status }
+            if context.consensus.isOnlyVoter(of: range) {
+                reply.groups[slot].damage = ownProblem(of: range) ?? ""
             }
-            reply.groups[slot].comparison = status
         }
     }
 
@@ -49,7 +60,9 @@ struct CatalogueComparison: Sendable {
                 var leader = ComparisonLeader(peers, intervalMilliseconds: intervalMilliseconds)
                 try await leader.run()
             }
-            group.addTask { try await ReplicaRebuilder(context: context, records: records).run() }
+            group.addTask { try await ReplicaRebuilder(peers).run() }
+            group.addTask { try await peers.witnesses.checks.run() }
+            group.addTask { try await checksums.run() }
             try await group.waitForAll()
         }
     }
@@ -66,16 +79,22 @@ struct CatalogueComparison: Sendable {
             return "its catalogue replica of \(range) is being rebuilt from another coordinator; "
                 + "if this does not end, see its log"
         }
+        if let damage = health.damage, context.consensus.isOnlyVoter(of: range) {
+            return "\(range) of the catalogue is damaged, and its buckets "
+                + (health.isSuspended ? "are unavailable" : "take no writes")
+                + ": check the disk, stop this node and run `dstnode recover` (\(damage))"
+        }
         return health.damage.map {
             "its catalogue replica of \(range) is damaged (\($0)): check the disk. It is rebuilt "
-                + "once a majority of the coordinators agrees on the content"
+                + "from a healthy coordinator; if there is none, see `dstnode recover --help`"
         }
     }
 
     /// Reported by the range's leader, until a later comparison finds none.
     private func difference(in range: RangeID) -> String? {
         guard context.consensus.isLeader(range), let status = records[range],
-            !status.differing.isEmpty
+            !status.differing.isEmpty,
+            !context.consensus.isOnlyVoter(of: range) || ownProblem(of: range) == nil
         else { return nil }
         let names = context.names(of: status.differing)
         let place = status.table.isEmpty ? "" : " (table \(status.table))"

@@ -9,6 +9,7 @@ struct ComparisonLeader: Sendable {
     /// Between two exchanges: while all members are verified, and otherwise.
     private static let calmMilliseconds: UInt64 = 5_000
     private static let alertMilliseconds: UInt64 = 1_000
+    private static let checkStallMilliseconds: UInt64 = 600_000
 
     private let peers: ComparisonPeers
     private let intervalMilliseconds: Int64?
@@ -49,7 +50,7 @@ struct ComparisonLeader: Sendable {
         guard let last = lastRounds[range] else { return true }
         let isCalm =
             schedule.reason(members: [], replies: [:]) == nil && schedule.last.differing.isEmpty
-            && schedule.last.unknown.isEmpty
+            && schedule.last.unknown.isEmpty && !peers.witnesses.checks.wantsComparison(of: range)
         let pause = isCalm ? Self.calmMilliseconds : Self.alertMilliseconds
         return context.clocks.monotonic.milliseconds >= last + pause
     }
@@ -57,10 +58,14 @@ struct ComparisonLeader: Sendable {
     private func round(_ range: RangeID) async throws {
         guard let group = await context.consensus.state(of: range) else { return }
         let members = Set(group.voters).union(group.learners.keys)
-        let replies = await exchange(range, with: members)
+        var replies = await exchange(range, with: members)
         guard let schedule = schedule(of: range),
             let reason = schedule.reason(members: members, replies: replies)
         else { return }
+        if reason != .followUp || replies.values.contains(where: \.wantsComparison) {
+            try await check(range, on: Set(replies.keys))
+            replies = await exchange(range, with: members)
+        }
         let tally = ComparisonTally(
             voters: Set(group.voters), members: members,
             participants: Set(replies.filter { !$0.value.isSuspended }.keys),
@@ -85,6 +90,22 @@ struct ComparisonLeader: Sendable {
         report(status, of: range)
         await peers.records.accept(status, of: range)
         _ = await exchange(range, with: members)
+    }
+
+    /// Waits while the members check their own replicas, for as long as they advance.
+    private func check(_ range: RangeID, on members: Set<NodeID>) async throws {
+        var now: UInt64 { context.clocks.monotonic.milliseconds }
+        let begun = now
+        var (waiting, progress, advancedAt) = (members, UInt64(0), begun)
+        while context.consensus.isLeader(range), now < advancedAt + Self.checkStallMilliseconds {
+            let replies = await peers.ask(waiting, about: range, .checkWithinMs(now - begun))
+            waiting = Set(replies.filter(\.value.isChecking).keys)
+            if waiting.isEmpty { return }
+            let sum = replies.values.reduce(0) { $0 &+ $1.checkProgress }
+            if sum != progress { (progress, advancedAt) = (sum, now) }
+            peers.records.comparedRows.wrappingAdd(1, ordering: .relaxed)
+            try await context.clocks.sleep(for: .milliseconds(min(10 + (now - begun) / 4, 1_000)))
+        }
     }
 
     private func exchange(

@@ -9,6 +9,7 @@ struct ComparisonPeers: Sendable {
 
     let context: CoordinatorContext
     let records: ComparisonRecords
+    let witnesses: Witnesses
 
     /// Asks members at the same time, this node included. Those that do not respond are left out.
     func ask(
@@ -53,11 +54,22 @@ struct ComparisonPeers: Sendable {
             reply.status = records[range] ?? known
         case .snapshotFrom(let index):
             do {
-                if known.differing.contains(context.me.data) { throw ReplacementError.inDoubt }
+                // Without a majority all count as differing, and checksums show which is intact.
+                if known.differing.contains(context.me.data),
+                    !known.isUndecided || consensus.store(of: range)?.hasChecksums != true
+                {
+                    throw ReplacementError.inDoubt
+                }
                 try await consensus.sendReplacement(of: range, to: node, from: index)
             } catch {
                 throw WireFailure(.unavailable, "\(error)")
             }
+        case .witness(let witness):
+            reply.answer = try await witnesses.answer(witness, of: range)
+            reply.isOnHold = !context.mirror.allowsDeletion
+        case .checkWithinMs(let age):
+            reply.isChecking = witnesses.checks.hasPassed(range, within: age, isUrgent: true) == nil
+            reply.checkProgress = witnesses.checks.progress.load(ordering: .relaxed)
         case nil: throw WireFailure(.badRequest, "the request is of an unknown kind")
         }
         let health = consensus.health(of: range)
@@ -65,6 +77,8 @@ struct ComparisonPeers: Sendable {
         reply.isSuspended = health.isSuspended
         reply.isDamaged = health.damage != nil
         reply.hadReadError = health.hadReadError
+        reply.hasChecksums_p = consensus.store(of: range)?.hasChecksums ?? false
+        reply.wantsComparison = witnesses.checks.wantsComparison(of: range)
         return reply
     }
 }

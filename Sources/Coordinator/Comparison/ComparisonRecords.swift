@@ -8,13 +8,15 @@ import Synchronization
 /// restarts neither postpone the next one nor hide a difference.
 final class ComparisonRecords: Sendable {
     private let context: CoordinatorContext
+    private let checks: ReplicaChecks
     private let isScheduled: Bool
     private let statuses = Mutex<[RangeID: ProtoComparisonStatus]>([:])
     private let thread = DiskThread(name: "comparison", jobCountMax: 256)
     /// By the comparisons that this process has led: `fsck` waits while it rises.
     let comparedRows = Atomic<UInt64>(0)
 
-    init(_ context: CoordinatorContext, isScheduled: Bool) {
+    init(_ context: CoordinatorContext, _ checks: ReplicaChecks, isScheduled: Bool) {
+        self.checks = checks
         self.context = context
         self.isScheduled = isScheduled
     }
@@ -44,6 +46,7 @@ final class ComparisonRecords: Sendable {
         }
         guard isNewer else { return }
         context.consensus.comparisonCompleted(of: range)
+        checks.requestComparison(of: range, false)
         if status.ordersRebuild(of: context.me) {
             context.logger.error(
                 "the local catalogue replica differs from the majority: rebuilding it",

@@ -7,7 +7,7 @@ struct ComparisonSchedule: Sendable {
     enum Reason: Sendable {
         case requested
         case scheduled
-        /// A member reports damage, or was not verified last time and can be now.
+        /// A member reports damage or asks for it, or was not verified last time and can be now.
         case followUp
     }
 
@@ -40,7 +40,9 @@ struct ComparisonSchedule: Sendable {
         let able = replies.filter { !$0.value.isRebuilding }
         let limits = Self.followUpMilliseconds
         let pause = min(limits.lowerBound << min(last.attempts, 20), limits.upperBound)
-        if able.contains(where: { $0.value.isDamaged || unverified.contains($0.key) }) {
+        if able.contains(where: {
+            $0.value.isDamaged || $0.value.wantsComparison || unverified.contains($0.key)
+        }) {
             return hasPassed(pause, since: last.finishedMs)
         }
         return able.values.contains(where: \.hadReadError)

@@ -4,7 +4,8 @@ import Messages
 import NIOCore
 
 /// Rebuilds this coordinator's quarantined replicas, one at a time, from replicas that the last
-/// comparison verified.
+/// comparison verified. A replica that knows of its own damage needs no verdict: where too few are
+/// healthy for one, or it takes long, the source is any healthy replica with page checksums.
 struct ReplicaRebuilder: Sendable {
     private static let tick = Duration.milliseconds(500)
     /// The pause doubles with each failed round: each attempt may copy a whole range.
@@ -12,12 +13,18 @@ struct ReplicaRebuilder: Sendable {
     /// A broken connection ends the transfer sooner.
     private static let transferTimeout = TimeAmount.hours(2)
 
-    let context: CoordinatorContext
-    let records: ComparisonRecords
+    private static let verdictWaitMilliseconds: UInt64 = 60_000
+
+    private let peers: ComparisonPeers
+    private var context: CoordinatorContext { peers.context }
+    private var records: ComparisonRecords { peers.records }
+
+    init(_ peers: ComparisonPeers) { self.peers = peers }
 
     /// Goes on until cancelled.
     func run() async throws {
         var pause = Self.tick
+        var damagedAt: [RangeID: UInt64] = [:]
         while true {
             if pause == Self.tick {
                 try await context.clocks.tick(every: pause)
@@ -25,23 +32,46 @@ struct ReplicaRebuilder: Sendable {
                 try await context.clocks.sleep(for: pause)
             }
             var isDone = true
-            for range in context.consensus.ranges
-            where context.consensus.health(of: range).isQuarantined {
-                if try await !rebuild(range) { isDone = false }
+            for range in context.consensus.ranges {
+                let health = context.consensus.health(of: range)
+                let now = context.clocks.monotonic.milliseconds
+                damagedAt[range] = health.isTrusted ? nil : damagedAt[range] ?? now
+                guard let since = damagedAt[range] else { continue }
+                let isOverdue = now >= since + Self.verdictWaitMilliseconds
+                let sources = await sources(of: range, health, isOverdue: isOverdue)
+                if !sources.isEmpty, try await !rebuild(range, from: sources) { isDone = false }
             }
             pause = isDone ? Self.tick : min(pause * 2, Self.pauseMax)
         }
     }
 
-    private func rebuild(_ range: RangeID) async throws -> Bool {
-        // The leader last: it has the clients' work to do.
-        let leader = await context.consensus.state(of: range)?.leader
-        let verified = Set(nodes: records[range]?.verified ?? []).subtracting([context.me]).sorted()
-        for source in verified.filter({ $0 != leader }) + verified.filter({ $0 == leader }) {
+    /// - Returns: The leader last: it has the clients' work to do.
+    private func sources(
+        of range: RangeID, _ health: ReplicaHealth, isOverdue: Bool
+    ) async -> [NodeID] {
+        guard let group = await context.consensus.state(of: range) else { return [] }
+        var sources = Set(nodes: records[range]?.verified ?? [])
+        if !health.isQuarantined || records[range]?.ordersRebuild(of: context.me) != true {
+            // A replica answers this once it has all that is applied here.
+            let healthy = await peers.ask(
+                Set(group.voters).union(group.learners.keys).subtracting([context.me]),
+                about: range, .witness(.with { $0.index = group.appliedIndex }))
+            let awaitsVerdict = group.voters.count { healthy[$0] != nil } * 2 > group.voters.count
+            if awaitsVerdict, !isOverdue, !health.isQuarantined { return [] }
+            let checksummed = Set(healthy.filter(\.value.hasChecksums_p).keys)
+            sources = health.isQuarantined ? sources.union(checksummed) : checksummed
+        }
+        let others = sources.subtracting([context.me]).sorted()
+        return others.filter { $0 != group.leader } + others.filter { $0 == group.leader }
+    }
+
+    private func rebuild(_ range: RangeID, from sources: [NodeID]) async throws -> Bool {
+        for source in sources {
             let metadata: Logger.Metadata = [
                 "range": "\(range)", "source": "\(context.name(of: source))",
             ]
             do {
+                try await context.consensus.quarantine(range, successors: Set(sources))
                 try await context.consensus.rebuild(range, from: source) { index in
                     let request = ProtoDigestRequest.with {
                         $0.range = range.rawValue

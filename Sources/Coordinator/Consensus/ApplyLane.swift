@@ -38,6 +38,7 @@ final class ApplyLane: Sendable {
         var position: UInt64
         /// The store has these entries from a snapshot that the Raft core knows nothing of.
         var skipsThrough: UInt64 = 0
+        var spareIndex: UInt64?
     }
 
     let range: RangeID
@@ -52,15 +53,16 @@ final class ApplyLane: Sendable {
     /// What the store's note says, or will once the next batch is applied.
     private let note: Mutex<StoreNote>
 
-    /// - Parameter quarantinedAt: For a replica that waits to be rebuilt, where its log starts.
+    /// - Parameter position: Where the group starts, which a suspended store does not tell.
     init(
         range: RangeID, store: any CatalogueStore, note: StoreNote, inbox: HostInbox,
-        observer: any ConsensusObserver, quarantinedAt: LogIndex? = nil
+        observer: any ConsensusObserver, health: ReplicaHealth = ReplicaHealth(),
+        position: LogIndex? = nil
     ) {
         state = Mutex(
             State(
-                health: quarantinedAt == nil ? ReplicaHealth() : .quarantined,
-                position: quarantinedAt?.rawValue ?? store.appliedIndex))
+                health: health,
+                position: position?.rawValue ?? store.appliedIndex))
         self.range = range
         self.store = store
         changeWaiters = ChangeWaiters(revision: store.changeRevision)
@@ -205,22 +207,17 @@ final class ApplyLane: Sendable {
 
     /// - Parameter jobs: The one that failed, and those behind it.
     private func fail(_ jobs: [Job], with error: CatalogueError) {
-        var failure = RaftHostError.whileRunning(range, error)
         if case .install = jobs[0] {
             // The damage is the snapshot's, which is sent again after a restart.
         } else if case .damaged = error {
-            let canBeOutvoted = note.withLock { $0.membership.voters.count } >= 3
-            if canBeOutvoted, store.rules >= FeatureVersion.recovery {
-                updateHealth { ($0.isSuspended, $0.damage) = (true, "\(error)") }
-                hold(jobs)
-                inbox.post(.applied(range, .healthChanged))
-                return inbox.report(error, of: range)
-            }
-            failure = .damaged(range, "\(error)")
+            updateHealth { ($0.isSuspended, $0.damage) = (true, "\(error)") }
+            hold(jobs)
+            inbox.post(.applied(range, .healthChanged))
+            return inbox.report(error, of: range)
         }
         // Nothing is applied here any more: who waits, or comes yet, hears so.
         Self.drop(jobs + takeAll())
-        inbox.post(.failed(failure))
+        inbox.post(.failed(.whileRunning(range, error)))
     }
 
     /// Reports the entries that a replacement brought as applied, and returns the others.
@@ -236,7 +233,24 @@ final class ApplyLane: Sendable {
 
     private func checkpoint() throws(CatalogueError) {
         let durable = LogIndex(rawValue: try store.checkpoint())
+        try updateSpare()
         inbox.post(.applied(range, .checkpointed(durable: durable, storeBytes: store.byteCount)))
+    }
+
+    /// Nothing is served without the system range, and it is small. So its only voter keeps a spare,
+    /// which is written before the log is truncated.
+    private func updateSpare() throws(CatalogueError) {
+        guard range == .system, let store = store as? SQLiteStore, store.hasChecksums,
+            state.withLock({ $0.spareIndex }) != store.appliedIndex
+        else { return }
+        do {
+            let isAlone = note.withLock { $0.membership.voters.count } == 1
+            try isAlone ? store.writeSpare() : store.removeSpare()
+            state.withLock { $0.spareIndex = store.appliedIndex }
+        } catch {
+            // Truncating the log frees space, and the next checkpoint tries again.
+            guard case .full = error else { throw error }
+        }
     }
 
     private func apply(_ items: [Item]) throws(CatalogueError) {
@@ -270,7 +284,7 @@ final class ApplyLane: Sendable {
         defer { isInstalling.store(false, ordering: .relaxed) }
         try adopt(store.install(snapshot: snapshot.path), of: snapshot)
         let index = snapshot.mark.position.index.rawValue
-        state.withLock { ($0.position, $0.skipsThrough) = (index, 0) }
+        state.withLock { ($0.position, $0.skipsThrough, $0.health.damage) = (index, 0, nil) }
         inbox.post(.applied(range, .installed(snapshot.mark)))
         observer.applied(range, index: index)
     }
@@ -296,7 +310,7 @@ final class ApplyLane: Sendable {
 
 extension RaftEntry {
     /// What the state machine sees: nothing of Raft's own entries.
-    fileprivate var command: [UInt8] {
+    var command: [UInt8] {
         if case .command(let bytes) = payload { bytes } else { [] }
     }
 }

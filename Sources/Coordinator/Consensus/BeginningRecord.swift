@@ -13,6 +13,12 @@ struct BeginningRecord {
 
     var isThere: Bool { FileManager.default.fileExists(atPath: path) }
 
+    /// Only together with the node's identity.
+    func remove() throws {
+        try FileManager.default.removeItem(atPath: path)
+        try DurableFile.syncDirectory(URL(filePath: path).deletingLastPathComponent().path)
+    }
+
     /// To be called once the log of every group is durable, and before any takes part in anything.
     /// A node of a version before this file gets it at its next start.
     func write() throws(DurableFileError) {

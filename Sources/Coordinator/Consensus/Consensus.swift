@@ -52,6 +52,8 @@ package enum ConsensusOutcome: Equatable, Sendable {
     /// Nothing was done; shed the request.
     case overloaded
     case noSuchRange
+    /// Nothing was done: the only voter's replica is damaged.
+    case damaged
 }
 
 package struct ConsensusState: Equatable, Sendable {

@@ -150,8 +150,9 @@ extension GroupRunner {
     }
 
     /// The damage that has suspended the state machine, if no rebuild has been ordered in time.
+    /// The log grows meanwhile, unless this is the only voter.
     func unrepairedDamage(now: MonotonicTime) -> String? {
-        guard let suspendedAt,
+        guard let suspendedAt, node.membership.voters != [node.id],
             now.milliseconds >= suspendedAt.milliseconds + RaftHostLimits.verdictWaitMilliseconds
         else { return nil }
         let health = handle.lane.health

@@ -372,21 +372,22 @@ final class HostLoop {
     /// The next comparison decides whether the replica is rebuilt.
     private func receive(_ error: CatalogueError, of range: RangeID, now: MonotonicTime) {
         guard let group = group(range) else { return }
-        group.handle.lane.updateHealth { health in
-            if case .damaged = error {
-                health.damage = health.damage ?? "\(error)"
-            } else {
-                health.hadReadError = true
-            }
+        let membership = group.node.membership
+        let isOnlyVoter = membership.voters == [group.node.id]
+        if error.isDamage, range == .system, isOnlyVoter, membership.learners.isEmpty {
+            return stop(.catalogue(range, error))
         }
+        // Without checksums, nothing tells which of the other answers are right.
+        group.handle.lane.updateHealth {
+            $0.record(error, suspends: isOnlyVoter && !group.handle.store.hasChecksums)
+        }
+        group.followSuspension(now: now)
         let isLeaving = group.suspendedAt == nil && group.leaveToOthers(now: now)
         guard isLeaving || !group.isDamageLogged else { return }
         group.isDamageLogged = true
         logger.error(
-            """
-            the local catalogue replica is damaged: check the disk. Other coordinators lead where \
-            they can, and it is rebuilt if a majority of them agrees
-            """, metadata: ["group": "\(range)", "error": "\(error)"])
+            "the local catalogue replica is damaged: check the disk",
+            metadata: ["group": "\(range)", "error": "\(error)"])
     }
 
     /// Whether the log has no room for what followers will need that are being sent a snapshot.

@@ -85,7 +85,7 @@ final class LogLane: Sendable {
             state.isEnded = true
             state.waiting = []
         }
-        try? await thread.run {}
+        try? await thread.run { self.log.close() }
         thread.stop()
     }
 

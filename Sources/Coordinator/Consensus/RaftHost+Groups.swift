@@ -28,18 +28,15 @@ extension RaftHost.Configuration {
         // Who is no founder waits until the leaders make it a member.
         let first =
             proposal.includes(me) ? Membership(voters: proposal.members.map(\.node)) : nil
-        var groups = [
-            Group(range: .system, firstMembership: first, path: path + "/system.sqlite") {
-                try SystemStore.open(path: path + "/system.sqlite", rules: rules)
+        let numbers = 1...UInt32(max(1, proposal.settings.rangeCount))
+        let groups = ([.system] + numbers.map(RangeID.init(rawValue:))).map { range in
+            let open: @Sendable (StoreOpening) throws -> SQLiteStore = {
+                try SQLiteStore.open(
+                    range, at: path + "/\(range).sqlite", rules: rules, space: space, opening: $0)
             }
-        ]
-        for number in 1...max(1, proposal.settings.rangeCount) {
-            let range = RangeID(rawValue: UInt32(number))
-            let file = path + "/\(range).sqlite"
-            groups.append(
-                Group(range: range, firstMembership: first, path: file) {
-                    try RangeStore.open(path: file, range: range, rules: rules, space: space)
-                })
+            var group = Group(range: range, firstMembership: first) { try open(.checked) }
+            group.reopen = open
+            return group
         }
         self.init(me: me, directory: directory, groups: groups, seed: seed)
         segmentBytes = budget.segmentBytes

@@ -50,6 +50,7 @@ extension RaftHost: LogHistory {
     }
 
     package func refusal(of range: RangeID, seenIndex: UInt64) -> ConsensusOutcome? {
+        if health(of: range).isSuspended, isOnlyVoter(of: range) { return .damaged }
         guard let handle = handles[range], handle.lastIndex.load(ordering: .acquiring) < seenIndex
         else { return nil }
         let leader = handle.state.leader
@@ -60,9 +61,9 @@ extension RaftHost: LogHistory {
         await onLoop(or: ()) { $0.stop(.aheadOfLeader(range)) }
     }
 
-    /// A suspended replica is not to be copied.
+    /// A damaged or suspended replica is not to be copied.
     package func store(of range: RangeID) -> (any CatalogueStore)? {
-        health(of: range).isSuspended ? nil : handles[range]?.store
+        health(of: range).isTrusted ? handles[range]?.store : nil
     }
 }
 

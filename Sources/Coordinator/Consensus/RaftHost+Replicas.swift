@@ -1,3 +1,4 @@
+import Catalogue
 import Core
 import Messages
 import Raft
@@ -6,6 +7,31 @@ import Raft
 extension RaftHost: ReplicaControl {
     package func health(of range: RangeID) -> ReplicaHealth {
         handles[range]?.lane.health ?? ReplicaHealth()
+    }
+
+    package func isOnlyVoter(of range: RangeID) -> Bool { handles[range]?.state.voters == [me] }
+
+    package func report(_ error: CatalogueError, of range: RangeID) async {
+        inbox.report(error, of: range)
+        // The loop takes its events in order.
+        await onLoop(or: ()) { _ in }
+    }
+
+    package func finish(_ conversion: ChecksumConversion, of range: RangeID) async throws {
+        guard let lane = handles[range]?.lane else { return }
+        try await lane.onThread { [inbox] in
+            do throws(CatalogueError) { try conversion.finish() } catch {
+                if (lane.store as? SQLiteStore)?.isOpen == false {
+                    inbox.post(.failed(.whileRunning(range, error)))
+                }
+                throw error
+            }
+        }
+        if range == .system { lane.submit(.checkpoint) }
+    }
+
+    package func confirmRefusals(by check: @escaping RefusalCheck) {
+        refusalCheck.withLock { $0 = check }
     }
 
     package func digest(of range: RangeID, token: UInt64) -> ProtoSpanDigest? {
@@ -53,10 +79,8 @@ extension RaftHost: ReplicaControl {
         try await lane.onThread {
             let bytes = lane.store.byteCount
             let isCheap = bytes <= min(RaftHostLimits.discardedBytesMax, spareBytes / 4)
-            // An empty store stands in for a file that was set aside at the start.
-            let isKept = isCheap && lane.store.appliedIndex > 0
             try files.writeMarker()
-            try lane.replace(with: snapshot, keepingOldAt: isKept ? files.discardedPath : nil)
+            try lane.replace(with: snapshot, keepingOldAt: isCheap ? files.discardedPath : nil)
             try files.removeMarker()
             lane.resume()
         }
@@ -66,10 +90,7 @@ extension RaftHost: ReplicaControl {
     package func sendReplacement(
         of range: RangeID, to node: NodeID, from index: UInt64
     ) async throws {
-        let health = health(of: range)
-        guard let store = handles[range]?.store, !health.isSuspended, health.damage == nil else {
-            throw ReplacementError.inDoubt
-        }
+        guard let store = store(of: range) else { throw ReplacementError.inDoubt }
         guard store.appliedIndex >= max(index, 1) else { throw ReplacementError.behind }
         guard !isSendingReplacement.exchange(true, ordering: .acquiringAndReleasing) else {
             throw ReplacementError.busy

@@ -79,8 +79,8 @@ extension RaftHost: Consensus {
     }
 
     package func localAnswer(_ range: RangeID, _ query: [UInt8]) async throws -> [UInt8] {
-        guard let handle = handles[range] else {
-            throw RaftHostError.stopped("this node has no replica of \(range)")
+        guard let handle = handles[range], !handle.lane.health.isSuspended else {
+            throw RaftHostError.stopped("this node has no usable replica of \(range)")
         }
         let outcome = await withCheckedContinuation { continuation in
             readers.answer(query, from: handle, deadline: .distantFuture) {

@@ -58,13 +58,9 @@ extension RaftHost: RunningConsensus {
             return call.fail(error)
         }
         let range = RangeID(rawValue: request.range)
-        let done: ConsensusCompletion = { outcome in
-            call.reply(
-                ProtoProposeReply.with {
-                    ($0.status, $0.leader) = outcome.statusAndLeader
-                    if case .done(let result) = outcome { $0.result = Data(result) }
-                })
-        }
+        let done: ConsensusCompletion = { self.reply($0, to: request, call) }
+        // A write that met the damage would end the reads too.
+        if health(of: range).damage != nil, isOnlyVoter(of: range) { return done(.damaged) }
         if let refusal = refusal(of: range, seenIndex: request.seenIndex) { return done(refusal) }
         let deadline = call.deadline
         guard isCramped(range), addsObjects(request.command, to: range) else {
@@ -80,6 +76,21 @@ extension RaftHost: RunningConsensus {
         if !isQueued { done(.overloaded) }
     }
 
+    /// After a refusal the proposer deletes its chunks. So a replica without checksums does not
+    /// refuse on its own word: the others may have applied the command.
+    private func reply(
+        _ outcome: ConsensusOutcome, to request: ProtoProposeRequest, _ call: ServerCall
+    ) {
+        let range = RangeID(rawValue: request.range)
+        guard range != .system, handles[range]?.store.hasChecksums == false,
+            case .done(let result) = outcome, !isOnlyVoter(of: range),
+            let chunk = RefusedWrite.chunk(of: request.command, result: result),
+            let check = refusalCheck.withLock({ $0 })
+        else { return call.reply(ProtoProposeReply(outcome)) }
+        // Not `call.respond`: its refusal under load would say that nothing was done.
+        Task { call.reply(ProtoProposeReply(await check(range, chunk) ? outcome : .uncertain)) }
+    }
+
     private func query(_ call: ServerCall) {
         let request: ProtoQueryRequest
         let kind: ProtoRangeQuery.OneOf_Kind?
@@ -90,13 +101,7 @@ extension RaftHost: RunningConsensus {
             return call.fail(error)
         }
         let range = RangeID(rawValue: request.range)
-        let done: ConsensusCompletion = { outcome in
-            call.reply(
-                ProtoQueryReply.with {
-                    ($0.status, $0.leader) = outcome.statusAndLeader
-                    if case .done(let answer) = outcome { $0.answer = Data(answer) }
-                })
-        }
+        let done: ConsensusCompletion = { call.reply(ProtoQueryReply($0)) }
         if let refusal = refusal(of: range, seenIndex: request.seenIndex) { return done(refusal) }
         let bytes = [UInt8](request.query)
         if case .listConsumers(let poll) = kind, let handle = handles[range],
@@ -117,6 +122,22 @@ extension RaftHost: RunningConsensus {
     }
 }
 
+extension ProtoProposeReply {
+    init(_ outcome: ConsensusOutcome) {
+        self.init()
+        (status, leader) = outcome.statusAndLeader
+        if case .done(let bytes) = outcome { result = Data(bytes) }
+    }
+}
+
+extension ProtoQueryReply {
+    init(_ outcome: ConsensusOutcome) {
+        self.init()
+        (status, leader) = outcome.statusAndLeader
+        if case .done(let bytes) = outcome { answer = Data(bytes) }
+    }
+}
+
 extension ConsensusOutcome {
     /// As answers say it.
     var statusAndLeader: (ProtoCatalogueStatus, Data) {
@@ -126,6 +147,7 @@ extension ConsensusOutcome {
         case .uncertain: (.uncertain, Data())
         case .overloaded: (.overloaded, Data())
         case .noSuchRange: (.noSuchRange, Data())
+        case .damaged: (.damaged, Data())
         }
     }
 }

@@ -19,18 +19,17 @@ package final class RaftHost: Sendable {
             package var range: RangeID
             /// Where this node is a founder of the group; `nil` where it will be added.
             package var firstMembership: Membership?
-            /// The state machine's file, if it has one.
-            package var path: String?
             /// Opens the state machine; may block.
             package var open: @Sendable () throws -> any CatalogueStore
+            /// Opens one whose file is damaged; `nil` if it has no file.
+            var reopen: (@Sendable (StoreOpening) throws -> SQLiteStore)?
 
             package init(
-                range: RangeID, firstMembership: Membership?, path: String? = nil,
+                range: RangeID, firstMembership: Membership?,
                 open: @escaping @Sendable () throws -> any CatalogueStore
             ) {
                 self.range = range
                 self.firstMembership = firstMembership
-                self.path = path
                 self.open = open
             }
         }
@@ -90,6 +89,8 @@ package final class RaftHost: Sendable {
     let counters: HostCounters
     let receiver: SnapshotReceiver
     let sender: SnapshotSender
+    /// Says whether a second replica agrees on which of these chunks are referenced.
+    let refusalCheck: Mutex<RefusalCheck?> = Mutex(nil)
     let isSendingReplacement = Atomic(false)
     let me: NodeID
     let directory: String
@@ -131,6 +132,10 @@ package final class RaftHost: Sendable {
 
     package var isBehind: Bool { handles.values.contains { $0.state.isBehind } }
 
+    package var memberships: [(leader: NodeID?, voters: [NodeID])] {
+        handles.values.map(\.state).map { ($0.leader, $0.voters) }
+    }
+
     package var metrics: RaftHostMetrics { counters.value }
 
     // MARK: Life
@@ -162,6 +167,7 @@ package final class RaftHost: Sendable {
     private func end(isClosing: Bool) async {
         guard !isClosed.exchange(true, ordering: .sequentiallyConsistent) else { return }
         endOfFailures.finish()
+        refusalCheck.withLock { $0 = nil }
         let loop = loop
         _ = try? await eventLoop.submit {
             loop.value?.end()
@@ -204,22 +210,6 @@ private struct Parts: Sendable {
     var endOfFailures: AsyncStream<RaftHostError>.Continuation
 }
 
-private struct OpenedStore: Sendable {
-    var group: RaftHost.Configuration.Group
-    var store: any CatalogueStore
-    var isQuarantined: Bool
-}
-
-/// A group whose log and state machine agree.
-private struct OpenedGroup: Sendable {
-    var range: RangeID
-    var store: any CatalogueStore
-    var recovery: RaftRecovery
-    var note: StoreNote
-    var applied: LogPosition
-    var isQuarantined: Bool
-}
-
 extension RaftHost {
     /// Opens log and stores, replays what they lack, and starts the groups.
     ///
@@ -230,9 +220,7 @@ extension RaftHost {
     ) async throws -> RaftHost {
         RaftHostLimits.check()
         let thread = DiskThread(name: "raft-snapshots", jobCountMax: 1_024)
-        let log: RaftLog = try await thread.run { try openLog(configuration) }
-        let stores: [OpenedStore] = try await openStores(configuration)
-        let opened: [OpenedGroup] = try await thread.run { try recover(stores, log, configuration) }
+        let (log, opened) = try await openFiles(configuration, on: thread, logger: logger)
         let loop = NIOLoopBoundBox<HostLoop?>.makeEmptyBox(
             valueType: HostLoop.self, eventLoop: eventLoop)
         let inbox = HostInbox { eventLoop.execute { loop.value?.drain() } }
@@ -240,7 +228,7 @@ extension RaftHost {
         for group in opened {
             let lane = ApplyLane(
                 range: group.range, store: group.store, note: group.note, inbox: inbox,
-                observer: observer, quarantinedAt: group.isQuarantined ? group.applied.index : nil)
+                observer: observer, health: group.health, position: group.applied.index)
             handles[group.range] = GroupHandle(range: group.range, lane: lane)
         }
         let (jobs, endOfJobs) = AsyncStream.makeStream(
@@ -268,106 +256,11 @@ extension RaftHost {
             snapshotJobs: jobs, endOfJobs: endOfJobs, failures: failures,
             endOfFailures: endOfFailures)
         try await start(parts, configuration, transport, observer, logger)
+        // Writes the spare.
+        if let system = handles[.system], system.store.hasChecksums {
+            system.lane.submit(.checkpoint)
+        }
         return RaftHost(parts)
-    }
-
-    /// Blocks.
-    private static func openLog(_ configuration: Configuration) throws(RaftHostError) -> RaftLog {
-        let snapshots = configuration.directory + "/snapshots"
-        let logs = configuration.directory + "/raft-log"
-        // Snapshots on their way when the process ended are useless.
-        try? FileManager.default.removeItem(atPath: snapshots)
-        do {
-            for path in [snapshots, logs] {
-                try FileManager.default.createDirectory(
-                    atPath: path, withIntermediateDirectories: true)
-            }
-            try DurableFile.syncDirectory(configuration.directory)
-        } catch { throw .directory("\(configuration.directory): \(error)") }
-        let log: RaftLog
-        do {
-            log = try RaftLog(
-                disk: configuration.logDisk ?? FileDisk(directory: logs),
-                segmentBytes: configuration.segmentBytes, seed: configuration.seed)
-        } catch { throw .log(error) }
-        if BeginningRecord(directory: configuration.directory).isThere,
-            let lost = configuration.groups.map(\.range).filter({ log.group($0) == nil }).min()
-        {
-            throw .logLost(lost)
-        }
-        return log
-    }
-
-    /// Each store needs several syncs to open, so they open concurrently.
-    ///
-    /// - Returns: In the order of their ranges.
-    private static func openStores(_ configuration: Configuration) async throws -> [OpenedStore] {
-        let groups: [Configuration.Group] = configuration.groups
-        let threads: [DiskThread] = groups.prefix(RaftHostLimits.openingThreadsMax).map { _ in
-            DiskThread(name: "raft-open", jobCountMax: groups.count)
-        }
-        defer { for thread in threads { thread.stop() } }
-        return try await withThrowingTaskGroup(of: OpenedStore.self) { tasks in
-            for (number, group) in groups.enumerated() {
-                let thread: DiskThread = threads[number % threads.count]
-                tasks.addTask { try await thread.run { try openStore(group, configuration) } }
-            }
-            var stores: [OpenedStore] = []
-            for try await store in tasks { stores.append(store) }
-            return stores.sorted { $0.group.range < $1.group.range }
-        }
-    }
-
-    /// Blocks.
-    private static func openStore(
-        _ group: Configuration.Group, _ configuration: Configuration
-    ) throws(RaftHostError) -> OpenedStore {
-        let files = QuarantineFiles(
-            directory: configuration.directory, range: group.range, me: configuration.me)
-        let isQuarantined = files.hasMarker
-        let store: any CatalogueStore
-        do { store = try isQuarantined ? openQuarantined(group, files) : group.open() } catch {
-            guard let error = error as? CatalogueError else {
-                throw .damaged(group.range, "\(error)")
-            }
-            throw .catalogue(group.range, error)
-        }
-        return OpenedStore(group: group, store: store, isQuarantined: isQuarantined)
-    }
-
-    /// Blocks.
-    private static func recover(
-        _ stores: [OpenedStore], _ log: RaftLog, _ configuration: Configuration
-    ) throws(RaftHostError) -> [OpenedGroup] {
-        var opened: [OpenedGroup] = []
-        for one in stores {
-            let (range, first) = (one.group.range, one.group.firstMembership ?? .none)
-            let found =
-                try one.isQuarantined
-                ? GroupRecovery(quarantined: one.store, range: range, log: log)
-                : GroupRecovery(range: range, first: first, store: one.store, log: log)
-            opened.append(
-                OpenedGroup(
-                    range: range, store: one.store, recovery: found.recovery, note: found.note,
-                    applied: found.applied, isQuarantined: one.isQuarantined))
-        }
-        // One sync for all new groups.
-        do { try log.sync() } catch { throw .log(error) }
-        let beginning = BeginningRecord(directory: configuration.directory)
-        do { try beginning.write() } catch { throw .directory("\(error)") }
-        return opened
-    }
-
-    /// An empty store stands in for a file that cannot be opened: it is to be replaced anyway.
-    private static func openQuarantined(
-        _ group: Configuration.Group, _ files: QuarantineFiles
-    ) throws -> any CatalogueStore {
-        do { return try group.open() } catch {
-            if case .unknownRules? = error as? CatalogueError { throw error }
-            guard let path = group.path else { throw error }
-            try CatalogueFiles.discard(path, keepingAt: files.discardedPath)
-            return try group.open()
-        }
     }
 
     private static func start(

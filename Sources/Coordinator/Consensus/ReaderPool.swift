@@ -69,8 +69,8 @@ final class ReaderPool: Sendable {
                 let answers = try group.store.answer(all: own.map { batch[$0].query })
                 for (index, answer) in zip(own, answers) { outcomes[index] = .done(answer) }
             } catch {
-                inbox.report(error, of: group.range)
-                for index in own { outcomes[index] = .uncertain }
+                // One damaged page must not fail the look-ups that do not need it.
+                for index in own { outcomes[index] = read(batch[index].query, group, inbox) }
             }
         }
         return outcomes
@@ -81,11 +81,17 @@ final class ReaderPool: Sendable {
     ) -> ConsensusOutcome {
         // The caller has timed out.
         guard deadline > eventLoop.now else { return .overloaded }
+        return Self.read(query, group, inbox)
+    }
+
+    private static func read(
+        _ query: [UInt8], _ group: GroupHandle, _ inbox: HostInbox
+    ) -> ConsensusOutcome {
         do throws(CatalogueError) {
             return .done(try group.store.answer(query))
         } catch {
             inbox.report(error, of: group.range)
-            return .uncertain
+            return error.isDamage && group.state.voters.count == 1 ? .damaged : .uncertain
         }
     }
 

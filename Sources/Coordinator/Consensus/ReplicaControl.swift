@@ -1,9 +1,22 @@
+import Catalogue
 import Core
+import Foundation
 import Messages
 
 /// What the comparison of replicas needs from the runner of Raft groups.
 package protocol ReplicaControl: Sendable {
     func health(of range: RangeID) -> ReplicaHealth
+
+    /// Whether no other coordinator votes in the range.
+    func isOnlyVoter(of range: RangeID) -> Bool
+
+    /// Takes what a reader of ``RunningConsensus/store(of:)`` has found.
+    func report(_ error: CatalogueError, of range: RangeID) async
+
+    /// Swaps in the converted file, between two batches of entries.
+    func finish(_ conversion: ChecksumConversion, of range: RangeID) async throws
+
+    func confirmRefusals(by check: @escaping RefusalCheck)
 
     /// The digest that this replica took for a recent `DigestSpan` command.
     func digest(of range: RangeID, token: UInt64) -> ProtoSpanDigest?
@@ -35,6 +48,9 @@ package protocol ReplicaControl: Sendable {
     func sendReplacement(of range: RangeID, to node: NodeID, from index: UInt64) async throws
 }
 
+/// Whether a second replica agrees on whether a chunk is referenced.
+package typealias RefusalCheck = @Sendable (RangeID, _ chunk: Data) async -> Bool
+
 /// What is known against one replica on this node.
 package struct ReplicaHealth: Hashable, Sendable {
     /// Committed entries wait and are not applied.
@@ -47,6 +63,15 @@ package struct ReplicaHealth: Hashable, Sendable {
     package var hadReadError = false
 
     static let quarantined = ReplicaHealth(isSuspended: true, isQuarantined: true)
+
+    /// Whether it may be copied, and may confirm a deletion.
+    var isTrusted: Bool { !isSuspended && damage == nil }
+
+    mutating func record(_ error: CatalogueError, suspends: Bool) {
+        guard error.isDamage else { return hadReadError = true }
+        damage = damage ?? "\(error)"
+        if suspends { isSuspended = true }
+    }
 }
 
 /// Why a replica was not rebuilt this time.

@@ -94,7 +94,7 @@ struct SnapshotSender: Sendable {
     ) async throws -> Prepared {
         let (directory, room) = (directory, room)
         return try await thread.run {
-            if handle.lane.health.isSuspended { throw ReplacementError.inDoubt }
+            if !handle.lane.health.isTrusted { throw ReplacementError.inDoubt }
             try room.check(forSnapshotOf: handle.store.byteCount)
             let written = try handle.store.writeSnapshot(to: directory + "/" + name)
             guard let note = StoreNote(bytes: written.note) else {

@@ -3,15 +3,16 @@ import Wire
 
 /// Hands the calls of formation to the actor.
 package enum FormationService {
-    /// - Parameter isInService: Whether storage nodes report to this coordinator's cluster.
+    /// - Parameter describe: Adds the state of the running cluster to a probe's reply.
     package static func routes(
-        to formation: Formation, isInService: @escaping @Sendable () -> Bool = { false }
+        to formation: Formation,
+        describe: @escaping @Sendable (inout ProtoProbeReply) async -> Void = { _ in }
     ) -> WireRoutes {
         var routes = WireRoutes()
         routes.on(.formationProbe) { call in
             call.respond { _ in
                 var reply = await formation.probed()
-                reply.isInService = isInService()
+                await describe(&reply)
                 return reply
             }
         }

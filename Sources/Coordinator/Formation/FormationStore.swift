@@ -21,8 +21,10 @@ struct FormationStore: Sendable {
     func load() throws(FormationError) -> FormationRecord {
         guard FileManager.default.fileExists(atPath: path) else { return FormationRecord() }
         do {
-            let file = try JSONDecoder().decode(
-                File.self, from: Data(contentsOf: URL(filePath: path)))
+            let bytes =
+                try ShadowCopy.correction(of: path).map { Data($0) }
+                ?? Data(contentsOf: URL(filePath: path))
+            let file = try JSONDecoder().decode(File.self, from: bytes)
             guard file.format == Self.format else {
                 throw FormationError.unreadable(
                     "\(path) has format version \(file.format); this binary supports \(Self.format): "
@@ -39,6 +41,9 @@ struct FormationStore: Sendable {
             )
         }
     }
+
+    /// Once the record is final.
+    func protect() throws(DurableFileError) { try ShadowCopy.synchronize(path) }
 
     func save(_ record: FormationRecord) throws(FormationError) {
         do {

@@ -15,6 +15,7 @@ import Wire
 /// again when all other rows had their turn.
 struct GarbageWorker: Sendable {
     let consensus: any Consensus
+    let witnesses: any Witnessing
     let mirror: SystemMirror
     let pool: WirePool
     let clocks: any Clocks
@@ -49,6 +50,7 @@ struct GarbageWorker: Sendable {
                 place.after = 0
                 return removed
             }
+            try await witnesses.confirm(query, of: range) { $0.garbage.rows.starts(with: rows) }
             removed += try await remove(Array(rows), of: range, &silent)
             place.after = last.row
         }

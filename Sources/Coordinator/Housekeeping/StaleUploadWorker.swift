@@ -15,6 +15,7 @@ struct StaleUploadPlace {
 /// their clients are gone, and no list of objects shows what they hold.
 struct StaleUploadWorker: Sendable {
     let consensus: any Consensus
+    let witnesses: any Witnessing
     let clocks: any Clocks
     let logger: Logger
     /// STALE_UPLOADS_EXPIRY; `nil`: never.
@@ -36,6 +37,11 @@ struct StaleUploadWorker: Sendable {
             $0.listStaleUploads.limit = UInt32(CoordinatorLimits.uploadsPerRound)
         }
         guard let list = try await consensus.ask(range, query)?.staleUploads else { return 0 }
+        if !list.uploads.isEmpty {
+            try await witnesses.confirm(query, of: range) {
+                Set($0.staleUploads.uploads).isSuperset(of: list.uploads)
+            }
+        }
         place.fence = list.fenceS
         var count = 0
         defer {

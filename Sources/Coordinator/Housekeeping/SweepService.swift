@@ -10,12 +10,39 @@ import Wire
 /// every range answers so can be removed.
 struct SweepService: Sendable {
     let consensus: any Consensus
+    let witnesses: Witnesses
     let clocks: any Clocks
     let logger: Logger
     /// SWEEP_AGE.
     let ageMilliseconds: Int64
 
     func answer(
+        _ request: ProtoSweepRequest, deadline: NIODeadline
+    ) async throws -> ProtoSweepReply {
+        var reply = try await ownAnswer(request, deadline: deadline)
+        guard reply.status == .done else { return reply }
+        let range = RangeID(rawValue: request.range)
+        reply.rangeCount = UInt32(consensus.ranges.count - 1)
+        do {
+            if request.hasCheckWithinMs {
+                let hasPassed = witnesses.checks.hasPassed(
+                    range, within: request.checkWithinMs, isUrgent: false)
+                if hasPassed == false { throw Unconfirmed.damaged }
+                reply.isChecked = hasPassed == true
+            }
+            if reply.unnamed.isEmpty { return reply }
+            _ = try await witnesses.confirm(
+                .with { $0.findUnnamed.chunks = reply.unnamed }, of: range
+            ) {
+                $0.unnamed.chunks == reply.unnamed
+            }
+        } catch let error as Unconfirmed {
+            throw WireFailure(.unavailable, "\(error)")
+        }
+        return reply
+    }
+
+    private func ownAnswer(
         _ request: ProtoSweepRequest, deadline: NIODeadline
     ) async throws -> ProtoSweepReply {
         let range = RangeID(rawValue: request.range)

@@ -27,9 +27,10 @@ struct LifecycleCatalogue: Sendable {
     let bucket: ProtoBucket
     let range: RangeID
 
-    /// The stored configuration as the system range's leader has it.
+    /// The stored configuration as the system range's leader and a second replica have it.
     func rules() async throws -> (document: [UInt8], revision: UInt64) {
-        let answer = try await newest.answer(to: .with { $0.getDocuments.bucket = bucket.id })
+        let answer = try await context.confirmedAnswer(
+            to: .with { $0.getDocuments.bucket = bucket.id })
         try Self.check(answer.failure, answer.detail)
         guard let stored = answer.documents.documents.first(where: { $0.kind == .lifecycle }) else {
             throw LifecycleError.superseded
@@ -37,13 +38,7 @@ struct LifecycleCatalogue: Sendable {
         return (Array(stored.content), answer.documents.revision)
     }
 
-    func page(
-        of scope: ProtoWalkScope, from cursor: ProtoWalkCursor?, rows: Int
-    ) async throws -> ProtoWalkPage {
-        let query = ProtoRangeQuery.with {
-            ($0.walk.scope, $0.walk.limit) = (scope, UInt32(rows))
-            if let cursor { $0.walk.from = cursor }
-        }
+    func page(_ query: ProtoRangeQuery) async throws -> ProtoWalkPage {
         guard let answer = try await context.consensus.ask(range, query) else {
             throw LifecycleError.unanswered
         }

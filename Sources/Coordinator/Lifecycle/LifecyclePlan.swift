@@ -31,6 +31,16 @@ struct LifecyclePlan {
         }
     }
 
+    var count: Int { expiries.count + uploads.count }
+
+    /// The actions that are also due by another replica's page.
+    func intersection(_ other: LifecyclePlan) -> LifecyclePlan {
+        var shared = self
+        shared.expiries = expiries.filter(Set(other.expiries).contains)
+        shared.uploads = uploads.filter(Set(other.uploads).contains)
+        return shared
+    }
+
     /// The part of a bucket that rules with this common prefix can act on.
     static func scope(
         of rules: LifecycleEvaluator, under prefix: [UInt8], in bucket: UInt64

@@ -10,6 +10,7 @@ import S3Lifecycle
 /// nothing.
 struct LifecycleWorker {
     private let context: CoordinatorContext
+    private let witnesses: Witnesses
     private let settings: LifecycleSettings
     private let progress: LifecycleProgress
     private var clock: LifecycleClock
@@ -17,8 +18,8 @@ struct LifecycleWorker {
     private var configured: (revision: UInt64, buckets: [LifecycleCatalogue]) = (0, [])
     private var passes: [UInt64: LifecyclePass] = [:]
 
-    init(_ context: CoordinatorContext, settings: LifecycleSettings, progress: LifecycleProgress) {
-        self.context = context
+    init(_ witnesses: Witnesses, settings: LifecycleSettings, progress: LifecycleProgress) {
+        (self.witnesses, context) = (witnesses, witnesses.context)
         self.settings = settings
         self.progress = progress
         clock = LifecycleClock(context)
@@ -123,9 +124,23 @@ struct LifecycleWorker {
     ) async throws {
         let start = elapsed
         let scope = LifecyclePlan.scope(of: rules, under: prefix, in: target.bucket.id)
-        let page = try await target.page(of: scope, from: pass.cursor, rows: settings.pageRows)
+        let query = ProtoRangeQuery.with {
+            ($0.walk.scope, $0.walk.limit) = (scope, UInt32(settings.pageRows))
+            if let cursor = pass.cursor { $0.walk.from = cursor }
+        }
+        let page = try await target.page(query)
         let now = try await clock.now()
-        let plan = LifecyclePlan(page, by: rules, now: now)
+        let own = LifecyclePlan(page, by: rules, now: now)
+        func shared(with answer: ProtoRangeAnswer) -> LifecyclePlan {
+            own.intersection(LifecyclePlan(answer.page, by: rules, now: now))
+        }
+        var plan = own
+        if own.count > 0 {
+            let answer = try await witnesses.confirm(query, of: target.range) {
+                shared(with: $0).count > 0
+            }
+            plan = answer.map(shared) ?? own
+        }
         let group = CoordinatorLimits.lifecycleAbortsInFlight
         for first in stride(from: 0, to: plan.uploads.count, by: group) {
             let uploads = plan.uploads[first...].prefix(group)
@@ -136,9 +151,10 @@ struct LifecycleWorker {
         }
         let examined = page.uploads.count + page.versions.count
         record(LifecycleCounts(examined: examined, locked: plan.lockedCount), in: &pass)
-        pass.advance(past: page)
+        // A write may have moved the rest out of the other replica's page.
+        if plan.count == own.count { pass.advance(past: page) }
         let least = settings.pageMilliseconds(
-            examined: examined, deletions: plan.uploads.count + plan.expiries.count)
+            examined: examined, deletions: plan.count)
         try await context.clocks.sleep(for: .milliseconds(max(1, start + least - elapsed)))
     }
 

@@ -80,6 +80,7 @@ struct ProbeHistory: Sendable {
             coordinators[node.id] = VoterPlan.Coordinator(
                 health(of: node, isStopped: stopped.contains(node.id)), zone: node.zone,
                 joinedMilliseconds: node.joinedMilliseconds)
+            coordinators[node.id]?.machine = node.machine
         }
         return coordinators
     }

@@ -13,6 +13,7 @@ import Raft
 /// - A voter that is down or lost is removed once a learner has caught up, and the learner votes
 ///   after that: the group never depends on a replacement that may fail as well (decision 13).
 /// - Without a replacement the group shrinks, but not below three voters or ``expectedCount``.
+/// - Voters share a machine only while there are fewer than three, and are then at most three.
 /// - Voters are spread over zones. A group of five prefers the newest coordinators.
 /// - Only while a majority of the voters is healthy. Otherwise nothing happens: an operator
 ///   decides.
@@ -33,6 +34,8 @@ package struct VoterPlan: Equatable, Sendable {
         package var health: Health
         package var zone: String
         package var joinedMilliseconds: Int64
+        /// Empty for one that has its machine to itself.
+        package var machine = ""
 
         package init(_ health: Health, zone: String, joinedMilliseconds: Int64) {
             self.health = health
@@ -86,7 +89,7 @@ package struct VoterPlan: Equatable, Sendable {
     /// new ones must be the majority of the five. A smaller group keeps its current voters.
     package var preferredVoters: [NodeID] {
         let count = wantedCount
-        var candidates = healthyVoters + readyLearners
+        var candidates = eligible(healthyVoters + readyLearners)
         var chosen: [NodeID] = []
         func rank(_ node: NodeID) -> (Int, Int, Int64, NodeID) {
             let coordinator = coordinators[node]
@@ -122,8 +125,9 @@ package struct VoterPlan: Equatable, Sendable {
         if voters.count < wantedCount { return promotion }
         if voters.count > wantedCount {
             // A learner that lags for a moment does not undo growth.
-            let present = coordinators.values.count { [.healthy, .silent].contains($0.health) }
-            let justified = max(Self.odd(min(present, Self.votersMax)), minimumCount)
+            let present = seats(
+                for: coordinators.keys.filter { [.healthy, .silent].contains(health($0)) })
+            let justified = max(present, minimumCount)
             return voters.count > justified ? removal : nil
         }
         // An exchange passes through four voters, never through two, which tolerate no failure.
@@ -150,13 +154,37 @@ package struct VoterPlan: Equatable, Sendable {
     }
 
     private var wantedCount: Int {
-        max(Self.odd(min(healthyVoters.count + readyLearners.count, Self.votersMax)), floorCount)
+        max(seats(for: healthyVoters + readyLearners), floorCount)
+    }
+
+    /// Of each machine its oldest voter, or else its oldest coordinator.
+    private func onePerMachine(_ nodes: [NodeID]) -> [NodeID] {
+        func rank(_ node: NodeID) -> (Int, Int64, NodeID) {
+            (voters.contains(node) ? 0 : 1, coordinators[node]?.joinedMilliseconds ?? 0, node)
+        }
+        return nodes.filter { node in
+            guard let machine = coordinators[node]?.machine, !machine.isEmpty else { return true }
+            return !nodes.contains { coordinators[$0]?.machine == machine && rank($0) < rank(node) }
+        }
+    }
+
+    private func eligible(_ nodes: [NodeID]) -> [NodeID] {
+        let spread = onePerMachine(nodes)
+        return spread.count >= Self.faultTolerantCount ? spread : nodes
+    }
+
+    /// The number of voters that these coordinators justify.
+    private func seats(for nodes: [NodeID]) -> Int {
+        let count = max(onePerMachine(nodes).count, min(nodes.count, Self.faultTolerantCount))
+        return Self.odd(min(count, Self.votersMax))
     }
 
     private var minimumCount: Int { max(Self.faultTolerantCount, expectedCount) }
 
     /// ``minimumCount``, as far as the group has members for it.
-    private var floorCount: Int { Self.odd(min(voters.count + readyLearners.count, minimumCount)) }
+    private var floorCount: Int {
+        Self.odd(min(eligible(voters + readyLearners).count, minimumCount))
+    }
 
     private func health(_ node: NodeID) -> Health { coordinators[node]?.health ?? .left }
 

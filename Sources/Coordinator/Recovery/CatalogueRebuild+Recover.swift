@@ -1,7 +1,9 @@
+import Catalogue
 import Core
 import Foundation
 import Raft
 import RaftLog
+import SQLite
 
 /// Staging a surviving coordinator's own catalogue.
 extension CatalogueRebuild {
@@ -54,27 +56,44 @@ extension CatalogueRebuild {
         return survivor
     }
 
-    /// Copies the survivor's catalogue and applies its whole log to the copy.
+    /// Copies the survivor's catalogue and applies its whole log to the copy. Damage is an error.
     package func stageSurvivor(_ survivor: Survivor) throws {
-        // SQLite rebuilds the shared-memory files.
-        let names = try DataDirectory.files(in: originals).filter { !$0.hasSuffix("-shm") }
-        let bytes = try names.reduce(0) { sum, name in
-            let attributes = try FileManager.default.attributesOfItem(
-                atPath: originals + "/" + name)
-            return sum + ((attributes[.size] as? NSNumber)?.intValue ?? 0)
+        try beginRecovery()
+        try stage(.system, of: survivor)
+        for range in try stagedRanges() { try stage(range, of: survivor) }
+    }
+
+    /// Prepares for ``stage(_:of:)``.
+    package func beginRecovery() throws {
+        let sizes = try DataDirectory.files(in: originals).map {
+            FileSync.size(originals + "/" + $0)
         }
-        try beginStaging(bytes: bytes)
-        for name in names {
-            try directory.copy(originals + "/" + name, to: staged.directory + "/" + name)
-        }
-        try directory.afterStep("copy the catalogue")
+        try beginStaging(bytes: sizes.reduce(0) { $0 + ($1 ?? 0) })
+    }
+
+    /// The data ranges, once the system range is staged.
+    package func stagedRanges() throws -> [RangeID] {
+        Array(Self.ranges(of: try stagedState()).dropFirst())
+    }
+
+    package func stage(_ range: RangeID, of survivor: Survivor) throws {
+        try place(original(of: range), as: range)
+        try directory.afterStep("copy \(range)")
+        try staged.check(range)
         guard let log = survivor.log else { return }
-        try staged.applyTail(of: .system, from: log)
-        for range in Self.ranges(of: try stagedState()) where range != .system {
-            try staged.applyTail(of: range, from: log)
-            try directory.afterStep("apply the log of \(range)")
+        try staged.applyTail(of: range, from: log)
+        try directory.afterStep("apply the log of \(range)")
+    }
+
+    /// Replaces the staged file with a copy of `source`, if there is one.
+    func place(_ source: String, as range: RangeID) throws {
+        try SQLiteStore.remove(path: stagedPath(of: range))
+        for suffix in ["", "-wal", "-journal"] where FileSync.size(source + suffix) != nil {
+            try directory.copy(source + suffix, to: stagedPath(of: range) + suffix)
         }
     }
+
+    func original(of range: RangeID) -> String { originals + "/\(range).sqlite" }
 
     private var originals: String { directory.path + "/catalogue" }
 }

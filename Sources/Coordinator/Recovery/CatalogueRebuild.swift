@@ -59,7 +59,7 @@ package struct CatalogueRebuild: Sendable {
     package var newLogDisk: (any LogDisk)?
     /// Bytes that the disk has left; `nil` where it does not say.
     package var freeBytes: @Sendable () -> Int?
-    private let now: WallTime
+    let now: WallTime
     private let random: Randomness
 
     package init(directory path: String, now: WallTime, random: Randomness) {

@@ -37,12 +37,41 @@ struct StagedCatalogue {
                 guard log.group(range) != nil else { throw .logLost(range) }
                 found = try GroupRecovery(range: range, first: .none, store: store, log: log)
             } catch { throw RebuildError.logUnusable("\(error)") }
-            let tail = found.recovery.entries
-            for start in stride(from: 0, to: tail.count, by: Self.batchCount) {
-                let batch = tail[start..<min(start + Self.batchCount, tail.count)]
-                let note = StoreNote(term: batch[batch.endIndex - 1].term, membership: .none)
-                _ = try store.apply(batch.map(CatalogueEntry.init), note: note.bytes)
+            try Self.apply(found.recovery.entries, to: store)
+        }
+    }
+
+    /// The same for a store that the log may not continue.
+    func applyRest(of range: RangeID, from log: RaftLog?) throws -> [RepairFinding] {
+        try withStore(range) { store in
+            let applied = store.appliedIndex
+            guard let log, let start = log.group(range)?.mark.position.index else { return [] }
+            let from = max(start, LogIndex(rawValue: applied)).next
+            if from <= log.group(range)?.last.index ?? .zero {
+                try Self.apply(try log.entries(range, from: from, bytesMax: .max), to: store)
             }
+            return applied < start.rawValue
+                ? [.lostEntries(after: applied, through: start.rawValue)] : []
+        }
+    }
+
+    /// - Returns: The last entry in the store.
+    @discardableResult
+    func check(_ range: RangeID) throws -> UInt64 {
+        try withStore(range) { store in
+            try store.check()
+            return store.appliedIndex
+        }
+    }
+
+    private static func apply(_ tail: [RaftEntry], to store: SQLiteStore) throws {
+        for start in stride(from: 0, to: tail.count, by: Self.batchCount) {
+            let batch = tail[start..<min(start + Self.batchCount, tail.count)]
+            let note = StoreNote(term: batch[batch.endIndex - 1].term, membership: .none)
+            let entries = zip((store.appliedIndex + 1)..., batch).map {
+                CatalogueEntry(index: $0, payload: $1.command)
+            }
+            _ = try store.apply(entries, note: note.bytes)
         }
     }
 
@@ -93,15 +122,10 @@ struct StagedCatalogue {
     }
 
     private func withStore<Value>(
-        _ range: RangeID, _ body: (any CatalogueStore) throws -> Value
+        _ range: RangeID, _ body: (SQLiteStore) throws -> Value
     ) throws -> Value {
         try checkExists(range)
-        let store: any CatalogueStore =
-            if range == .system {
-                try SystemStore.open(path: path(of: range), rules: rules)
-            } else {
-                try RangeStore.open(path: path(of: range), range: range, rules: rules)
-            }
+        let store = try SQLiteStore.open(range, at: path(of: range), rules: rules)
         defer { store.close() }
         let value = try body(store)
         _ = try store.checkpoint()
@@ -134,11 +158,4 @@ extension ProtoSystemCommand: SyntheticCommand {
 
 extension ProtoRangeCommand: SyntheticCommand {
     fileprivate typealias Result = ProtoRangeResult
-}
-
-extension CatalogueEntry {
-    fileprivate init(_ entry: RaftEntry) {
-        let payload: [UInt8] = if case .command(let bytes) = entry.payload { bytes } else { [] }
-        self.init(index: entry.index.rawValue, payload: payload)
-    }
 }

@@ -14,12 +14,13 @@ package struct BackupRecords: Sendable {
 
     var dataRanges: [RangeID] { context.follower.state.ranges.map(\.range).sorted() }
 
-    package func list(within timeout: TimeAmount = callTimeout) async throws -> [ProtoBackupRecord]
+    package func list(within timeout: TimeAmount = callTimeout, isConfirmed: Bool = false)
+        async throws -> [ProtoBackupRecord]
     {
         let answer: ProtoSystemAnswer = try await call(timeout) {
             try await $0.query(
                 ProtoSystemQuery.with { $0.listBackups = ProtoListBackups() }, of: .system,
-                deadline: $1)
+                deadline: $1, isConfirmed: isConfirmed)
         }
         try Self.check(answer.failure, answer.detail)
         return answer.backups.backups

@@ -88,7 +88,8 @@ struct BackupScheduler: Sendable {
     }
 
     private func prune(after newest: BackupManifest) async throws {
-        let known = try await records.list()
+        guard !context.follower.state.hold.isSet else { return }
+        let known = try await records.list(isConfirmed: true)
         let stored = try await BackupInventory(of: target).entries.compactMap(\.backup)
             .filter { $0.manifest.isScheduled && $0.manifest.cluster == newest.cluster }
         let withData = stored.filter { $0.manifest.data != nil }

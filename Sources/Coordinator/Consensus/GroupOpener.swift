@@ -1,0 +1,129 @@
+import Catalogue
+import Core
+import Logging
+import Raft
+import RaftLog
+
+/// A group that can start.
+struct OpenedGroup: Sendable {
+    let range: RangeID
+    let store: any CatalogueStore
+    let recovery: RaftRecovery
+    let note: StoreNote
+    let applied: LogPosition
+    let health: ReplicaHealth
+
+    fileprivate init(_ range: RangeID, _ found: GroupRecovery, _ health: ReplicaHealth) {
+        (self.range, self.health) = (range, health)
+        (store, recovery, note, applied) = (found.store, found.recovery, found.note, found.applied)
+    }
+}
+
+/// Opens one group's state machine, and decides how the group starts if that is damaged. Blocks.
+struct GroupOpener: Sendable {
+    private let group: RaftHost.Configuration.Group
+    private let files: QuarantineFiles
+    private let log: RaftLog
+    private let logger: Logger
+    private let membership: Membership
+
+    private var range: RangeID { group.range }
+    private var isOnlyVoter: Bool { membership.voters == [files.me] }
+
+    init(
+        _ group: RaftHost.Configuration.Group, of host: RaftHost.Configuration, log: RaftLog,
+        logger: Logger
+    ) {
+        (self.group, self.log, self.logger) = (group, log, logger)
+        files = QuarantineFiles(directory: host.directory, range: group.range, me: host.me)
+        membership =
+            log.group(group.range).flatMap { log.membership(group.range, at: $0.last.index) }
+            ?? .none
+    }
+
+    func open() throws -> any CatalogueStore {
+        let store: any CatalogueStore = try group.open()
+        // Damage that is found later stops the coordinator, so that this start repairs it.
+        if range == .system, isOnlyVoter { try (store as? SQLiteStore)?.check() }
+        return store
+    }
+
+    /// - Parameter opened: The result of ``open()``.
+    func recover(
+        _ opened: Result<any CatalogueStore, any Error>
+    ) throws(RaftHostError) -> OpenedGroup {
+        do {
+            return try start(opened)
+        } catch let error as CatalogueError {
+            throw .catalogue(range, error)
+        } catch {
+            throw error as? RaftHostError ?? .damaged(range, "\(error)")
+        }
+    }
+
+    private func start(_ opened: Result<any CatalogueStore, any Error>) throws -> OpenedGroup {
+        let isQuarantined: Bool = files.hasMarker
+        do {
+            let store: any CatalogueStore = try opened.get()
+            return try isQuarantined ? suspended(store, .quarantined) : running(store)
+        } catch {
+            if case .success(let store) = opened { store.close() }
+            guard let reopen = group.reopen, log.group(range) != nil else { throw error }
+            switch error {
+            case CatalogueError.unknownRules: throw error
+            case is CatalogueError where isQuarantined:
+                return try suspended(reopen(.none), .quarantined)
+            case CatalogueError.damaged, RaftHostError.damaged:
+                return try start(after: error, reopen)
+            default: throw error
+            }
+        }
+    }
+
+    private func start(
+        after damage: any Error, _ reopen: (StoreOpening) throws -> SQLiteStore
+    ) throws -> OpenedGroup {
+        let metadata: Logger.Metadata = ["group": "\(range)", "error": "\(damage)"]
+        let closed: SQLiteStore = try reopen(.none)
+        if isOnlyVoter, try rewind(closed) {
+            logger.error(
+                "a damaged catalogue file was rebuilt from the Raft log: check the disk",
+                metadata: metadata)
+            return try running(group.open())
+        }
+        if isOnlyVoter, range == .system, membership.learners.isEmpty { throw damage }
+        logger.error("the local catalogue replica is damaged: check the disk", metadata: metadata)
+        // If this fails too, the first error says why.
+        if isOnlyVoter, range != .system, let store = try? reopen(.unchecked), store.hasChecksums,
+            let group = try? running(store, ReplicaHealth(damage: "\(damage)"))
+        {
+            return group
+        }
+        return try suspended(closed, ReplicaHealth(isSuspended: true, damage: "\(damage)"))
+    }
+
+    /// Replaces the file with a state from which the log holds every entry, if there is one.
+    private func rewind(_ store: SQLiteStore) throws -> Bool {
+        guard let start = log.group(range)?.mark.position.index.rawValue else { return false }
+        let hasSpare: Bool = store.spareIndex.map { $0 >= start } ?? false
+        guard hasSpare || start == 0 else { return false }
+        try QuarantineFiles.createFolder(in: files.directory)
+        try CatalogueFiles.discard(store.path, keepingAt: files.discardedPath)
+        if hasSpare { try store.promoteSpare() }
+        return true
+    }
+
+    private func running(
+        _ store: any CatalogueStore, _ health: ReplicaHealth = ReplicaHealth()
+    ) throws -> OpenedGroup {
+        let first: Membership = group.firstMembership ?? .none
+        return OpenedGroup(
+            range, try GroupRecovery(range: range, first: first, store: store, log: log), health)
+    }
+
+    private func suspended(
+        _ store: any CatalogueStore, _ health: ReplicaHealth
+    ) throws -> OpenedGroup {
+        OpenedGroup(range, try GroupRecovery(quarantined: store, range: range, log: log), health)
+    }
+}

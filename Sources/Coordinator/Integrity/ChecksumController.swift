@@ -1,0 +1,91 @@
+import Catalogue
+import Core
+import Logging
+import SQLite
+import Synchronization
+
+/// Gives this coordinator's replicas page checksums, one range at a time, once no older release can
+/// open them. A comparison comes first, or damage would get a valid checksum.
+final class ChecksumController: Sendable {
+    private static let tick: Duration = .milliseconds(250)
+    private static let retryPause: Duration = .seconds(30)
+
+    private let context: CoordinatorContext
+    private let checks: ReplicaChecks
+    private let records: ComparisonRecords
+    /// Why a range has no checksums yet.
+    private let obstacles: Mutex<[RangeID: String]> = Mutex([:])
+
+    init(_ context: CoordinatorContext, checks: ReplicaChecks, records: ComparisonRecords) {
+        (self.context, self.checks, self.records) = (context, checks, records)
+    }
+
+    /// For `dstnode status`.
+    var notes: [String] {
+        obstacles.withLock { $0 }.sorted { $0.key < $1.key }.prefix(1).map {
+            "its catalogue replica of \($0) has no page checksums yet: \($1)"
+        }
+    }
+
+    /// Goes on until cancelled: a snapshot may bring a file without checksums at any time.
+    func run() async throws {
+        // The last comparison at the time that the range was first found without checksums.
+        var waiting: [RangeID: UInt64] = [:]
+        while true {
+            try await context.clocks.tick(every: Self.tick)
+            var hasFailed: Bool = false
+            for range in context.consensus.ranges {
+                guard let store = context.consensus.store(of: range) as? SQLiteStore,
+                    !store.hasChecksums, store.rules >= FeatureVersion.integrity,
+                    let status = records[range]
+                else {
+                    waiting[range] = nil
+                    obstacles.withLock { $0[range] = nil }
+                    continue
+                }
+                let before: UInt64 = waiting[range] ?? status.sequence
+                waiting[range] = before
+                if store.isNew
+                    || status.sequence > before && status.verified.contains(context.me.data)
+                {
+                    if try await !convert(store, of: range) { hasFailed = true }
+                } else {
+                    obstacles.withLock { $0[range] = "the replicas are compared first" }
+                    checks.requestComparison(of: range)
+                }
+            }
+            if hasFailed { try await context.clocks.sleep(for: Self.retryPause) }
+        }
+    }
+
+    private func convert(_ store: SQLiteStore, of range: RangeID) async throws -> Bool {
+        let conversion: ChecksumConversion = store.beginConversion()
+        if !store.isNew { obstacles.withLock { $0[range] = "it is being rewritten" } }
+        var failure: (any Error)?
+        do {
+            try await checks.thread.runInterruptibly { [room = context.consensus.room] in
+                let bytes: Int = store.byteCount
+                if let room, room.freeBytes - bytes < room.reservedBytes {
+                    throw NoRoomForSnapshot(
+                        bytes: bytes, freeBytes: room.freeBytes, logBytes: room.reservedBytes)
+                }
+                try conversion.prepare(until: $0)
+            }
+            try Task.checkCancellation()
+            try await context.consensus.finish(conversion, of: range)
+        } catch {
+            failure = error
+        }
+        do { try await checks.thread.run(conversion.cleanUp) } catch { failure = failure ?? error }
+        try Task.checkCancellation()
+        obstacles.withLock { $0[range] = failure.map { "\($0)" } }
+        var metadata: Logger.Metadata = ["range": "\(range)"]
+        guard let failure else {
+            context.logger.info("page checksums added to a catalogue replica", metadata: metadata)
+            return true
+        }
+        metadata["error"] = "\(failure)"
+        context.logger.warning("cannot add page checksums; retrying", metadata: metadata)
+        return false
+    }
+}

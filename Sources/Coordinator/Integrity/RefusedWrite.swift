@@ -1,0 +1,21 @@
+import Foundation
+import Messages
+
+enum RefusedWrite {
+    /// One of the new chunks of a range's command, if the command was refused and has any.
+    static func chunk(of command: Data, result: [UInt8]) -> Data? {
+        guard let result = try? ProtoRangeResult(serializedBytes: result), result.failure != .none,
+            let command = try? ProtoRangeCommand(serializedBytes: command)
+        else { return nil }
+        let body: ProtoBody
+        switch command.kind {
+        case .swapChunk(let swap): return swap.newChunk
+        case .putObject(let put): body = put.body
+        case .putPart(let put): body = put.part.body
+        case .importVersion(let imported): body = imported.body
+        case .storeReplica(let replica): body = replica.version.body
+        default: return nil
+        }
+        return body.chunked.chunks.first?.id
+    }
+}

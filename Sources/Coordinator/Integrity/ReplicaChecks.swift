@@ -1,0 +1,128 @@
+import Catalogue
+import Core
+import Foundation
+import SQLite
+import Synchronization
+
+/// Runs the integrity checks of this coordinator's replicas, one at a time, and keeps their results.
+/// Damage is reported to the replica's group.
+final class ReplicaChecks: Sendable {
+    /// Times are monotonic milliseconds.
+    private struct Record {
+        /// A check must begin at or after this time.
+        var wantedSince: Int64?
+        var last: (begun: Int64, duration: Int64, hasPassed: Bool)?
+        var wantsComparison: Bool = false
+    }
+
+    /// Checks for deletions take at most about one part in so many of the time.
+    private static let restFactor: Int64 = 10
+    private static let attemptsMax: Int = 3
+    private static let pollPause: Duration = .milliseconds(20)
+    private static let pollsMax: Int = 100
+
+    let thread: DiskThread = DiskThread(name: "catalogue-check", jobCountMax: 4)
+    let progress: Atomic<UInt64> = Atomic(0)
+    private let context: CoordinatorContext
+    private let records: Mutex<[RangeID: Record]> = Mutex([:])
+    private let wakeUps = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
+
+    init(_ context: CoordinatorContext) { self.context = context }
+
+    deinit { thread.stop() }
+
+    private var now: Int64 { Int64(context.clocks.monotonic.milliseconds) }
+
+    /// The result of a check that began at most `age` milliseconds ago.
+    ///
+    /// - Parameter isUrgent: Whether it starts without a rest after the last one.
+    /// - Returns: `nil` until there is one. Asking starts it.
+    @discardableResult
+    func hasPassed(_ range: RangeID, within age: UInt64, isUrgent: Bool) -> Bool? {
+        guard context.consensus.store(of: range) != nil else { return false }
+        let since: Int64 = now - Int64(clamping: age)
+        return update(range) { record in
+            if let last = record.last {
+                if last.begun >= since { return last.hasPassed }
+                if !isUrgent, now < last.begun + last.duration * Self.restFactor { return nil }
+            }
+            record.wantedSince = max(since, record.wantedSince ?? since)
+            wakeUps.continuation.yield()
+            return nil
+        }
+    }
+
+    /// Returns if the newest check that the rest between checks allows has passed.
+    func requireRecentPass(of range: RangeID) async throws {
+        let since: Int64 = now - update(range) { $0.last?.duration ?? 0 } * Self.restFactor
+        for _ in 0..<Self.pollsMax {
+            guard let hasPassed = hasPassed(range, within: UInt64(now - since), isUrgent: true)
+            else {
+                try await context.clocks.sleep(for: Self.pollPause)
+                continue
+            }
+            if hasPassed { return }
+            break
+        }
+        throw Unconfirmed.unchecked
+    }
+
+    func requestComparison(of range: RangeID, _ isWanted: Bool = true) {
+        update(range) { $0.wantsComparison = isWanted }
+    }
+
+    func wantsComparison(of range: RangeID) -> Bool { update(range) { $0.wantsComparison } }
+
+    /// Goes on until cancelled. Small files are checked at each start.
+    func run() async throws {
+        for range in context.consensus.ranges {
+            guard let store = context.consensus.store(of: range) as? SQLiteStore, !store.isNew,
+                try await thread.run({ store.byteCount }) <= CatalogueLimits.checkAtOpenBytesMax
+            else { continue }
+            hasPassed(range, within: 0, isUrgent: true)
+        }
+        for await _ in wakeUps.stream {
+            for range in context.consensus.ranges {
+                let begun: Int64 = now
+                guard let since = update(range, { $0.wantedSince.take() }),
+                    update(range, { $0.last?.begun ?? .min }) < since
+                else { continue }
+                let hasPassed: Bool = try await check(range)
+                update(range) { $0.last = (begun, now - begun, hasPassed) }
+            }
+        }
+        try Task.checkCancellation()
+    }
+
+    /// A check is interrupted when its file is replaced.
+    private func check(_ range: RangeID) async throws -> Bool {
+        for attempt in 1...Self.attemptsMax {
+            guard let store = context.consensus.store(of: range) as? SQLiteStore else { break }
+            do {
+                try await thread.runInterruptibly { try self.check(store, until: $0) }
+                return true
+            } catch let error as CatalogueError {
+                try Task.checkCancellation()
+                guard error.isDamage || attempt == Self.attemptsMax else { continue }
+                await context.consensus.report(error, of: range)
+            }
+        }
+        return false
+    }
+
+    /// Pauses for as long as it works.
+    private func check(_ store: SQLiteStore, until interruption: Interruption) throws {
+        var resumed: Int64 = now
+        try store.check(until: interruption) {
+            progress.wrappingAdd(1, ordering: .relaxed)
+            guard ProcessDoors.replacement == nil else { return }
+            usleep(UInt32(min(now - resumed, 500)) * 1_000)
+            resumed = now
+        }
+    }
+
+    private func update<Value: Sendable>(_ range: RangeID, _ body: (inout Record) -> Value) -> Value
+    {
+        records.withLock { body(&$0[range, default: Record()]) }
+    }
+}

@@ -1,0 +1,157 @@
+import Catalogue
+import Core
+import Foundation
+import Raft
+import RaftLog
+import SQLite
+
+/// Staging a range whose file is damaged.
+extension CatalogueRebuild {
+    /// Describes the objects that own these chunks.
+    package typealias OwnerSearch = ([ChunkID]) throws -> [RepairCandidate]
+
+    /// Whether ``stage(_:of:)`` has failed for the range's file, and not for the disk or the binary.
+    package static func isRepairable(_ error: any Error) -> Bool {
+        switch error {
+        case CatalogueError.damaged, CatalogueError.foreign, RebuildError.catalogueUnusable,
+            RebuildError.logUnusable:
+            true
+        default: false
+        }
+    }
+
+    /// For a backup's file, which the caller removes.
+    package var scratchPath: String { directory.stagingPath + "/backup.sqlite" }
+
+    /// The folder of the data directory that keeps the damaged files and the old log.
+    package var keptFolder: String { "damaged-\(now.milliseconds)" }
+
+    /// Tries what loses nothing: an older state with the whole log since, or the file itself with
+    /// flipped bits corrected.
+    ///
+    /// - Returns: What it was rebuilt from; `nil` if none of that works.
+    package func repairExactly(_ range: RangeID, of survivor: Survivor) throws -> String? {
+        try keepOriginals(of: range)
+        if survivor.log?.group(range)?.mark.position.index == .zero {
+            try SQLiteStore.remove(path: stagedPath(of: range))
+            try SQLiteStore.open(range, at: stagedPath(of: range), rules: rules).close()
+            if try completes(range, of: survivor) { return "the Raft log" }
+        }
+        if try repairExactly(range, of: survivor, from: original(of: range) + ".spare") {
+            return "its spare copy and the Raft log"
+        }
+        try placeCorrected(range)
+        return try completes(range, of: survivor) ? "its own pages" : nil
+    }
+
+    package func repairExactly(_ range: RangeID, of survivor: Survivor, from older: String) throws
+        -> Bool
+    {
+        guard let last = survivor.log?.group(range)?.last.index else { return false }
+        try place(older, as: range)
+        return try completes(range, of: survivor, indexMax: last.rawValue)
+    }
+
+    /// - Parameter backup: The range's file from the newest backup.
+    package func repairWithLoss(
+        _ range: RangeID, of survivor: Survivor, backup: String?, owners: OwnerSearch
+    ) throws -> [RepairFinding] {
+        var findings: [RepairFinding] = []
+        if range != .system, FileSync.size(original(of: range)) ?? 0 > 0 || backup == nil {
+            findings = try rescueRows(of: range, survivor.log, backup: backup, owners: owners)
+        } else {
+            // A lost row of the system range could be a policy's denial, so it is taken as a whole.
+            let applied: UInt64? = try [original(of: range) + ".spare", backup].reduce(nil) {
+                found, older in
+                guard found == nil, let older else { return found }
+                try place(older, as: range)
+                do { return try staged.check(range) } catch  where Self.isRepairable(error) {
+                    return nil
+                }
+            }
+            guard let applied else {
+                throw RebuildError.catalogueUnusable(
+                    "\(range) is damaged, and --from names no usable backup")
+            }
+            if survivor.log == nil { findings = [.lostEntries(after: applied, through: nil)] }
+        }
+        try staged.check(range)
+        return findings + (try staged.applyRest(of: range, from: survivor.log))
+    }
+
+    private func rescueRows(
+        of range: RangeID, _ log: RaftLog?, backup: String?, owners: OwnerSearch
+    ) throws -> [RepairFinding] {
+        let (path, damaged) = (stagedPath(of: range), stagedPath(of: range) + ".damaged")
+        try placeCorrected(range)
+        if FileSync.size(path) == nil { try DurableFile.replace(path, with: []) }
+        try FileSync.rename(path, to: damaged)
+        let repair = try RangeRepair(
+            of: range, from: damaged, into: path, rules: Int(stagedState().featureVersion), now: now
+        )
+        try FileSync.remove(damaged)
+        let (group, applied) = (log?.group(range), repair.appliedIndex)
+        if repair.needsSources {
+            // The backup first: it knows version ids.
+            if let backup { try repair.offer(backupAt: backup) }
+            if let log, let group {
+                let entries = try log.entries(
+                    range, from: group.mark.position.index.next, bytesMax: .max)
+                for entry in entries.reversed()
+                where applied == 0 || entry.index.rawValue <= applied {
+                    try repair.offer(command: entry.command)
+                }
+            }
+            for candidate in try owners(repair.chunksToIdentify()) { try repair.offer(candidate) }
+        }
+        // Without its position, the file must not get any entry a second time.
+        let last = group?.last ?? LogPosition(index: LogIndex(rawValue: 1), term: Term(rawValue: 1))
+        return try repair.finish(
+            note: (last.index.rawValue, StoreNote(term: last.term, membership: .none).bytes))
+            + (applied == 0 ? [.lostRows(table: "registers")] : [])
+    }
+
+    private func completes(_ range: RangeID, of survivor: Survivor, indexMax: UInt64 = .max) throws
+        -> Bool
+    {
+        do {
+            guard try staged.check(range) <= indexMax else { return false }
+            if let log = survivor.log { try staged.applyTail(of: range, from: log) }
+            return true
+        } catch  where Self.isRepairable(error) {
+            return false
+        }
+    }
+
+    /// Leaves one file. A write-ahead log that cannot be used has nothing that the Raft log lacks.
+    private func placeCorrected(_ range: RangeID) throws {
+        let path: String = stagedPath(of: range)
+        try place(original(of: range), as: range)
+        if FileSync.size(path) != nil {
+            try DamagedDatabase(path: path).correctFlippedBits()
+            do throws(SQLiteError) {
+                if !SQLiteConnection.hasDamagedLog(at: path) {
+                    try SQLiteConnection(path: path, mode: .readWrite, cacheKiB: 64)
+                        .checkpointFully()
+                }
+            } catch {
+                guard error.isDamage else { throw error }
+            }
+        }
+        for suffix in ["-wal", "-shm"] { try FileSync.remove(path + suffix) }
+    }
+
+    private func keepOriginals(of range: RangeID) throws {
+        let (kept, log) = (directory.stagingPath + "/" + keptFolder, directory.path + "/raft-log")
+        try directory.makeDirectory(kept)
+        let segments: [String] = try FileSync.size(log) == nil ? [] : DataDirectory.files(in: log)
+        for path in [original(of: range), original(of: range) + "-wal"]
+            + segments.map({ log + "/" + $0 })
+        {
+            let target: String = kept + "/" + URL(filePath: path).lastPathComponent
+            guard FileSync.size(path) != nil, FileSync.size(target) == nil else { continue }
+            if link(path, target) != 0 { try directory.copy(path, to: target) }
+        }
+        try DurableFile.syncDirectory(kept)
+    }
+}
