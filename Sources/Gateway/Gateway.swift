@@ -71,6 +71,8 @@ package final class Gateway: Service {
     package struct Foundation: Sendable {
         /// The node's data directory.
         package var directory: String
+        /// `false` in a process with several disks: each has a mark, and any may fail.
+        package var savesMark = true
         package var pool: WirePool
         package var addresses: AddressBook
         package var clocks: any Clocks
@@ -115,7 +117,7 @@ package final class Gateway: Service {
 
     private let configuration: Configuration
     private let base: Foundation
-    let follower: ClusterFollower
+    package let follower: ClusterFollower
     private let heartbeats: Heartbeats
     let objects: ObjectService
     let service: HTTPService
@@ -207,7 +209,9 @@ package final class Gateway: Service {
     private static func follower(on base: Foundation) -> ClusterFollower {
         ClusterFollower(
             pool: base.pool, addresses: base.addresses, clocks: base.clocks, logger: base.logger,
-            seeds: base.seeds, mark: HighWaterMark(directory: base.directory, logger: base.logger))
+            seeds: base.seeds,
+            mark: HighWaterMark(
+                directory: base.directory, isSaved: base.savesMark, logger: base.logger))
     }
 
     private static func listeners(

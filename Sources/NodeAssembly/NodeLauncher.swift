@@ -53,11 +53,11 @@ package enum NodeLauncher {
     {
         let (configuration, group) = (loaded.configuration, MultiThreadedEventLoopGroup.singleton)
         let disks = try DiskSurvey.forStart(configuration)
-        if disks?.runsCatalogue != false {
+        if disks == nil || configuration.isAllInOne && disks?.home == configuration.dataPath {
             try DataPathCheck.run(loaded, logger: logger)
         }
         try MissingNetwork.check(loaded)
-        if disks?.runsCatalogue ?? configuration.isAllInOne {
+        if configuration.isAllInOne {
             return try AllInOneNode(configuration, disks: disks, group: group, logger: logger)
         }
         guard let disks else { return try NodeBase(configuration, group: group) }

@@ -23,10 +23,31 @@ package struct AllInOneLayout: Sendable {
     var hasSecretsDirectory: Bool { FileManager.default.fileExists(atPath: secretsPath) }
 
     /// Whether a node of this type has ever started here.
-    package var exists: Bool { NodeRole.allCases.contains(where: hasIdentity) }
+    package var exists: Bool { NodeRole.allCases.contains(where: hasIdentity) || hasAddedReplica }
+
+    /// The directories of the catalogue replicas here: `coordinator`, and those that a node with
+    /// several disks has added. Their names are unique, as those of its storage directories are.
+    package var replicaPaths: [String] {
+        let added: [String] = ((try? DataDirectory.files(in: path)) ?? []).filter(
+            Self.isAddedReplica)
+        return ([NodeRole.coordinator.rawValue] + added).map { "\(path)/\($0)" }
+            .filter { FileManager.default.fileExists(atPath: $0 + "/node.json") }
+    }
+
+    package func newReplicaPath() -> String {
+        "\(path(of: .coordinator))-\(Hex.encode(UInt32.random(in: .min ... .max).bigEndianBytes))"
+    }
+
+    package static func isAddedReplica(_ name: String) -> Bool {
+        let prefix: String = NodeRole.coordinator.rawValue + "-"
+        return name.hasPrefix(prefix)
+            && Hex.decode(String(name.dropFirst(prefix.count)))?.count == 4
+    }
+
+    package var hasAddedReplica: Bool { replicaPaths.contains { $0 != path(of: .coordinator) } }
 
     /// Whether any role may have stored data.
-    package var holdsData: Bool { NodeRole.allCases.contains(where: hasJoined) }
+    package var holdsData: Bool { NodeRole.allCases.contains(where: hasJoined) || hasAddedReplica }
 
     /// A corrupt identity counts as joined. Opening the role's directory reports it.
     package func hasJoined(_ role: NodeRole) -> Bool {

@@ -11,6 +11,10 @@ package struct DiskSettings: Sendable, Equatable {
     /// By path. The capacity of a disk without an entry follows its file system.
     package private(set) var capacityBytes: [String: Int] = [:]
     package private(set) var requiresMounts = true
+    /// Of an `all` node: `DATA_PATH`, if it was set or holds the catalogue, and is not in the list.
+    package fileprivate(set) var cataloguePath: String?
+    /// Of an `all` node: the directories that responded, among the list and `DATA_PATH`.
+    package fileprivate(set) var responsivePlaces: [String] = []
     /// Whether `DATA_PATHS` is set for this role, even if it was refused.
     private(set) var isSet = false
 
@@ -63,31 +67,55 @@ extension NodeConfiguration {
         return own
     }
 
-    /// Without `DATA_PATH`, the catalogue of an `all` node stays where it is, whatever the order of
-    /// the list. A new one goes to the first disk.
+    /// The settings of the coordinator in one of ``AllInOneLayout/replicaPaths``.
+    package func configuration(ofReplica path: String) -> Self {
+        var own = configuration(of: .coordinator)
+        own.dataPath = path
+        if let last = path.split(separator: "/").last, AllInOneLayout.isAddedReplica(String(last)) {
+            own.label = "\(name(atMost: 43))-\(last)"
+            own.formation = .never
+        }
+        return own
+    }
+
+    /// Makes ``dataPath`` a place that holds a catalogue replica, whatever the order of the list. A
+    /// new catalogue goes to `DATA_PATH`, or else to the first disk.
     mutating func locateCatalogue(_ reader: inout SettingReader) {
         guard let first = disks.paths.first else { return }
         // The image sets DATA_PATH itself. That counts only if a volume is mounted there.
         let isOfImage =
             reader.machine.isImage && dataPath == Setting.dataPath.defaultText
             && !reader.machine.isOnVolume(dataPath)
-        guard isOfImage || reader.values[.dataPath]?.origin == .standard else { return }
+        let isGiven = !isOfImage && reader.values[.dataPath]?.origin != .standard
         let places = disks.paths + (disks.paths.contains(dataPath) ? [] : [dataPath])
-        let calls = places.map { path in
-            BlockingCall { AllInOneLayout(path: path).hasIdentity(.coordinator) }
+        let calls = places.map(AllInOneLayout.init).map { layout in
+            BlockingCall {
+                (first: layout.hasIdentity(.coordinator), added: layout.hasAddedReplica)
+            }
         }
-        let answers = BlockingCall.values(of: calls, within: DiskSettings.responseSeconds)
-        let found = zip(places, answers).filter { $0.1 == true }.map(\.0)
+        let answers = zip(
+            places, BlockingCall.values(of: calls, within: DiskSettings.responseSeconds))
+        let found = answers.filter { $1?.first == true && (!isGiven || $0 == dataPath) }.map(\.0)
+        let added = answers.filter { $1?.added == true }.map(\.0)
         if found.count > 1 {
             reader.refuse(
                 .dataPaths, "\(found.joined(separator: " and ")) each hold a catalogue",
                 "list each disk once, and set DATA_PATH to the one with this node's catalogue")
-        } else if found.isEmpty, let index = answers.firstIndex(of: nil) {
+        } else if found.isEmpty, added.isEmpty, !isGiven,
+            let (hung, _) = answers.first(where: { $1 == nil })
+        {
             return reader.refuse(
-                .dataPaths, "\(places[index]) does not respond, and may hold the catalogue",
+                .dataPaths, "\(hung) does not respond, and may hold the catalogue",
                 "check that disk, or set DATA_PATH to the catalogue's directory")
         }
-        dataPath = found.first ?? first
+        if !disks.paths.contains(dataPath), isGiven || (found + added).contains(dataPath) {
+            disks.cataloguePath = dataPath
+        }
+        let used = disks.paths + [disks.cataloguePath]
+        disks.responsivePlaces = answers.filter { $1 != nil && used.contains($0) }.map(\.0)
+        let home = found.first ?? added.first ?? (isGiven ? dataPath : first)
+        guard !isGiven || home != dataPath else { return }
+        dataPath = home
         reader.derive(.dataPath, dataPath, from: .derived("DATA_PATHS"))
     }
 }

@@ -103,11 +103,12 @@ extension NodeConfiguration {
     }
 
     /// - Returns: The setting's keys, else the stored ones; empty if they are to be generated.
-    private func secret(
+    private mutating func secret(
         _ setting: Setting, given: [Redacted<[UInt8]>], _ layout: AllInOneLayout,
         _ reader: inout SettingReader
     ) -> [Redacted<[UInt8]>] {
-        let path = layout.path(of: setting)
+        let copies = storedCopies(of: setting)
+        let path = copies.first ?? layout.path(of: setting)
         let isGiven = reader.values[setting] != nil
         guard access(path, F_OK) == 0 || errno == EACCES && layout.hasSecretsDirectory else {
             let isInVault = setting == .encryptionKey && reader.values[.vaultRingKey] != nil
@@ -118,6 +119,7 @@ extension NodeConfiguration {
         let stored = fileReader.hexKeys(setting, inFile: path)
         guard isGiven else {
             reader = fileReader
+            storedSecrets.append(setting)
             return stored
         }
         if !given.isEmpty, let current = stored.first, !given.contains(current) {
@@ -126,9 +128,22 @@ extension NodeConfiguration {
                 "use that file's value. To rotate, list the new value and then the old one, and "
                     + "delete the file")
         } else {
-            reader.warn(setting, "is also stored beside the data", "delete \(path)")
+            reader.warn(
+                setting, "is also stored beside the data",
+                "delete " + ([path] + copies.dropFirst()).joined(separator: ", "))
         }
         return given
+    }
+
+    /// The readable files of a secret on all disks. The newest comes first: it may have been rotated.
+    private func storedCopies(of setting: Setting) -> [String] {
+        let files = FileManager.default
+        return disks.responsivePlaces.compactMap { place -> (path: String, changed: Date)? in
+            let path = AllInOneLayout(path: place).path(of: setting)
+            guard files.contents(atPath: path) != nil else { return nil }
+            let changed = (try? files.attributesOfItem(atPath: path))?[.modificationDate] as? Date
+            return (path, changed ?? .distantPast)
+        }.sorted { $0.changed > $1.changed }.map(\.path)
     }
 
     private func noteAbsence(

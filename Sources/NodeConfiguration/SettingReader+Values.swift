@@ -145,6 +145,12 @@ extension SettingReader {
 
     /// The same from a file in the data directory, which holds two keys during a rotation.
     mutating func hexKeys(_ setting: Setting, inFile path: String) -> [Redacted<[UInt8]>] {
+        if let corrected = ShadowCopy.correction(of: path) {
+            let text = String(decoding: corrected, as: UTF8.self).trimmed
+            derive(setting, "<from its copy>", from: .credential(path))
+            warn(setting, "\(path) is damaged, and its copy is used", "check the disk")
+            return hexKeys(setting, in: text, countMax: 2)
+        }
         guard let text = text(of: setting, inFile: path, origin: .credential(path)) else {
             return []
         }

@@ -25,10 +25,14 @@ struct AdminNodes: Sendable {
         let name = String(decoding: bytes, as: UTF8.self)
         let nodes = cluster.nodes(named: name, withLostDisks: parts[1] == "remove")
         guard !nodes.isEmpty else { throw Self.refused("No node has the name or id '\(name)'.") }
+        let options = query.split(separator: "&")
+        let catalogue = CatalogueDisks(
+            cluster: cluster, leaving: options.contains("chunks-only") ? [] : nodes)
         let membership: ProtoMembership
         switch parts[1] {
         case "drain":
             try checkDrain(nodes, name: nodes.count == 1 ? nodes[0].label : name)
+            if let refusal = catalogue.refusal { throw Self.refused(refusal) }
             membership = .draining
         case "undrain":
             if let lost = nodes.first(where: { $0.membership == .lost }) {
@@ -36,7 +40,12 @@ struct AdminNodes: Sendable {
             }
             membership = .member
         case "remove":
-            for node in nodes where query != "force" { try checkRemoval(node) }
+            for node in nodes where !options.contains("force") { try checkRemoval(node) }
+            if let refusal = catalogue.refusal { throw Self.refused(refusal) }
+            if let replica = catalogue.replicas.first, !options.contains("force") {
+                throw Self.refused(
+                    "\(CatalogueDisks.contents(of: replica)): wait for `dstnode disk drain`.")
+            }
             membership = .left
         default: throw S3Error(.methodNotAllowed, "The admin API has no \(path).")
         }

@@ -27,12 +27,35 @@ struct AdminScrub: AdminRoute {
             context.logger.notice(
                 "scrub started by an operator", metadata: ["nodes": "\(nodes.count)"])
         }
+        if request.start {
+            await startCatalogueChecks(beside: path == AdminPaths.scrub ? nil : nodes)
+        }
         let reports = await withTaskGroup(of: ScrubReport.Node.self) { group in
             for node in nodes { group.addTask { await ask(node, request) } }
             return await group.reduce(into: []) { $0.append($1) }
         }
         return try AdminApplication.json(
             ScrubReport(nodes: reports.sorted { ($0.label, $0.id) < ($1.label, $1.id) }))
+    }
+
+    /// Coordinators report what they find in `dstnode status`.
+    ///
+    /// - Parameter storage: Selects the coordinators in their processes; `nil` selects all.
+    private func startCatalogueChecks(beside storage: [ClusterState.Node]?) async {
+        await withTaskGroup(of: Void.self) { group in
+            for node in context.follower.state.nodes(of: .coordinator)
+            where node.isMember && storage?.contains(where: { $0.address == node.address }) != false
+            {
+                group.addTask {
+                    guard let error = await ask(node, .with { $0.start = true }).error else {
+                        return
+                    }
+                    context.logger.warning(
+                        "cannot start the scrub of a coordinator",
+                        metadata: ["coordinator": "\(node.label)", "error": "\(error)"])
+                }
+            }
+        }
     }
 
     /// A lost node is included only by name: it no longer holds copies that count.

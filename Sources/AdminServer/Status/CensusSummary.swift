@@ -70,6 +70,10 @@ enum CensusSummary {
             (range.oldestRepair, range.newestRepair) = (status.oldestRepair, status.newestRow)
             progress.ranges["\(id)"] = range
         }
+        let damage = survey.replies.flatMap(\.groups).filter { !$0.damage.isEmpty }.map {
+            ("\(RangeID(rawValue: $0.range))", $0.damage)
+        }
+        if !damage.isEmpty { progress.damage = Dictionary(damage) { first, _ in first } }
         let compared = survey.replies.flatMap(\.groups).filter(\.hasComparison)
         progress.comparedRows = survey.replies.reduce(0) { $0 &+ $1.comparedRows }
         for group in compared.sorted(by: { $0.comparison.sequence < $1.comparison.sequence }) {

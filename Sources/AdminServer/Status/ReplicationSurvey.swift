@@ -128,12 +128,23 @@ struct ReplicationSurvey {
     }
 
     private func votersNote(_ report: ClusterReport) -> String? {
-        guard report.ranges.contains(where: { $0.voters.count == 1 }) else { return nil }
+        guard report.ranges.contains(where: { $0.voters.count == 1 }) else {
+            return sharedMachineNote(report)
+        }
         let missing = 3 - state.nodes(of: .coordinator).count(where: \.isMember)
         return "the metadata has one voter, so losing that coordinator stops the cluster. "
             + (missing > 0
                 ? "Three coordinators or `all` nodes are needed: add \(missing)"
                 : "The other coordinators vote once two of them are up and have caught up")
+    }
+
+    private func sharedMachineNote(_ report: ClusterReport) -> String? {
+        let voters = report.nodes.filter { report.ranges.first?.voters.contains($0.id) == true }
+        let machines = voters.compactMap(\.machine)
+        return machines.first { name in machines.count { $0 == name } * 2 > voters.count }.map {
+            "the catalogue's voters share the machine \($0), so losing it stops the cluster. They "
+                + "move apart once there are three machines"
+        }
     }
 
     /// The chunks of a machine with several disks may survive a loss that its catalogue does not.

@@ -110,8 +110,10 @@ package enum StatusReport {
         guard let catalogue = catalogue.domains(in: state), let chunks = chunks?.domains(in: state)
         else { return nil }
         var counts = ClusterReport.MayFail(catalogue: catalogue, chunks: chunks)
-        // An `all` node that loses its catalogue's disk stops, with all its other disks.
-        if state.nodes(of: .coordinator).contains(where: { $0.isMember && !$0.machine.isEmpty }) {
+        // Before release 0.4.0, an `all` node that loses its catalogue's disk stops entirely.
+        if state.featureVersion < FeatureVersion.integrity,
+            state.nodes(of: .coordinator).contains(where: { $0.isMember && !$0.machine.isEmpty })
+        {
             counts.overall.disks = counts.overall.machines
         }
         return counts

@@ -16,6 +16,10 @@ struct NodeCommand: AsyncParsableCommand {
         "NODE_ID or UUID. With DATA_PATHS, NODE_ID:/PATH is one disk and NODE_ID is all its disks."
     }
 
+    static var chunksOnlyHelp: ArgumentHelp {
+        "Go on even if the disk keeps a catalogue replica and secrets. It must then stay mounted."
+    }
+
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "list",
@@ -64,11 +68,14 @@ struct NodeCommand: AsyncParsableCommand {
             help:
                 "Remove it even if it is running or holds copies; they are rebuilt on other nodes.")
         var force = false
+        @Flag(help: NodeCommand.chunksOnlyHelp) var chunksOnly = false
         @OptionGroup var options: ClientOptions
 
         func run() async throws {
+            let query = ((chunksOnly ? ["chunks-only"] : []) + (force ? ["force"] : [])).joined(
+                separator: "&")
             try await options.client().checked(
-                "POST", AdminPaths.node(name) + "/remove" + (force ? "?force" : ""))
+                "POST", AdminPaths.node(name) + "/remove" + (query.isEmpty ? "" : "?" + query))
         }
     }
 }
@@ -87,12 +94,14 @@ struct DrainCommand: AsyncParsableCommand {
     @Argument(help: NodeCommand.nameHelp) var name: String
     @Option(help: "How long to wait; 0s only starts the drain.")
     var wait: DurationOption = "1h"
+    @Flag(help: NodeCommand.chunksOnlyHelp) var chunksOnly = false
     @OptionGroup var options: ClientOptions
 
     func run() async throws {
         let timeout = try wait.value(of: "--wait")
         let client = try options.client()
-        try await client.checked("POST", AdminPaths.node(name) + "/drain")
+        try await client.checked(
+            "POST", AdminPaths.node(name) + "/drain" + (chunksOnly ? "?chunks-only" : ""))
         let end = ContinuousClock.now + timeout
         var last = -1
         var draining = 1
@@ -108,18 +117,31 @@ struct DrainCommand: AsyncParsableCommand {
                     "\(name) is no longer draining: it was undrained, removed or marked lost")
                 throw ExitCode(1)
             }
-            if partitions == 0 {
+            let replica = report.nodes.first { other in
+                other.role == "coordinator" && other.membership != "left" && other.disk != nil
+                    && nodes.contains { ($0.machine, $0.disk) == (other.machine, other.disk) }
+            }
+            let canMove = report.nodes.contains {
+                $0.role == "storage" && $0.membership == "member" && $0.machine == replica?.machine
+            }
+            let holds = partitions > 0 ? "\(partitions) partitions" : "a catalogue replica"
+            if partitions == 0, replica == nil || chunksOnly || !canMove {
+                if let replica {
+                    Terminal.say(
+                        ("keep \(replica.disk ?? "") while \(replica.label) is a member: it holds "
+                            + "that catalogue replica and any generated secrets").printable)
+                }
                 let steps = nodes[0].disk == nil ? "stopped and removed" : "removed"
                 Terminal.say("\(name) is drained: it can be \(steps)")
                 return
             }
             if partitions != last {
-                Terminal.say("\(name) holds \(partitions) partitions")
+                Terminal.say("\(name) holds \(holds)")
                 last = partitions
             }
             if ContinuousClock.now >= end {
                 Terminal.complain(
-                    "not yet safe: \(name) holds \(partitions) partitions; the drain continues"
+                    "not yet safe: \(name) holds \(holds); the drain continues"
                 )
                 throw ExitCode(2)
             }

@@ -10,10 +10,16 @@ package enum AllInOneDirectory {
     }
 
     /// Locks the directory of each role, and creates those that are missing.
-    static func open(for configuration: NodeConfiguration) throws -> [NodeRole: DataDirectory] {
+    ///
+    /// - Parameter replica: The coordinator's directory; `nil` if it has none here.
+    static func open(
+        for configuration: NodeConfiguration, replica: String?
+    ) throws -> [NodeRole: DataDirectory] {
         let layout = AllInOneLayout(path: configuration.dataPath)
         try checkContents(of: layout)
-        if configuration.isStandalone, layout.holdsData, !layout.hasJoined(.coordinator) {
+        if configuration.isStandalone, replica == layout.path(of: .coordinator), layout.holdsData,
+            !layout.hasJoined(.coordinator)
+        {
             throw Refusal(
                 description: "\(layout.path) holds data, but its catalogue in "
                     + "\(layout.path(of: .coordinator)) is missing: put that directory back, run "
@@ -29,8 +35,10 @@ package enum AllInOneDirectory {
         var random = SystemRandomNumberGenerator()
         var directories: [NodeRole: DataDirectory] = [:]
         for role in NodeRole.allCases where role != .storage || configuration.disks.paths.isEmpty {
-            directories[role] = try DataDirectory.open(
-                path: layout.path(of: role), role: role, using: &random)
+            guard let path = role == .coordinator ? replica : layout.path(of: role) else {
+                continue
+            }
+            directories[role] = try DataDirectory.open(path: path, role: role, using: &random)
         }
         return directories
     }
@@ -55,7 +63,7 @@ package enum AllInOneDirectory {
         // Hidden files, such as .gitkeep, are common in a directory that is meant to be empty.
         let foreign = try DataDirectory.files(in: path).first {
             !own.contains($0) && !DataDirectory.isOurs($0) && !$0.hasPrefix(".")
-                && !DiskFacts.isDataDirectory($0)
+                && !DiskFacts.isDataDirectory($0) && !AllInOneLayout.isAddedReplica($0)
                 && !BucketDirectories.holdsNoFile("\(path)/\($0)")
         }
         if let foreign { throw DataDirectoryError.foreign(path: path, found: foreign) }

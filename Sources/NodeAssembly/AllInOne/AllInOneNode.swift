@@ -5,7 +5,8 @@ import NodeConfiguration
 import ServiceLifecycle
 import Wire
 
-/// `NODE_TYPE=all`: a coordinator, a gateway and a storage node for each disk, behind one port.
+/// `NODE_TYPE=all`: a gateway, a storage node for each disk and up to three coordinators, behind one
+/// port.
 struct AllInOneNode: NodeProcess {
     private enum Storage {
         case single(NodeBase)
@@ -13,7 +14,8 @@ struct AllInOneNode: NodeProcess {
     }
 
     private var gateway: NodeBase
-    private var coordinator: NodeBase
+    private var node: NodeConfiguration
+    private let discovery: NodeHost
     private let storage: Storage
     private let shared: SharedProcess
 
@@ -30,15 +32,24 @@ struct AllInOneNode: NodeProcess {
         _ configuration: NodeConfiguration, disks: DiskSurvey?, group: any EventLoopGroup,
         logger: Logger
     ) throws {
-        let shared = SharedProcess(
-            configuration, directories: try AllInOneDirectory.open(for: configuration))
+        var configuration = configuration
+        if let disks { configuration.dataPath = disks.home }
+        let replica =
+            disks.map(\.firstReplica)
+            ?? AllInOneLayout(path: configuration.dataPath).path(of: .coordinator)
+        let directories = try AllInOneDirectory.open(for: configuration, replica: replica)
         var complete = try GeneratedSecrets.completing(configuration, logger: logger)
-        complete.disk = disks?.catalogueDisk ?? ""
+        complete.disk = disks?.disk(of: complete.dataPath) ?? ""
+        node = complete
+        // With several disks, discovery must not depend on one of them.
+        discovery = try NodeHost(
+            complete.configuration(of: .coordinator), group: group,
+            directory: disks == nil ? directories[.coordinator] : nil)
+        let shared = SharedProcess(configuration, directories: directories, discovery: discovery)
         func base(_ role: NodeRole) throws -> NodeBase {
             try NodeBase(complete.configuration(of: role), group: group, shared: shared)
         }
         self.shared = shared
-        coordinator = try base(.coordinator)
         gateway = try base(.gateway)
         if let disks {
             var machine = complete.configuration(of: .storage)
@@ -51,10 +62,25 @@ struct AllInOneNode: NodeProcess {
 
     mutating func run() async throws {
         try await gateway.resolveZone()
-        coordinator.host.configuration.zone = host.configuration.zone
-        try await serve([
-            NodeService(base: coordinator), storageService(), NodeService(base: gateway),
-        ])
+        node.zone = host.configuration.zone
+        let others = [storageService(), NodeService(base: gateway)]
+        let first = try shared.directories[.coordinator].map {
+            try NodeBase(
+                discovery.host(ofReplica: node.configuration(ofReplica: $0.path)), directory: $0,
+                shared: shared)
+        }
+        let coordinators: [any Service] =
+            if let disks = shared.disks {
+                [ReplicaSupervisor(ReplicaSite(node, discovery, shared, disks), first: first)]
+            } else {
+                first.map { [NodeService(base: $0)] } ?? []
+            }
+        if let first {
+            // A dial by address reaches a coordinator, so its identity stands for the directory.
+            try await CloneCheck(base: first).guarding { try await serve(coordinators + others) }
+        } else {
+            try await serve(coordinators + others)
+        }
         // A thread that waits for a hung disk would keep the locks beyond the exit of the process.
         for directory in shared.directories.values { directory.release() }
     }
@@ -73,21 +99,18 @@ struct AllInOneNode: NodeProcess {
     }
 
     private func serve(_ services: [any Service]) async throws {
-        // A dial by address reaches the coordinator, so its identity stands for the directory.
-        try await CloneCheck(base: coordinator).guarding {
-            var port = host.port(http: { [shared] in shared.acceptClient($0) })
-            port.sharedWire = { [shared] in shared.server(for: $0) }
-            port.enrolment = coordinator.enrolment
-            let listener = try await host.listen(port, as: gateway.directory.identity.node)
-            do {
-                try await ConsolePort.serve(host, http: port.http) {
-                    try await NodeService.run(services: services, logger: host.logger)
-                }
-            } catch {
-                await listener.close()
-                throw error
+        var port = host.port(http: { [shared] in shared.acceptClient($0) })
+        port.sharedWire = { [shared] in shared.server(for: $0) }
+        port.sharedEnrolment = { [shared] in shared.enrolment }
+        let listener = try await host.listen(port, as: gateway.directory.identity.node)
+        do {
+            try await ConsolePort.serve(host, http: port.http) {
+                try await NodeService.run(services: services, logger: host.logger)
             }
+        } catch {
             await listener.close()
+            throw error
         }
+        await listener.close()
     }
 }

@@ -14,11 +14,19 @@ enum GeneratedSecrets {
     ) throws -> NodeConfiguration {
         let layout = AllInOneLayout(path: configuration.dataPath)
         var complete = configuration
+        if complete.clusterSecrets.isEmpty { complete.storedSecrets.append(.clusterSecret) }
+        if !complete.canWrapKeyRing { complete.storedSecrets.append(.encryptionKey) }
         if complete.clusterSecrets.isEmpty {
             complete.clusterSecrets = [try generate(.clusterSecret, in: layout, logger: logger)]
         }
         if !complete.canWrapKeyRing {
             complete.encryptionKeys = [try generate(.encryptionKey, in: layout, logger: logger)]
+        }
+        for setting in [Setting.clusterSecret, .encryptionKey] {
+            // A directory of secrets may be read-only.
+            do { try ShadowCopy.synchronize(layout.path(of: setting)) } catch {
+                logger.warning("cannot keep a copy of a secret", metadata: ["error": "\(error)"])
+            }
         }
         guard layout.stores(.clusterSecret) || layout.stores(.encryptionKey) else {
             return complete

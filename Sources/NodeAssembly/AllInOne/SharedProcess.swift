@@ -1,4 +1,5 @@
 import ClusterView
+import Coordinator
 import Core
 import NIOCore
 import NodeConfiguration
@@ -14,31 +15,55 @@ package final class SharedProcess: Sendable {
         let checks: NodeChecks
     }
 
+    /// What the ``ReplicaSupervisor`` knows.
+    struct Supervision: Equatable {
+        var problems: [String] = []
+        /// Whether the process goes on although none of its replicas runs.
+        var lacksReplica = false
+    }
+
     private struct State {
         var roles: [NodeRole] = NodeRole.allCases
         var members: [NodeRole: Member] = [:]
         /// With `DATA_PATHS`, in place of the storage member.
         var disks: (set: DiskSet, checks: NodeChecks)?
         var http: PortListener.Initializer?
-        var cluster: @Sendable () -> ClusterState? = { nil }
+        /// The catalogue replicas that serve, in the order of their starts.
+        var replicas: [(node: NodeID, member: Member)] = []
+        var coordinators: [NodeID: Coordinator] = [:]
+        /// Why replicas wait for a quorum to rejoin, by their names.
+        var repairs: [String: String] = [:]
+        var supervision = Supervision()
+        var follower: ClusterFollower?
     }
 
     private static let joinPauseMax: Duration = .milliseconds(250)
 
     let directories: [NodeRole: DataDirectory]
+    private let discovery: NodeHost
     private let advertised: String
     private let roles: [NodeID: NodeRole]
     private let state: Mutex<State> = Mutex(State())
 
-    init(_ configuration: NodeConfiguration, directories: [NodeRole: DataDirectory]) {
+    init(
+        _ configuration: NodeConfiguration, directories: [NodeRole: DataDirectory],
+        discovery: NodeHost
+    ) {
+        self.discovery = discovery
         self.directories = directories
         advertised = configuration.advertiseAddress.description
-        roles = directories.reduce(into: [:]) { $0[$1.value.identity.node] = $1.key }
+        roles = directories.filter { $0.key != .coordinator }.reduce(into: [:]) {
+            $0[$1.value.identity.node] = $1.key
+        }
     }
 
     func add(_ base: NodeBase, checks: NodeChecks, http: PortListener.Initializer?) {
         state.withLock { state in
-            state.members[base.configuration.role] = Member(base: base, checks: checks)
+            let member = Member(base: base, checks: checks)
+            guard base.configuration.role != .coordinator else {
+                return state.replicas.append((base.directory.identity.node, member))
+            }
+            state.members[base.configuration.role] = member
             if let http { state.http = http }
         }
     }
@@ -54,25 +79,106 @@ package final class SharedProcess: Sendable {
         }
     }
 
-    /// - Parameter cluster: The coordinator's view; `nil` while it is out of date.
-    func follow(_ cluster: @escaping @Sendable () -> ClusterState?) {
-        state.withLock { $0.cluster = cluster }
-    }
+    func follow(_ follower: ClusterFollower) { state.withLock { $0.follower = follower } }
+
+    /// The gateway's, which outlives any replica.
+    var follower: ClusterFollower? { state.withLock { $0.follower } }
 
     private func member(_ role: NodeRole) -> Member? { state.withLock { $0.members[role] } }
 
+    // MARK: Catalogue replicas
+
+    func add(_ coordinator: Coordinator, as node: NodeID) {
+        state.withLock { $0.coordinators[node] = coordinator }
+    }
+
+    /// - Returns: Its base, if it was serving.
+    @discardableResult
+    func removeCoordinator(_ node: NodeID) -> NodeBase? {
+        state.withLock { state in
+            state.coordinators[node] = nil
+            defer { state.replicas.removeAll { $0.node == node } }
+            return state.replicas.first { $0.node == node }?.member.base
+        }
+    }
+
+    func coordinator(_ node: NodeID) -> Coordinator? { state.withLock { $0.coordinators[node] } }
+
+    func update(_ supervision: Supervision) { state.withLock { $0.supervision = supervision } }
+
+    /// The other roles serve meanwhile. Closes the connections of `base`.
+    func whileRepairing(
+        _ base: NodeBase, after damage: String, _ repair: () async throws -> Void
+    ) async throws {
+        state.withLock { $0.repairs[base.configuration.label] = damage }
+        defer { state.withLock { $0.repairs[base.configuration.label] = nil } }
+        do { try await repair() } catch {
+            await base.pool.shutdown()
+            throw error
+        }
+        await base.pool.shutdown()
+    }
+
+    /// For the gateway's heartbeats.
+    var replicaProblems: [String] {
+        state.withLock { state in
+            state.supervision.problems
+                + state.repairs.map { "\($0) waits to rejoin as a new member: \($1)" }.sorted()
+        }
+    }
+
+    /// The addresses of coordinators in other processes.
+    func peers() async -> [String] {
+        let known = await discovery.findCandidates() + currentPeers + rememberedPeers
+        return Set(known).subtracting([advertised]).sorted()
+    }
+
+    /// From the last run, unless a catalogue tells better.
+    var rememberedPeers: [String] {
+        guard currentPeers.isEmpty else { return [] }
+        let bases = [member(.storage)?.base] + (disks?.runs.map(\.parts?.base) ?? [])
+        let known = Set(bases.flatMap { $0?.addresses.known?.adding(to: []) ?? [] })
+        // A single one was this process, perhaps at another address.
+        return known.count > 1 ? known.subtracting([advertised]).sorted() : []
+    }
+
+    private var currentPeers: [String] { replicas.flatMap(\.member.base.addresses.coordinators) }
+
+    private var replicas: [(node: NodeID, member: Member)] { state.withLock { $0.replicas } }
+
+    /// Gets the calls that name no node.
+    private var defaultReplica: Member? {
+        let all = replicas
+        return (all.first { coordinator($0.node)?.clusterState != nil } ?? all.first)?.member
+    }
+
+    private var runsWithoutReplica: Bool {
+        state.withLock { $0.supervision.lacksReplica || !$0.repairs.isEmpty }
+    }
+
     // MARK: Connections
 
-    var localNodes: LocalNodes { LocalNodes(address: advertised) { self.server(for: $0) } }
+    var localNodes: LocalNodes {
+        var nodes = LocalNodes(address: advertised) { self.server(for: $0) }
+        nodes.coordinators = { self.replicas.map(\.node) }
+        return nodes
+    }
+
+    var enrolment: EnrolmentServer? { defaultReplica?.base.enrolment }
 
     /// The catalogue may still have the address of an earlier container.
     func address(of node: NodeID) -> String? {
-        roles[node] == nil && disks?.server(for: node) == nil ? nil : advertised
+        roles[node] == nil && coordinator(node) == nil && disks?.server(for: node) == nil
+            ? nil : advertised
     }
 
     func server(for node: NodeID?) -> WireServer? {
-        if let node, roles[node] == nil, let disks { return disks.server(for: node) }
-        return member(node.flatMap { roles[$0] } ?? .coordinator)?.base.server
+        guard let node else { return defaultReplica?.base.server }
+        if let role = roles[node] { return member(role)?.base.server }
+        if let replica = replicas.first(where: { $0.node == node }) {
+            return replica.member.base.server
+        }
+        return disks.map { $0.server(for: node) } ?? defaultReplica?.base.server
     }
 
     func acceptClient(_ channel: any Channel) -> EventLoopFuture<Void> {
@@ -88,12 +194,8 @@ package final class SharedProcess: Sendable {
     func seeds(hasJoined: Bool) async -> [String] {
         var pause = Duration.milliseconds(2)
         while !Task.isCancelled {
-            if let coordinator = member(.coordinator)?.base {
-                if hasJoined {
-                    let known = await coordinator.seeds() + coordinator.addresses.coordinators
-                    return [advertised] + Set(known).subtracting([advertised]).sorted()
-                }
-                if supportsSharedPort == true { return [advertised] }
+            if !replicas.isEmpty || runsWithoutReplica, hasJoined || supportsSharedPort == true {
+                return await [advertised] + peers()
             }
             try? await Task.sleep(for: pause)
             pause = min(pause * 1.1, Self.joinPauseMax)
@@ -103,7 +205,10 @@ package final class SharedProcess: Sendable {
 
     /// Older nodes do not name the node that they dial. `nil` while the version is unknown.
     private var supportsSharedPort: Bool? {
-        guard let cluster = state.withLock({ $0.cluster })(), cluster.cluster != nil else {
+        let views =
+            state.withLock { Array($0.coordinators.values) }.compactMap(\.clusterState)
+            + (disks?.runs.compactMap { $0.parts?.node.map } ?? [])
+        guard let cluster = views.first(where: { $0.cluster != nil }) else {
             return nil
         }
         return cluster.featureVersion >= FeatureVersion.interoperability
@@ -115,17 +220,24 @@ package final class SharedProcess: Sendable {
     var checks: NodeChecks {
         NodeChecks(
             isOpen: { await self.firstProblem { await $0.isOpen() ? nil : "is loading" } == nil },
-            problem: { await self.firstProblem { await $0.health() } },
+            problem: {
+                await self.firstProblem(asksReplicas: self.disks == nil) { await $0.health() }
+            },
             unreadiness: {
                 if let problem = self.versionProblem { return problem }
                 return await self.firstProblem { await $0.ready() }
             },
-            redundancy: { await self.firstProblem { await $0.redundant() } })
+            redundancy: {
+                if self.replicas.isEmpty { return "coordinator: it is not running" }
+                return await self.firstProblem { await $0.redundant() }
+            })
     }
 
     var metricsText: String {
         MetricRegistry.text(
-            of: NodeRole.allCases.compactMap { member($0)?.base.metrics } + (disks?.metrics ?? []))
+            of: replicas.map(\.member.base.metrics)
+                + NodeRole.allCases.compactMap { member($0)?.base.metrics } + (disks?.metrics ?? [])
+        )
     }
 
     private var versionProblem: String? {
@@ -136,8 +248,25 @@ package final class SharedProcess: Sendable {
             + "all nodes, then run `dstnode upgrade finalize`"
     }
 
-    private func firstProblem(_ check: (NodeChecks) async -> String?) async -> String? {
-        for role in state.withLock({ $0.roles }) {
+    /// One replica that passes is enough.
+    private func replicaProblem(_ check: (NodeChecks) async -> String?) async -> String? {
+        var first: String?
+        for replica in replicas {
+            guard let problem = await check(replica.member.checks) else { return nil }
+            first = first ?? problem
+        }
+        // The gateway knows whether the cluster serves without them.
+        return first ?? (runsWithoutReplica ? nil : "is starting")
+    }
+
+    /// - Parameter asksReplicas: The supervisor ends the process if it must for their disks.
+    private func firstProblem(
+        asksReplicas: Bool = true, _ check: (NodeChecks) async -> String?
+    ) async -> String? {
+        if asksReplicas, let problem = await replicaProblem(check) {
+            return "coordinator: \(problem)"
+        }
+        for role in state.withLock({ $0.roles }) where role != .coordinator {
             let ofDisks = role == .storage ? state.withLock { $0.disks?.checks } : nil
             guard let checks = ofDisks ?? member(role)?.checks else {
                 return "\(role.rawValue): is starting"

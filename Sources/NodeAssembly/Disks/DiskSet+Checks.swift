@@ -23,8 +23,6 @@ extension DiskSet {
     }
 
     private func unreadiness() async -> String? {
-        // Load balancers must not send S3 requests here.
-        if let fault = survey.catalogueFault { return fault }
         if !hasStarted, let disk = all.first(where: \.isStarting) {
             return "disk \(disk.path): \(await disk.run?.unreadiness() ?? "it is starting")"
         }

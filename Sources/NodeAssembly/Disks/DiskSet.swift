@@ -43,7 +43,7 @@ final class DiskSet: Sendable {
         self.survey = survey
         self.shared = shared
         self.savesZone = savesZone
-        catalogueDevice = survey.catalogueDevice
+        catalogueDevice = shared == nil ? nil : Container.device(of: survey.home)
         repairRate = .init(bytesPerSecond: host.configuration.maintenance.repairBytesPerSecond)
         state = Mutex(State(disks: survey.disks.map { Disk(path: $0.path) }))
         host.metrics.add { [weak self] in
@@ -88,8 +88,11 @@ final class DiskSet: Sendable {
             notes: {
                 self.reporter == facts.path ? DiskRules.sharingNotes(self.runs.map(\.facts)) : []
             })
+        // A replica may have to move to any of them.
+        let mayHoldReplica = shared != nil && survey.disks.count >= ReplicaPlan.replicaCount
         return StorageAssembly.node(
-            on: base, disk: disk, sharesCatalogueDisk: facts.device == catalogueDevice
+            on: base, disk: disk,
+            sharesCatalogueDisk: mayHoldReplica || facts.device == catalogueDevice
         ) { [certificates = base.certificates] in
             (certificates.problem.map { [$0] } ?? []) + self.problems(reportedBy: facts.path)
         }
@@ -123,8 +126,7 @@ final class DiskSet: Sendable {
     func problems(reportedBy path: String?) -> [String] {
         guard path == reporter else { return [] }
         let machine = host.configuration.machine
-        let general = host.problems + [survey.catalogueFault].compactMap { $0 }
-        return general
+        return host.problems
             + all.filter { !$0.isRemoved }.compactMap { disk in
                 disk.problem.map { "disk \(machine):\(disk.path) is out of service: \($0)" }
             }

@@ -1,5 +1,7 @@
+import ClusterView
 import Core
 import Foundation
+import Logging
 import NodeConfiguration
 
 /// All entries of `DATA_PATHS` before the node starts. A list that is wrong stops the start. A disk
@@ -8,13 +10,19 @@ package struct DiskSurvey: Sendable {
     let rules: DiskRules
     /// In the order of the list.
     let disks: [(path: String, inspection: DiskFacts.Inspection)]
-    /// Why an `all` node runs without its coordinator and gateway; `nil` if it has them.
-    private(set) var catalogueFault: String?
+    /// Of an `all` node, those of the newest incarnation first.
+    package private(set) var replicas: [ReplicaDirectory] = []
+    /// Where an `all` node opens its gateway: a place that works.
+    private(set) var home: String
+    /// The coordinator that starts with the process; `nil` if none of its disks can hold one yet.
+    private(set) var firstReplica: String?
     private let configuration: NodeConfiguration
 
     /// Writes nothing, and blocks for a bounded time.
     package init(_ configuration: NodeConfiguration) {
         self.configuration = configuration
+        home = configuration.dataPath
+        replicas = ReplicaDirectory.all(of: configuration)
         // A container engine mounts /etc/hosts from the host. An empty mount point of the host,
         // passed in as a volume, is usually on the same file system.
         let rules = DiskRules(
@@ -39,21 +47,19 @@ package struct DiskSurvey: Sendable {
     static func forStart(_ configuration: NodeConfiguration) throws -> DiskSurvey? {
         guard !configuration.disks.paths.isEmpty else { return nil }
         var survey = DiskSurvey(configuration)
-        survey.catalogueFault = survey.findCatalogueFault()
         if try survey.createTrialDirectories() { survey = DiskSurvey(configuration) }
         try survey.checkConflicts()
         if survey.usable.isEmpty, survey.catalogueCluster == nil {
             let isSlow = survey.disks.contains { $0.inspection == .failure(.unresponsive) }
             throw NoDiskLeft(problems: survey.problems, needsOperator: !isSlow)
         }
-        if survey.runsCatalogue {
-            try survey.checkCatalogueMount()
-            try survey.checkCatalogueIsPresent()
-        }
+        if configuration.isAllInOne { try survey.chooseHome() }
         return survey
     }
 
     var usable: [DiskFacts] { disks.compactMap { try? $0.inspection.get() } }
+
+    package var directories: [String] { usable.compactMap(\.directory) }
 
     package var problems: [String] {
         disks.compactMap { path, inspection in
@@ -114,64 +120,75 @@ package struct DiskSurvey: Sendable {
 
     // MARK: The catalogue of an `all` node
 
-    private var layout: AllInOneLayout { AllInOneLayout(path: configuration.dataPath) }
+    private var layout: AllInOneLayout { AllInOneLayout(path: home) }
 
-    var runsCatalogue: Bool { configuration.isAllInOne && catalogueFault == nil }
-
-    /// With coordinators on other machines, the disks can serve without the local catalogue.
-    private func findCatalogueFault() -> String? {
-        guard configuration.isAllInOne, !configuration.isStandalone,
-            usable.contains(where: { $0.identity?.cluster != nil })
-        else { return nil }
-        let call = BlockingCall { () -> String? in
+    /// Prefers a place with a replica. With coordinators on other machines, any disk will do.
+    private mutating func chooseHome() throws(DiskProblem) {
+        let joined = usable.filter { $0.identity?.cluster != nil }
+        let current = replicas.filter { $0.incarnation == replicas[0].incarnation }
+        let hasPeers =
+            !joined.isEmpty && (!configuration.isStandalone || joined.contains(where: knowsPeers))
+        var choices: [(place: String, replica: String?)] = current.map { ($0.place, $0.path) }
+        if current.allSatisfy({ $0.identity?.cluster == nil }) {
             do {
                 try checkCatalogueMount()
                 try checkCatalogueIsPresent()
-                try DurableFile.replace(
-                    layout.path(of: .coordinator) + "/node.json.check", with: [])
-                return nil
-            } catch let error as DurableFileError {
-                // Opening the directory deals with all other errors.
-                return [EIO, EROFS].contains(error.code) ? "\(error)" : nil
+                choices = [(home, layout.path(of: .coordinator))]
             } catch {
-                return "\(error)"
+                guard hasPeers else { throw error }
+            }
+        }
+        if hasPeers { choices += joined.map { ($0.path, nil) } }
+        // Opening the last one reports what is wrong.
+        (home, firstReplica) =
+            choices.dropLast().first { Self.takesWrites($0.replica ?? $0.place) }
+            ?? choices[choices.count - 1]
+    }
+
+    /// A node that started alone has no seeds, also after others have joined it.
+    private func knowsPeers(_ disk: DiskFacts) -> Bool {
+        guard let directory = disk.directory else { return false }
+        let known = KnownCoordinators(
+            path: directory + "/coordinators.json", seeds: [], logger: Logger(label: "disks"))
+        return Set(known.adding(to: [])).count >= ReplicaPlan.replicaCount
+    }
+
+    private static func takesWrites(_ directory: String) -> Bool {
+        let call = BlockingCall { () -> Bool in
+            do throws(DurableFileError) {
+                try DurableFile.replace(directory + "/node.json.check", with: [])
+                unlink(directory + "/node.json.check")
+                return true
+            } catch {
+                // Opening the directory deals with all other errors.
+                return ![EIO, EROFS].contains(error.code)
             }
         }
         let seconds = Double(DiskProbe.patienceMilliseconds) / 1000
-        let fault: String? =
-            BlockingCall.values(of: [call], within: seconds)[0]
-            ?? .some("\(layout.path) does not respond")
-        return fault.map {
-            "\(configuration.label) runs without its coordinator and gateway until it is restarted "
-                + "with a working disk for the catalogue: \($0)"
-        }
+        return BlockingCall.values(of: [call], within: seconds)[0] ?? false
     }
 
     /// An identity that cannot be read is reported when its directory is opened.
-    private var catalogueCluster: ClusterID? {
-        guard runsCatalogue else { return nil }
-        return (try? DataDirectory.read(layout.path(of: .coordinator)))?.cluster
-    }
-
-    var catalogueDevice: UInt64? {
-        runsCatalogue ? Container.device(of: layout.path) : nil
-    }
+    private var catalogueCluster: ClusterID? { replicas.first?.identity?.cluster }
 
     private func holdsCatalogue(_ path: String) -> Bool {
         (layout.path + "/").hasPrefix(path + "/")
     }
 
-    /// The entry that contains the catalogue, or else shares its file system.
-    var catalogueDisk: String? {
-        let device = catalogueDevice
-        return configuration.disks.paths.first(where: holdsCatalogue)
-            ?? usable.first { $0.device == device }?.path
+    /// The entry that contains a replica's place, or else shares its file system; empty if there is
+    /// none. Blocks unless the place is an entry.
+    func disk(of place: String) -> String {
+        let paths = configuration.disks.paths
+        if let entry = paths.first(where: { (place + "/").hasPrefix($0 + "/") }) { return entry }
+        guard configuration.disks.responsivePlaces.contains(place) else { return "" }
+        let device = Container.device(of: place)
+        return usable.first { $0.device == device }?.path ?? ""
     }
 
     /// Refuses to create a catalogue in an empty mount point.
     package func checkCatalogueMount() throws(DiskProblem) {
         guard let disk = disks.first(where: { holdsCatalogue($0.path) }),
-            case .failure(let problem) = disk.inspection, !layout.hasIdentity(.coordinator)
+            case .failure(let problem) = disk.inspection, replicas.isEmpty
         else { return }
         throw DiskProblem("the catalogue's disk \(disk.path) cannot be used: \(problem)")
     }

@@ -12,15 +12,9 @@ struct StorageProcess: NodeProcess {
     var host: NodeHost
     let survey: DiskSurvey
 
-    /// - Parameter configuration: May be that of an `all` node whose catalogue's disk has failed.
     init(_ configuration: NodeConfiguration, survey: DiskSurvey, group: any EventLoopGroup) throws {
-        var storage = configuration
-        (storage.role, storage.isAllInOne) = (.storage, false)
-        host = try NodeHost(storage, group: group)
+        host = try NodeHost(configuration, group: group)
         self.survey = survey
-        if let fault = survey.catalogueFault {
-            host.logger.error("starting only the disks", metadata: ["reason": "\(fault)"])
-        }
     }
 
     var cluster: ClusterID? { survey.usable.compactMap { $0.identity?.cluster }.first }

@@ -55,7 +55,8 @@ enum CoordinatorAssembly {
                 + (disks?.problems(reportedBy: nil) ?? [])
         }
         let coordinator = try Coordinator(settings, on: foundation)
-        base.shared?.follow { coordinator.clusterState }
+        base.shared?.add(coordinator, as: directory.identity.node)
+        defer { base.shared?.removeCoordinator(directory.identity.node) }
         CoordinatorMetrics.register(coordinator, on: base)
         try await base.serve(
             NodeChecks(

@@ -29,8 +29,10 @@ final class DiskProbe: Sendable {
     }
 
     /// Probes by replacing a file.
-    convenience init(_ directory: DataDirectory, clocks: any Clocks) {
-        let path = directory.path(of: "node.json.probe")
+    convenience init(
+        _ directory: DataDirectory, name: String = "node.json.probe", clocks: any Clocks
+    ) {
+        let path = directory.path(of: name)
         self.init(clocks: clocks) { () throws(DurableFileError) in
             try DurableFile.replace(path, with: Array("probe".utf8))
         }

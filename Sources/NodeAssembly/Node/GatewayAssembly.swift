@@ -45,8 +45,10 @@ enum GatewayAssembly {
             clusterIsKnown: { try directory.join($0) },
             metrics: metrics, metricsText: { base.shared?.metricsText ?? metrics.text })
         foundation.processChecks = (base.shared?.checks).map { ($0.health, $0.ready, $0.redundant) }
-        foundation.problems = base.problems
+        foundation.problems = { base.problems() + (base.shared?.replicaProblems ?? []) }
+        foundation.savesMark = configuration.disks.paths.isEmpty
         let gateway = Gateway(settings, on: foundation)
+        base.shared?.follow(gateway.follower)
         gateway.servePeers(on: base.server)
         guard let audit else { return try await serve(gateway, on: base) }
         try await audit.run { try await serve(gateway, on: base) }

@@ -88,14 +88,16 @@ package struct NodeBase: Sendable {
                 seeds: { await host.findCandidates() }) : nil
     }
 
-    /// A process with a coordinator finds the others in its catalogue. A process with DATA_PATHS
-    /// has no file of candidates, so each disk remembers the coordinators.
+    /// A coordinator finds the others in its catalogue. The storage role of an `all` node remembers
+    /// them in case that is damaged, and so does each disk of DATA_PATHS.
     private static func addressBook(
         _ configuration: NodeConfiguration, _ directory: DataDirectory, _ logger: Logger
     ) -> AddressBook {
-        guard configuration.role != .coordinator, !configuration.isAllInOne,
-            !configuration.seeds.isEmpty || !configuration.disk.isEmpty
-        else { return AddressBook() }
+        let isKept =
+            configuration.isAllInOne
+            ? configuration.role == .storage
+            : !configuration.seeds.isEmpty || !configuration.disk.isEmpty
+        guard configuration.role != .coordinator, isKept else { return AddressBook() }
         return AddressBook(
             known: KnownCoordinators(
                 path: directory.path(of: "coordinators.json"),
@@ -180,8 +182,8 @@ package struct NodeBase: Sendable {
     /// Candidates of discovery, as the roles ask for them.
     var seeds: @Sendable () async -> [String] {
         guard let shared, configuration.role != .coordinator else {
-            return { [host, addresses] in
-                let found = await host.findCandidates()
+            return { [host, addresses, shared] in
+                let found = await host.findCandidates() + (shared?.rememberedPeers ?? [])
                 return addresses.known?.adding(to: found) ?? found
             }
         }

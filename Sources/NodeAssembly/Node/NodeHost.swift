@@ -51,8 +51,7 @@ package struct NodeHost: Sendable {
         candidates = Candidates(
             plugins: discovers ? plugins : [], path: directory?.path(of: "candidates.json"),
             logger: logger, clocks: clocks)
-        if let https { metrics.add { Self.samples(of: https) } }
-        metrics.add { [candidates] in DiscoveryAssembly.samples(candidates.report) }
+        resetMetrics()
     }
 
     /// The same with the name, log and metrics of one disk.
@@ -63,6 +62,23 @@ package struct NodeHost: Sendable {
         own.logger[metadataKey: "disk"] = "\(path)"
         own.metrics = MetricRegistry(node: own.configuration.label, disk: path)
         return own
+    }
+
+    /// The same with the name, log and metrics of one catalogue replica of an `all` node.
+    func host(ofReplica configuration: NodeConfiguration) -> NodeHost {
+        var own = self
+        own.configuration = configuration
+        own.logger[metadataKey: "node"] = "\(configuration.label)"
+        own.metrics = MetricRegistry(node: configuration.label)
+        own.resetMetrics()
+        return own
+    }
+
+    /// Leaves only its own metrics.
+    func resetMetrics() {
+        metrics.removeProviders()
+        if let https { metrics.add { Self.samples(of: https) } }
+        metrics.add { [candidates] in DiscoveryAssembly.samples(candidates.report) }
     }
 
     private static func samples(of https: CertificateReloader) -> [MetricRegistry.Sample] {

@@ -33,7 +33,7 @@ package struct NodeService: Service {
 
     private func runRole() async throws {
         switch base.configuration.role {
-        case .coordinator: try await CoordinatorAssembly.run(base)
+        case .coordinator: try await CoordinatorRestarts.run(base)
         case .storage: try await StorageAssembly.run(base)
         case .gateway: try await GatewayAssembly.run(base)
         }

@@ -13,6 +13,7 @@ package enum BucketDirectories {
         let isNew = !AllInOneLayout(path: path).exists
         return names.filter { name in
             !name.hasPrefix(".") && !DataDirectory.isOurs(name)
+                && !AllInOneLayout.isAddedReplica(name)
                 && (isNew || !ownNames.contains(name)) && holdsNoFile("\(path)/\(name)")
         }
     }

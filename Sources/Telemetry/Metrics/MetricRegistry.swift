@@ -56,6 +56,9 @@ package final class MetricRegistry: MetricsFactory {
     /// Asks `provider` whenever the text is written; for as long as the node lives.
     package func add(_ provider: @escaping Provider) { providers.withLock { $0.append(provider) } }
 
+    /// For a node that has stopped in a process that continues.
+    package func removeProviders() { providers.withLock { $0 = [] } }
+
     /// The text format, sorted. Providers must not block: a scrape waits for no disk and no peer.
     package var text: String { Self.text(of: [self]) }
 

@@ -1,0 +1,42 @@
+import Coordinator
+import Core
+import NodeConfiguration
+
+/// A catalogue replica of an `all` node, as found on disk.
+package struct ReplicaDirectory: Sendable {
+    /// The entry of `DATA_PATHS`, or `DATA_PATH`, that holds it.
+    let place: String
+    package let path: String
+    /// `nil` if it cannot be read.
+    let identity: NodeIdentity?
+    /// `nil` until it has recorded its cluster.
+    package let incarnation: UInt64?
+
+    /// Blocks, on a hung disk indefinitely.
+    static func all(in place: String) -> [ReplicaDirectory] {
+        AllInOneLayout(path: place).replicaPaths.map { path in
+            ReplicaDirectory(
+                place: place, path: path, identity: try? DataDirectory.read(path),
+                incarnation: Rejoin.incarnation(at: path))
+        }
+    }
+
+    /// The newest incarnation first, and within it the one in `DATA_PATH`. Blocks for a bounded time.
+    static func all(of node: NodeConfiguration) -> [ReplicaDirectory] {
+        let calls = node.disks.responsivePlaces.map { place in BlockingCall { all(in: place) } }
+        let found: [ReplicaDirectory] = BlockingCall.values(
+            of: calls, within: DiskSettings.responseSeconds
+        ).flatMap { $0 ?? [] }
+        let cluster: ClusterID? = found.first { $0.place == node.dataPath }?.identity?.cluster
+        func rank(_ replica: ReplicaDirectory) -> (UInt64, Int) {
+            (replica.incarnation.map { $0 &+ 1 } ?? 0, replica.place == node.dataPath ? 1 : 0)
+        }
+        return found.filter {
+            $0.place == node.dataPath
+                || $0.isAdded && (cluster == nil || $0.identity?.cluster == cluster)
+        }.sorted { rank($0) > rank($1) }
+    }
+
+    /// Whether it is not the node's original coordinator, of which there is one.
+    var isAdded: Bool { path != AllInOneLayout(path: place).path(of: .coordinator) }
+}

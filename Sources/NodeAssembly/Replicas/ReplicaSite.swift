@@ -1,0 +1,99 @@
+import ClusterView
+import Core
+import Foundation
+import NodeConfiguration
+
+/// The places of an `all` node that can hold a catalogue replica, and the files that accompany each
+/// replica: the stored secrets and the gateway's identity. With them, the node starts from any one.
+struct ReplicaSite: Sendable {
+    let node: NodeConfiguration
+    let host: NodeHost
+    let shared: SharedProcess
+    let disks: DiskSet
+    /// The entry of `DATA_PATHS` that shares the disk of a separate `DATA_PATH`; may be empty.
+    private let catalogueDisk: String
+
+    init(_ node: NodeConfiguration, _ host: NodeHost, _ shared: SharedProcess, _ disks: DiskSet) {
+        (self.node, self.host, self.shared, self.disks) = (node, host, shared, disks)
+        catalogueDisk = node.disks.cataloguePath.map(disks.survey.disk) ?? ""
+    }
+
+    var placeCount: Int {
+        disks.all.count { !$0.isRemoved }
+            + (node.disks.cataloguePath != nil && catalogueDisk.isEmpty ? 1 : 0)
+    }
+
+    func disk(of place: String) -> String {
+        place == node.disks.cataloguePath ? catalogueDisk : place
+    }
+
+    /// The disks that serve and are not being drained, the largest first.
+    func workingDisks(in cluster: ClusterState) -> [String] {
+        disks.all.filter(\.isServing).compactMap { $0.run?.node.flatMap { cluster.nodes[$0] } }
+            .filter(\.isMember).sorted { $0.capacityBytes >> 30 > $1.capacityBytes >> 30 }
+            .map(\.disk).filter(node.disks.paths.contains)
+    }
+
+    /// A separate `DATA_PATH` is not retired with a disk, unless it is on that disk.
+    func isLeaving(_ place: String, in cluster: ClusterState) -> Bool {
+        guard let disk = disks.all.first(where: { $0.path == disk(of: place) }) else {
+            return false
+        }
+        return disk.isRemoved
+            || disk.run?.node.flatMap { cluster.nodes[$0] }?.membership == .draining
+    }
+
+    func base(on directory: DataDirectory, in place: String) throws -> NodeBase {
+        var configuration: NodeConfiguration = node.configuration(ofReplica: directory.path)
+        configuration.disk = disk(of: place)
+        return try NodeBase(
+            host.host(ofReplica: configuration), directory: directory, shared: shared)
+    }
+
+    // MARK: Blocking
+
+    /// - Parameter replaces: Also secrets that differ. Only once this node's are known to be right.
+    func copyNodeFiles(to place: String, replaces: Bool) throws {
+        let layout = AllInOneLayout(path: place)
+        for (setting, keys) in [
+            (Setting.clusterSecret, node.clusterSecrets), (.encryptionKey, node.encryptionKeys),
+        ] {
+            try ShadowCopy.synchronize(layout.path(of: setting))
+            guard node.storedSecrets.contains(setting) else { continue }
+            let text: String = keys.map { Hex.encode($0.value) }.joined(separator: ",") + "\n"
+            try write(Data(text.utf8), to: layout.path(of: setting), replaces: replaces)
+        }
+        guard let gateway = shared.directories[.gateway], gateway.identity.cluster != nil else {
+            return
+        }
+        try write(
+            JSONEncoder().encode(gateway.identity), to: layout.path(of: .gateway) + "/node.json",
+            replaces: false)
+    }
+
+    /// Deletes a replica that the cluster has removed. Its identity goes first, so that a crash
+    /// leaves nothing that could start.
+    func erase(_ replica: ReplicaDirectory, withNodeFiles: Bool) throws {
+        let (layout, files) = (AllInOneLayout(path: replica.place), FileManager.default)
+        try files.removeItem(atPath: replica.path + "/node.json")
+        try files.removeItem(atPath: replica.path)
+        guard withNodeFiles else { return }
+        let secrets: [String] = node.storedSecrets.map(layout.path(of:))
+        for path in secrets + secrets.map({ $0 + ShadowCopy.suffix }) + [layout.path(of: .gateway)]
+        where files.fileExists(atPath: path) {
+            try files.removeItem(atPath: path)
+        }
+    }
+
+    private func write(_ content: Data, to path: String, replaces: Bool) throws {
+        let found: Data? = FileManager.default.contents(atPath: path)
+        guard found == nil || replaces && found != content else { return }
+        let directory: String = URL(filePath: path).deletingLastPathComponent().path
+        // Writing the file reports why there is no directory.
+        _ = mkdir(directory, 0o700)
+        unlink(path + ShadowCopy.suffix)
+        try DurableFile.replace(path, with: Array(content))
+        try ShadowCopy.synchronize(path)
+        try DurableFile.syncDirectory(directory + "/..")
+    }
+}

@@ -1,0 +1,52 @@
+import Core
+import Testing
+
+@testable import NodeAssembly
+
+struct ReplicaPlanTests {
+    private func node(_ number: Int) -> NodeID { NodeID(high: 0, low: UInt64(number)) }
+
+    private func plan(
+        _ states: [ReplicaPlan.Replica.State], voters: [Int], machines: Int = 1, places: Int = 5
+    ) -> ReplicaPlan {
+        let replicas = states.enumerated().map { ReplicaPlan.Replica(node: node($0), state: $1) }
+        return ReplicaPlan(
+            replicas: replicas, voters: [voters.map(node)],
+            up: Set(replicas.filter { $0.state != .down }.map(\.node) + [node(8), node(9)]),
+            machineCount: machines, placeCount: places, sparePlaces: ["a", "b", "c"])
+    }
+
+    @Test func `only a machine that the catalogue depends on adds replicas`() {
+        #expect(plan([.current], voters: [0]).steps == [.create(place: "a"), .create(place: "b")])
+        #expect(plan([.current], voters: [0]).lacksRedundancy)
+        #expect(plan([.current], voters: [0], places: 2).steps == [])
+        #expect(plan([.current], voters: [8], machines: 2).steps == [])
+        #expect(plan([.current], voters: [0, 8, 9], machines: 3).steps == [])
+    }
+
+    @Test func `a failed replica is removed only when it has lost its vote`() {
+        #expect(
+            plan([.down, .current, .current], voters: [0, 1, 2]).steps == [.create(place: "a")])
+        #expect(plan([.down, .current, .current, .current], voters: [0, 1, 2]).steps == [])
+        #expect(
+            plan([.down, .current, .current, .current], voters: [1, 2, 3]).steps == [
+                .remove(node(0))
+            ])
+    }
+
+    @Test func `a drained disk keeps its replica until the successor is up to date`() {
+        var plan = plan([.current, .current, .current, .starting], voters: [0, 1, 2])
+        plan.replicas[0].isLeaving = true
+        #expect(plan.steps == [])
+        plan.replicas[3].state = .current
+        #expect(plan.steps == [.stop(node(0))])
+    }
+
+    @Test func `with three machines the replicas without a vote stop`() {
+        #expect(plan([.current, .current, .current], voters: [0, 1, 2], machines: 3).steps == [])
+        #expect(
+            plan([.current, .current, .current], voters: [0, 8, 9], machines: 3).steps == [
+                .stop(node(2))
+            ])
+    }
+}
