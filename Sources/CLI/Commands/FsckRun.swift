@@ -26,9 +26,11 @@ struct FsckRun {
     mutating func check(isDeep: Bool) async throws -> FsckResult {
         let start: FsckProgress = try await request("POST", AdminPaths.fsck)
         try await census(start)
-        if isDeep { try await readCopies() }
+        let now: FsckProgress = try await request("GET", AdminPaths.fsck)
+        // Both walk all ranges, which a damaged one would end.
+        if isDeep, now.damage == nil { try await readCopies() }
         let end = try await repairs(request: start.request)
-        result.damagedObjects = try await damagedObjects()
+        if end.damage == nil { result.damagedObjects = try await damagedObjects() }
         result.finish(end, since: start)
         return result
     }
@@ -54,6 +56,7 @@ struct FsckRun {
             var (checked, left, any): (UInt64, UInt64, UInt64) = (0, 0, 0)
             for (name, range) in progress.ranges {
                 any += range.checkedObjects ?? 0
+                if progress.damage?[name] != nil { waiting.remove(name) }
                 guard waiting.contains(name) else { continue }
                 if let last = range.last, last.request >= start.request {
                     waiting.remove(name)
@@ -108,7 +111,7 @@ struct FsckRun {
                 if oldest > 0, oldest <= newest { work += newest - oldest + 1 }
             }
             work += UInt64(
-                progress.comparisons.values.count {
+                progress.comparisons.filter { progress.damage?[$0.key] == nil }.values.count {
                     $0.request < number || !$0.differing.isEmpty && !$0.isUndecided
                 })
             if work < least { (least, changed) = (work, .now) }

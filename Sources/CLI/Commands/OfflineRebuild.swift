@@ -47,10 +47,13 @@ struct OfflineRebuild {
         let reason: String
         let finalizedUpgrade: Bool
         let outdatedNodes: [String]
+        let repairs: [RangeReport]?
     }
 
     let configuration: NodeConfiguration
     let core: CatalogueRebuild
+    /// Of the storage nodes in the same process.
+    let storageDirectories: [String]
     private let options: RebuildOptions
     private let kind: CatalogueRebuild.Origin.Kind
 
@@ -79,7 +82,9 @@ struct OfflineRebuild {
             }
             try await body(
                 OfflineRebuild(
-                    configuration: configuration, core: core, options: options, kind: kind))
+                    configuration: configuration, core: core,
+                    storageDirectories: storageDirectories(of: loaded.configuration),
+                    options: options, kind: kind))
         } catch {
             throw CommandFailure(describe(error))
         }
@@ -101,7 +106,34 @@ struct OfflineRebuild {
                 "`dstnode \(kind)` needs the cluster's original secrets: set CLUSTER_SECRET and "
                     + "ENCRYPTION_KEY, or put their files back into \(layout.secretsPath)")
         }
-        return node.configuration(of: .coordinator)
+        return try newestReplica(of: node).map(node.configuration(ofReplica:))
+            ?? node.configuration(of: .coordinator)
+    }
+
+    /// Of a node with several disks. Its next start leaves the others out, as superseded.
+    private static func newestReplica(of node: NodeConfiguration) throws -> String? {
+        guard !node.disks.paths.isEmpty else { return nil }
+        let ranked = try DiskSurvey(node).replicas.map { replica in
+            try OfflineLock(path: replica.path).release()
+            let core = CatalogueRebuild(
+                directory: replica.path, now: SystemClocks().wall, random: .system)
+            // One whose log cannot be read comes last.
+            let log = (try? core.survivor())?.positions ?? []
+            let rank = (
+                core.directory.exists ? 1 : 0, replica.incarnation ?? 0,
+                log.reduce(0) { $0 + $1.term },
+                log.reduce(0) { $0 + $1.index }
+            )
+            return (path: replica.path, rank: rank)
+        }
+        return ranked.max { $0.rank < $1.rank }?.path
+    }
+
+    private static func storageDirectories(of node: NodeConfiguration) -> [String] {
+        guard node.isAllInOne else { return [] }
+        return node.disks.paths.isEmpty
+            ? [AllInOneLayout(path: node.dataPath).path(of: .storage)]
+            : DiskSurvey(node).directories
     }
 
     /// Tells the operator something before the result. With `--json` it goes to standard error.
@@ -126,11 +158,12 @@ struct OfflineRebuild {
 
     /// Stages the catalogue, checks it, commits it, and prints the next steps. After an error
     /// before the commit, the directory is as it was.
-    func commit(reason: String, staging: () async throws -> Void) async throws {
+    func commit(reason: String, staging: () async throws -> [RangeReport]) async throws {
         let state: ProtoChanges
+        let repairs: [RangeReport]
         let outcome: CatalogueRebuild.Outcome
         do {
-            try await staging()
+            repairs = try await staging()
             state = try core.stagedState()
             try checkSecret(state)
             outcome = try core.commit(
@@ -147,7 +180,7 @@ struct OfflineRebuild {
         let report = Report(
             cluster: outcome.cluster.hex, node: outcome.node.hex, incarnation: outcome.incarnation,
             reason: reason, finalizedUpgrade: outcome.finalizedUpgrade,
-            outdatedNodes: outdated.map(\.label).sorted())
+            outdatedNodes: outdated.map(\.label).sorted(), repairs: repairs.isEmpty ? nil : repairs)
         if options.json { try Terminal.sayJSON(report) } else { Terminal.say(text(of: report)) }
     }
 

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Backup
 import Coordinator
 import Core
 import Foundation
@@ -7,19 +8,31 @@ import Foundation
 struct RecoverCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "recover",
-        abstract: "Make a stopped coordinator the only voter, after its cluster lost quorum.",
+        abstract: "Make a stopped coordinator the only voter, and repair its catalogue.",
         discussion: """
             Run it on one surviving coordinator, with the settings of `dstnode start`, while all \
             coordinators are stopped. It first prints how far each range's log goes: among \
             several survivors, choose the one with the highest incarnation, then term, then \
             index. Without --yes and without a terminal it changes nothing. It needs free space \
             for a copy of the catalogue, and can be run again after an interruption.
+
+            A damaged range is rebuilt from its readable pages, the Raft log, the newest backup \
+            and the owner records of this machine's chunks. The command names what is lost, \
+            and keeps the damaged files.
             """)
 
     @OptionGroup var options: RebuildOptions
 
     @Flag(help: "Go on from the catalogue files alone, if the Raft log is damaged or lost.")
     var discardLog = false
+    @Option(
+        help: ArgumentHelp(
+            "The backups to repair a damaged range with. Default: BACKUP_TARGET.",
+            valueName: "location"))
+    var from: String?
+    @Flag(help: "Repair a range with losses although the cluster has other coordinators.")
+    var acceptLoss = false
+    @OptionGroup var keyOptions: BackupKeyOptions
 
     @OptionGroup(title: "Node settings") var flags: SettingFlags
 
@@ -31,7 +44,11 @@ struct RecoverCommand: AsyncParsableCommand {
             rebuild.explain(summary(of: survivor, named: label))
             try rebuild.confirm()
             try await rebuild.commit(reason: "survivor \(label)") {
-                try rebuild.core.stageSurvivor(survivor)
+                try await SurvivorStaging(
+                    rebuild: rebuild, survivor: survivor,
+                    location: from.map { try BackupLocation($0) },
+                    keyOptions: keyOptions, acceptsLoss: acceptLoss
+                ).run()
             }
         }
     }

@@ -62,6 +62,7 @@ struct RestoreCommand: AsyncParsableCommand {
             try rebuild.confirm()
             try await rebuild.commit(reason: "backup \(manifest.id), created \(time)") {
                 try await extract(reader, into: rebuild.core)
+                return []
             }
         }
     }

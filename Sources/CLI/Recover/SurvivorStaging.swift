@@ -1,0 +1,118 @@
+import Backup
+import Catalogue
+import Coordinator
+import Core
+import Messages
+import NodeAssembly
+import NodeConfiguration
+import ObjectStore
+
+/// Stages every range of a survivor, and repairs those that are damaged.
+struct SurvivorStaging {
+    let rebuild: OfflineRebuild
+    let survivor: CatalogueRebuild.Survivor
+    /// `--from`.
+    let location: BackupLocation?
+    let keyOptions: BackupKeyOptions
+    let acceptsLoss: Bool
+
+    private var core: CatalogueRebuild { rebuild.core }
+    private var node: NodeConfiguration { rebuild.configuration }
+
+    func run() async throws -> [RangeReport] {
+        try core.beginRecovery()
+        var reports: [RangeReport?] = [try await stage(.system)]
+        for range in try core.stagedRanges() { reports.append(try await stage(range)) }
+        let repairs: [RangeReport] = reports.compactMap { $0 }
+        for repair in repairs { rebuild.explain(repair.text) }
+        if let lossy = repairs.first(where: { !$0.findings.isEmpty }) {
+            let replicas: Int = try core.stagedState().nodes.count {
+                $0.role == .coordinator && $0.membership == .member
+            }
+            guard replicas <= 1 || acceptsLoss else {
+                throw CommandFailure(
+                    "\(lossy.range) is damaged (\(lossy.damage)). Another coordinator may have an intact replica: recover that "
+                        + "one, or pass --accept-loss")
+            }
+            try rebuild.confirm()
+        }
+        if !repairs.isEmpty {
+            rebuild.explain("The damaged files are kept in \(node.dataPath)/\(core.keptFolder).")
+        }
+        return repairs
+    }
+
+    private func stage(_ range: RangeID) async throws -> RangeReport? {
+        let damage: String
+        do {
+            try core.stage(range, of: survivor)
+            return nil
+        } catch  where CatalogueRebuild.isRepairable(error) {
+            damage = Self.describe(error)
+        }
+        let (source, findings) = try await repair(range)
+        try SQLiteStore.remove(path: core.scratchPath)
+        let buckets = Dictionary(try core.stagedState().buckets.map { ($0.id, $0.name) }) { $1 }
+        return RangeReport(
+            range: "\(range)", damage: damage, source: source,
+            findings: findings.map { RangeReport.line($0, buckets: buckets) })
+    }
+
+    private func repair(_ range: RangeID) async throws -> (String, [RepairFinding]) {
+        if let source = try core.repairExactly(range, of: survivor) { return (source, []) }
+        let backup: BackupManifest? = try await fetchBackup(of: range)
+        if let backup, backup.timeline >= survivor.incarnation,
+            try core.repairExactly(range, of: survivor, from: core.scratchPath)
+        {
+            return ("backup \(backup.id) and the Raft log", [])
+        }
+        let owners = OwnerCandidates(directories: rebuild.storageDirectories, keys: KeyRing())
+        if range != .system,
+            var search = try BackupKeySearch(values: node.encryptionKeys, vault: node.vault)
+        {
+            // No key has this id, so every slot is tried.
+            _ = await search.key("", in: [try core.stagedState().keyRing])
+            if let failure = search.failure { Terminal.complain("warning: \(failure)") }
+            owners.keys.add(search.allKeys)
+        }
+        let findings: [RepairFinding] = try core.repairWithLoss(
+            range, of: survivor, backup: backup.map { _ in core.scratchPath }, owners: owners.find)
+        return (
+            "what is readable, " + (backup.map { "and backup \($0.id)" } ?? "without a backup"),
+            findings
+        )
+    }
+
+    /// Writes the range's file from the newest backup to the scratch path.
+    private func fetchBackup(of range: RangeID) async throws -> BackupManifest? {
+        guard let target = location ?? node.backup.target else { return nil }
+        let stored: StoredBackup
+        do {
+            stored = try await StoredBackup.open(target, s3: node.backup.s3)
+        } catch BackupError.notFound where location == nil {
+            return nil
+        }
+        guard stored.manifest.cluster == survivor.cluster,
+            let file = stored.manifest.files.first(where: { $0.range == range.rawValue })
+        else {
+            throw CommandFailure(
+                "the newest backup in \(target) is of another cluster: name one with --from")
+        }
+        guard let keys = try BackupKeySearch(values: node.encryptionKeys, vault: node.vault) else {
+            throw CommandFailure("the backup is encrypted: give the gateways' ENCRYPTION_KEY")
+        }
+        try await keyOptions.authenticate(stored, with: keys).extract(file, to: core.scratchPath) {
+            _, _ in
+        }
+        return stored.manifest
+    }
+
+    private static func describe(_ error: any Error) -> String {
+        switch error {
+        case CatalogueError.damaged(_, let detail), RebuildError.catalogueUnusable(let detail),
+            RebuildError.logUnusable(let detail):
+            detail
+        default: "\(error)"
+        }
+    }
+}
