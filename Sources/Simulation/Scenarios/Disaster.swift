@@ -8,7 +8,7 @@ package struct Disaster: Sendable, CustomStringConvertible {
         case fullLog, failingLog, killStorage, killCoordinator, isolate, cutLink, cutPair
         case slowCoordinator, mute, lose, stuckDisk, zone, refreshNext, relieve, retire, ahead
         case isolateCoordinator, estrange, loseSegment, stuckLog, muteStorage, stopCoordinator
-        case loseDrained, freeze, ambush, outage, depose, rotOther, surge, wrongClock
+        case loseDrained, freeze, ambush, outage, depose, rotOther, surge, wrongClock, slowSyncs
     }
 
     package enum Kind: Sendable {
@@ -37,6 +37,9 @@ package struct Disaster: Sendable, CustomStringConvertible {
         case ahead(String, milliseconds: Int64, lasts: UInt64)
         /// Each job of the disk takes up to so many milliseconds longer.
         case slowDisk(String, milliseconds: UInt64, lasts: UInt64)
+        /// All syncs take so long, and the system range's leader loses power. Both last until the
+        /// other coordinators serve.
+        case slowSyncs(milliseconds: UInt64)
         /// The disk answers nothing; in the end the process is restarted.
         case stuckDisk(String, lasts: UInt64)
         /// The process does nothing, and goes on afterwards as if no time had passed.
@@ -107,6 +110,8 @@ package struct Disaster: Sendable, CustomStringConvertible {
                 + "\(milliseconds < 0 ? "behind" : "ahead") for \(lasts) ms"
         case .slowDisk(let node, let milliseconds, let lasts):
             "\(node)'s disk is slow by \(milliseconds) ms for \(lasts) ms"
+        case .slowSyncs(let milliseconds):
+            "all syncs take \(milliseconds) ms, and the leader loses power"
         case .stuckDisk(let node, let lasts): "\(node)'s disk answers nothing for \(lasts) ms"
         case .freeze(let node, let lasts): "\(node) stands still for \(lasts) ms"
         case .slowNode(let node, let milliseconds, let lasts):

@@ -83,6 +83,7 @@ struct ScenarioPlan {
         case .stuckDisk:
             return .stuckDisk(
                 any([.storage], using: &random), lasts: .random(in: Self.stuck, using: &random))
+        case .slowSyncs: return .slowSyncs(milliseconds: .random(in: 500...2_000, using: &random))
         case .stuckLog:
             return .stuckDisk(any([.coordinator], using: &random), lasts: away(using: &random))
         case .freeze: return .freeze(any(using: &random), lasts: while_(&random))

@@ -120,6 +120,15 @@ extension Scenario {
             $0.clients.pauseMax = 1_000
         },
         Scenario(
+            "slow-syncs", "all syncs take up to 2 s and the leader fails: the others elect one",
+            [(.slowSyncs, 1)]
+        ) {
+            $0.lateOneIn = nil
+            $0.pauses = 5_000...15_000
+            $0.seconds = 90
+            $0.clients.count = 3
+        },
+        Scenario(
             "snapshots", "logs that are short: who was away is sent a snapshot",
             [
                 (.kill, 2), (.powerCut, 2), (.everything, 1), (.wipeCoordinator, 1),

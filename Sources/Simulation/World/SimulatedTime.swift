@@ -15,6 +15,8 @@ package final class SimulatedTime: @unchecked Sendable {
     package var random: SeededRandom
     /// Nanoseconds that each job of a node's disk takes longer, at most.
     var slowDisks: [String: UInt64] = [:]
+    /// Added to each job of every node's threads that sync the Raft log or chunks.
+    var syncDelay: UInt64 = 0
     /// Nanoseconds that each job of any disk takes, at most.
     var diskMoment = usualDiskMoment
     static let usualDiskMoment: UInt64 = 200_000
@@ -240,11 +242,13 @@ private final class SimulatedLane: SimulatedEvent, @unchecked Sendable {
     private var jobs = Deque<DiskThread.Job>()
     private var isBusy = false
     private let mayLag: Bool
+    private let isSyncing: Bool
 
     init(_ time: SimulatedTime?, _ name: String) {
         self.time = time
         processor = time?.processor
         mayLag = time?.isLagging(name) ?? false
+        isSyncing = ["raft-log", "-small", "-large", "-delete"].contains(where: name.hasSuffix)
     }
 
     func add(_ job: @escaping DiskThread.Job) {
@@ -257,7 +261,8 @@ private final class SimulatedLane: SimulatedEvent, @unchecked Sendable {
         isBusy = true
         let slowness =
             (processor.flatMap { time.slowDisks[$0.node] } ?? 0) + (mayLag ? time.lag : 0)
-        time.after(time.moment(upTo: time.diskMoment + slowness), self)
+        let delay: UInt64 = isSyncing ? time.syncDelay : 0
+        time.after(delay + time.moment(upTo: time.diskMoment + slowness), self)
     }
 
     func happen() {

@@ -39,6 +39,7 @@ extension WorldTrouble {
             stuck.insert(name)
             time.slowDisks[name] = SimulatedTime.milliseconds(86_400_000)
             later(lasts) { self.unstick(name) }
+        case .slowSyncs(let milliseconds): slowSyncs(disaster, milliseconds: milliseconds)
         case .rot(let name, let pages, let seed):
             guard let node = node(name) else { return }
             note(disaster)
@@ -66,6 +67,25 @@ extension WorldTrouble {
             self.note("\(node.name) is killed while its disk is full")
             self.crash(node, losesPower: false)
             self.start(node, after: lasts - moment + 1)
+        }
+    }
+
+    private func slowSyncs(_ disaster: Disaster, milliseconds: UInt64) {
+        let leader: SimulatedNode? = nodes.first {
+            $0.process?.consensus?.isLeader(.system) == true
+        }
+        guard time.syncDelay == 0, let leader, nodes.allSatisfy(\.isAtWork) else { return }
+        note(disaster)
+        time.syncDelay = SimulatedTime.milliseconds(milliseconds)
+        later(milliseconds * 3) { [self] in
+            crash(leader, losesPower: true)
+            Task {
+                let isServed: Bool = await administrator.isServed(within: Self.reliefMilliseconds)
+                guard !isOver else { return }
+                if !isServed { failure = "liveness: no commit with syncs of \(milliseconds) ms" }
+                time.syncDelay = 0
+                start(leader, after: 1)
+            }
         }
     }
 

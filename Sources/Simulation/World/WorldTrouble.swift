@@ -86,6 +86,7 @@ final class WorldTrouble: @unchecked Sendable {
         time.slowDisks = [:]
         time.diskMoment = SimulatedTime.usualDiskMoment
         time.lag = 0
+        time.syncDelay = 0
         note("all is mended")
         for node in nodes { stay(node) }
         for name in stuck.sorted() { unstick(name) }
