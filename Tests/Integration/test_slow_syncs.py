@@ -49,7 +49,6 @@ class ThreeCoordinators(SlowCase):
         settings = {"REPLICATION_FACTOR": 1, "METADATA_RANGES": 1}
         return with_slow_disks(Cluster("slow-syncs", storage=1, gateways=1, **settings))
 
-    @pytest.mark.ci
     def test_failover(self):
         leader = self.cluster.leader()
         others = [node for node in self.cluster.of("coordinator") if node is not leader]
@@ -72,6 +71,24 @@ class ThreeCoordinators(SlowCase):
             cluster.start(seconds=240)
 
 
+class DamagedStorageNode(SlowCase):
+    @classmethod
+    def make_cluster(cls):
+        return with_slow_disks(Cluster("slow-syncs-census", 1, storage=3, gateways=1, METADATA_RANGES=1))
+
+    def test_it_rejoins(self):
+        """its heartbeats request a census, which takes a commit"""
+        self.cluster.s3().put_object(Bucket=self.name, Key="large", Body=bytes(1 << 20))
+        wait_for_health(self.cluster)
+        node = self.cluster.node("s1")
+        node.terminate()
+        for segment in list(node.data.rglob("segment-*")):
+            segment.unlink()
+        with slow_disk(self.cluster.node("c1"), 2100):
+            self.cluster.wait_ready([node.start()])
+            wait_for_health(self.cluster)
+
+
 class SingleNode(SlowCase):
     @classmethod
     def make_cluster(cls):
@@ -83,6 +100,11 @@ class SingleNode(SlowCase):
             self.cluster.start(seconds=180)
             wait_until("a write", self.writes)
 
+    def test_a_slow_commit_is_not_repeated(self):
+        with slow_disks(self.cluster.nodes, 5500):
+            wait_until("a write", self.writes, 40, pause=6)
+
+    @pytest.mark.ci
     def test_a_hung_disk_fails_readiness(self):
         node = self.cluster.node("n1")
         with slow_disk(node):
