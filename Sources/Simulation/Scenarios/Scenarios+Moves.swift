@@ -131,6 +131,26 @@ extension Scenario {
             }
         },
         Scenario(
+            "shrink", "the replication factor is lowered while nodes miss writes",
+            [
+                (.mute, 4), (.killStorage, 4), (.killCoordinator, 2), (.powerCut, 1),
+                (.fullDisk, 1), (.cut, 2), (.mend, 3),
+            ]
+        ) {
+            $0.pauses = 500...4_000
+            $0.downs = 500...25_000
+            $0.clients.keys = 100
+            $0.clients.sizes = [40, 20_000, 200_000]
+            $0.settings.founderCount = 1
+            $0.variation = { scenario, random in
+                let steps: [(Int, Int)] = [(2, 1), (3, 1), (3, 1), (3, 2), (5, 2)]
+                let (old, new) = steps[.random(in: steps.indices, using: &random)]
+                scenario.settings.replicationFactor = old
+                scenario.settings.raisedReplicationFactor = new
+                scenario.settings.storageCount = old + .random(in: 0...1, using: &random)
+            }
+        },
+        Scenario(
             "retire", "nodes with the only copies are drained, and are away meanwhile",
             [(.retire, 1)]
         ) {

@@ -40,7 +40,7 @@ final class ClusterWatch: @unchecked Sendable {
     /// Copies of which their own nodes have told a reader so.
     var admittedCopies: Set<String> = []
 
-    init(_ settings: ClusterWorld.Settings) { quorum = settings.replicationFactor / 2 + 1 }
+    init(_ settings: ClusterWorld.Settings) { quorum = settings.replicationFactorMin / 2 + 1 }
 
     func acknowledged(_ chunk: ChunkID, slot: Int?, by node: NodeID) {
         acknowledged[chunk, default: []].insert(node)
@@ -102,6 +102,11 @@ final class ClusterWatch: @unchecked Sendable {
     func failed(_ text: String) { note(text) }
 
     private func note(_ text: String) { violation = violation ?? text }
+}
+
+extension ClusterWorld.Settings {
+    /// The copies that are guaranteed throughout a run in which the factor changes.
+    var replicationFactorMin: Int { min(replicationFactor, raisedReplicationFactor ?? .max) }
 }
 
 /// Tells the watch who leads, and the coordinator as well.

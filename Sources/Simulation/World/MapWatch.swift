@@ -42,7 +42,7 @@ final class MapWatch: @unchecked Sendable {
             }
         }
         let isShrinking = state.partitions.contains { place in
-            !place.next.isEmpty
+            !place.next.isEmpty && place.next.count < state.targetReplicationFactor
                 && place.next.count < place.nodes.count { state.nodes[$0]?.membership != .left }
         }
         return isShrinking ? "a partition moves to fewer nodes than have it" : nil

@@ -134,7 +134,9 @@ struct WorldInspection {
             givenUp.insert(node.label)
         }
         inspectZones(state)
-        if let factor = settings.raisedReplicationFactor, state.replicationFactor != factor {
+        if let factor = settings.raisedReplicationFactor,
+            state.replicationFactor != factor || state.surplusPartitionCount > 0
+        {
             unfinished.append("the replication factor is not \(factor) yet")
         }
         let moving = state.allPlaces.count { !$0.next.isEmpty }
@@ -340,7 +342,7 @@ struct WorldInspection {
             let others =
                 (fragments[chunk]?.slots(on: kept).count ?? kept.count)
                 + excused.count { !all.contains($0) && !nodes.contains($0) }
-            if others < chunk.profile?.width ?? copies ?? settings.replicationFactor {
+            if others < chunk.profile?.width ?? copies ?? settings.replicationFactorMin {
                 let unit = chunk.profile == nil ? "copies" : "slots"
                 return "chunk \(chunk) of an object has \(others) \(unit) elsewhere: it is on "
                     + "[\(map.labels(all))], its partition is held by [\(map.labels(place.nodes))]"

@@ -92,15 +92,18 @@ final class WorldOperator: @unchecked Sendable {
     }
 
     /// Waits until the cluster reports the new factor: no chunk may lack a copy then.
-    func raiseReplication(to factor: Int) async {
+    func setReplication(to factor: Int) async {
         for _ in 0..<10 * Self.attemptsMax {
             let state = door.newestState
-            if state?.replicationFactor == factor {
+            if state?.replicationFactor == factor, state?.surplusPartitionCount == 0 {
                 guard let loss = inspect().loss(without: [], copies: factor) else { return }
-                return watch.failed("the replication factor is reported as raised, but \(loss)")
+                return watch.failed("the replication factor is reported as changed, but \(loss)")
             }
             if state?.targetReplicationFactor != factor {
-                _ = await door.propose { $0.raiseReplication.factor = UInt32(factor) }
+                _ = await door.propose {
+                    $0.raiseReplication.factor = UInt32(factor)
+                    $0.raiseReplication.mayLower = true
+                }
             }
             try? await clocks.sleep(for: .milliseconds(500))
         }

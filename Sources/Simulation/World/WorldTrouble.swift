@@ -65,8 +65,8 @@ final class WorldTrouble: @unchecked Sendable {
         if let factor = scenario.settings.raisedReplicationFactor {
             let delay = UInt64.random(in: 0...scenario.seconds * 500, using: &time.random)
             time.after(SimulatedTime.milliseconds(delay)) {
-                self.note("the replication factor is raised to \(factor)")
-                Task { await self.administrator.raiseReplication(to: factor) }
+                self.note("the replication factor is set to \(factor)")
+                Task { await self.administrator.setReplication(to: factor) }
             }
         }
         for disaster in plan {
