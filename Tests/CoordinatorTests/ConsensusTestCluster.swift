@@ -270,7 +270,7 @@ final class TestCluster: Sendable {
                 hint = leader
                 if leader == nil { try? await Task.sleep(for: .milliseconds(10)) }
             case .uncertain, .overloaded: try? await Task.sleep(for: .milliseconds(5))
-            case .noSuchRange: return nil
+            case .noSuchRange, .damaged: return nil
             }
         }
         return nil

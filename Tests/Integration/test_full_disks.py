@@ -1,5 +1,6 @@
 """Some disks of a node are full, and the others are not."""
 
+import os
 import subprocess
 
 import pytest
@@ -10,23 +11,26 @@ from test_disks import FOUR, DisksCase
 
 
 class FullDisks(DisksCase):
+    ext4 = ()
+
     def setUp(self):
         self.use(AllInOneCluster("full-disks", ERASURE_CODING="2+2", GARBAGE_GRACE="1s"), "n1")
         for name, megabytes in zip(FOUR, self.sizes, strict=True):
-            self.mounts.blank(name, megabytes)
+            self.mounts.blank(name, megabytes, ext4=name in self.ext4)
         self.mounts.give(self.node, *FOUR)
 
     def fill(self, *names):
         for name in names:
             self.mounts.require_own(name)
             with (self.mounts.seen(name) / "filler").open("ab") as file:
-                subprocess.run(["cat", "/dev/zero"], stdout=file, stderr=subprocess.DEVNULL, check=False)
+                for size in ("1M", "1k"):
+                    subprocess.run(["dd", "if=/dev/zero", f"bs={size}"], stdout=file, stderr=subprocess.DEVNULL, check=False)
 
 
-@pytest.mark.ci
 @pytest.mark.extended
 class Restarts(FullDisks):
-    sizes = (400, 150, 150, 150)
+    # The largest disk and DATA_PATH hold a majority of the catalogue replicas.
+    sizes = (2000, 300, 300, 300)
 
     def test_restarts(self):
         """disks without a free byte serve reads after each restart, and writes once they have space"""
@@ -48,8 +52,30 @@ class Restarts(FullDisks):
 
 
 @pytest.mark.extended
+class SmallBlocks(FullDisks):
+    sizes = (2000, 2000, 2000, 300)
+    ext4 = ("d4",)
+
+    def test_start(self):
+        """with blocks of 1 KiB, space for a part of SQLite's shared memory file does not crash the process"""
+        self.start()
+        self.node.terminate()
+        disk = self.mounts.seen("d4")
+        for file in disk.rglob("index.sqlite-shm"):
+            file.unlink()
+        (disk / "spare").write_bytes(bytes(20 << 10))
+        for _ in range(3):
+            self.fill("d4")
+            self.mounts.run("sync", "-f", self.mounts.path("d4"))
+        os.truncate(disk / "spare", 0)
+        self.cluster.start()
+        wait_until("all disks serve", lambda: all(map(self.is_up, FOUR)))
+        self.read()
+
+
+@pytest.mark.extended
 class SmallDisk(FullDisks):
-    sizes = (1000, 1000, 1000, 150)
+    sizes = (2000, 2000, 2000, 300)
 
     def narrow(self):
         self.start()
