@@ -48,7 +48,9 @@ static int read_file(sqlite3_file *base, void *bytes, int count, sqlite3_int64 o
     if (!file->database || !file->database->has_checksums) return code;
     if (file->database != file) {
         // Recovery reads whole frames, and checks them itself.
-        return is_page_of_frame(count, offset) ? verified(code, bytes, 0) : code;
+        if (!is_page_of_frame(count, offset)) return code;
+        bool is_misplaced = code == SQLITE_OK && trailer_of(bytes).frame != offset / FRAME + 1;
+        return is_misplaced ? SQLITE_IOERR_DATA : verified(code, bytes, 0);
     }
     // The header is read before the log is, so it may be torn. It is read again with page 1.
     if (offset + count <= 100) return code;

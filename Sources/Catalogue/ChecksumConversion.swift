@@ -42,6 +42,8 @@ package final class ChecksumConversion: Sendable {
             path: path, machine: file.machine, identity: file.identity, space: file.space,
             opening: .unchecked)
         copy.withLock { $0 = opened }
+        // Waits for a snapshot here, where that stops no write.
+        file.snapshots.withLock { _ in }
         for _ in 0..<Self.batchesMax {
             guard !interruption.isRequested, try advance(opened) else { break }
         }
@@ -50,6 +52,9 @@ package final class ChecksumConversion: Sendable {
 
     /// To be called where `apply` is. After an error, the store is usable if it is still open.
     package func finish() throws(CatalogueError) {
+        guard file.snapshots.withLockIfAvailable({ _ in true }) == true else {
+            throw .failed(path: file.path, detail: "a snapshot is being written")
+        }
         try file.exclusively { writer, checkpointer in
             guard writer?.conversion === self, writer?.isBroken == false,
                 let copy = copy.withLock({ $0 })

@@ -38,7 +38,9 @@ extension StoreFile {
                 guard isOpen.load(ordering: .relaxed), !interruption.isRequested else {
                     throw SQLiteError.interrupted
                 }
-                try body()
+                do { try body() } catch let error as SQLiteError where error.isInconsistency {
+                    throw SQLiteError.damage(error.message)
+                }
             }
         }
     }

@@ -15,6 +15,7 @@ struct RangeRepairTests {
         try SQLiteStore.remove(path: sample.scratch.file("new"))
         let repair = try RangeRepair(
             of: SampleRange.range, from: damaged, into: sample.scratch.file("new"),
+            buckets: [1, 2],
             rules: FeatureVersion.integrity, now: WallTime(milliseconds: 1_700_000_100_000))
         if source == .backup { try repair.offer(backupAt: sample.path) }
         for command in sample.commands.reversed() where source == .log {
@@ -50,6 +51,27 @@ struct RangeRepairTests {
             }
             #expect(throws: Never.self, "page \(page)") { try store.check() }
         }
+    }
+
+    @Test func `an empty bucket that may have lost its settings is named`() throws {
+        let sample = try SampleRange()
+        let root = try SQLiteConnection(path: sample.path, mode: .readWrite, cacheKiB: 64)
+            .integer("SELECT rootpage FROM sqlite_schema WHERE name = 'bucket_usage'")
+        let findings = try repair(
+            sample.copy(zeroing: Int(#require(root)) - 1), sample, from: .nothing)
+        #expect(findings.contains(.bucketSettings(2, isFromBackup: false)))
+    }
+
+    @Test func `without checksums, the log corrects a chunk id and a body's row`() throws {
+        let sample = try SampleRange(hasChecksums: false)
+        let place = try #require(
+            sample.bytes.firstRange(of: sample.answers[2].object.body.chunkIDs[0]))
+        let path = try sample.copy { $0[place.upperBound - 1] ^= 1 }
+        try SQLiteConnection(path: path, mode: .readWrite, cacheKiB: 64)
+            .execute("UPDATE heads SET body_row = body_row + 1 WHERE etag = 'key-103'")
+        #expect(try repair(path, sample, from: .log) == [])
+        let store = try RangeStore.open(path: sample.scratch.file("new"), range: SampleRange.range)
+        #expect(try sample.keys.map { try store.get($0) } == sample.answers)
     }
 
     @Test func `one flipped bit in a page is corrected`() throws {

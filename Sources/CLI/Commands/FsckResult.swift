@@ -65,7 +65,9 @@ struct FsckResult: Encodable, Equatable {
             repairedCopies += all - min(all, range.repairsLeft)
             repairsLeft += range.repairsLeft
         }
-        catalogue += end.damage?.values.sorted() ?? []
+        catalogue += (end.damage ?? [:]).values.sorted().map {
+            $0 + "; until then, fsck reads and names no objects"
+        }
         for (name, comparison) in end.comparisons.sorted(by: { $0.key < $1.key })
         where end.damage?[name] == nil {
             if comparison.request < start.request { uncomparedRanges += 1 }

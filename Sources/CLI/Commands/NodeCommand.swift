@@ -88,7 +88,8 @@ struct DrainCommand: AsyncParsableCommand {
         discussion: """
             The node accepts no new chunks, and its partitions move to other nodes. Exits with \
             code 0 once the node is empty and can be stopped and removed. Exits with code 2 if \
-            that takes longer than --wait: the drain continues, and the node is still needed.
+            that takes longer than --wait: the drain continues, and the node is still needed. \
+            A disk also hands its catalogue replica to another disk, or the drain is refused.
             """)
 
     @Argument(help: NodeCommand.nameHelp) var name: String

@@ -64,13 +64,15 @@ struct OfflineRebuild {
     /// Runs `body` while no node can start on the data directory.
     static func run(
         _ kind: CatalogueRebuild.Origin.Kind, flags: SettingFlags, options: RebuildOptions,
+        replica: String? = nil,
         _ body: (OfflineRebuild) async throws -> Void
     ) async throws {
         let loaded = try flags.load()
         for warning in loaded.warnings { Terminal.complain("warning: \(warning)") }
         do {
             try DataPathCheck.refuseMinIOData(loaded.configuration.dataPath)
-            let configuration = try coordinator(of: loaded.configuration, for: kind)
+            let configuration = try coordinator(
+                of: loaded.configuration, for: kind, replica: replica)
             try FirstProcess.checkVolume(configuration.dataPath)
             let lock = try OfflineLock(path: configuration.dataPath)
             defer { lock.release() }
@@ -91,8 +93,11 @@ struct OfflineRebuild {
     }
 
     private static func coordinator(
-        of node: NodeConfiguration, for kind: CatalogueRebuild.Origin.Kind
+        of node: NodeConfiguration, for kind: CatalogueRebuild.Origin.Kind, replica: String?
     ) throws -> NodeConfiguration {
+        guard replica == nil || !node.disks.paths.isEmpty else {
+            throw CommandFailure("--replica is for a node with DATA_PATHS")
+        }
         if node.role == .coordinator { return node }
         guard node.isAllInOne else {
             throw CommandFailure(
@@ -106,27 +111,9 @@ struct OfflineRebuild {
                 "`dstnode \(kind)` needs the cluster's original secrets: set CLUSTER_SECRET and "
                     + "ENCRYPTION_KEY, or put their files back into \(layout.secretsPath)")
         }
-        return try newestReplica(of: node).map(node.configuration(ofReplica:))
+        return try ReplicaChoice.path(of: node, for: kind, wanted: replica).map(
+            node.configuration(ofReplica:))
             ?? node.configuration(of: .coordinator)
-    }
-
-    /// Of a node with several disks. Its next start leaves the others out, as superseded.
-    private static func newestReplica(of node: NodeConfiguration) throws -> String? {
-        guard !node.disks.paths.isEmpty else { return nil }
-        let ranked = try DiskSurvey(node).replicas.map { replica in
-            try OfflineLock(path: replica.path).release()
-            let core = CatalogueRebuild(
-                directory: replica.path, now: SystemClocks().wall, random: .system)
-            // One whose log cannot be read comes last.
-            let log = (try? core.survivor())?.positions ?? []
-            let rank = (
-                core.directory.exists ? 1 : 0, replica.incarnation ?? 0,
-                log.reduce(0) { $0 + $1.term },
-                log.reduce(0) { $0 + $1.index }
-            )
-            return (path: replica.path, rank: rank)
-        }
-        return ranked.max { $0.rank < $1.rank }?.path
     }
 
     private static func storageDirectories(of node: NodeConfiguration) -> [String] {

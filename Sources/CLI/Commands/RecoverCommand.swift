@@ -30,14 +30,19 @@ struct RecoverCommand: AsyncParsableCommand {
             "The backups to repair a damaged range with. Default: BACKUP_TARGET.",
             valueName: "location"))
     var from: String?
-    @Flag(help: "Repair a range with losses although the cluster has other coordinators.")
+    @Flag(help: "Repair with losses despite other coordinators, or an unreadable BACKUP_TARGET.")
     var acceptLoss = false
+    @Option(
+        help: ArgumentHelp(
+            "With DATA_PATHS, the replica to recover. Default: the newest.", valueName: "path"))
+    var replica: String?
     @OptionGroup var keyOptions: BackupKeyOptions
 
     @OptionGroup(title: "Node settings") var flags: SettingFlags
 
     func run() async throws {
-        try await OfflineRebuild.run(.recover, flags: flags, options: options) { rebuild in
+        try await OfflineRebuild.run(.recover, flags: flags, options: options, replica: replica) {
+            rebuild in
             let survivor = try rebuild.core.survivor(discardsLog: discardLog)
             try rebuild.checkCluster(survivor.cluster, name: nil)
             let label = rebuild.configuration.label

@@ -9,7 +9,8 @@ struct ScrubCommand: AsyncParsableCommand {
         commandName: "scrub", abstract: "Verify the checksums of all copies on the storage nodes.",
         discussion: """
             Each storage node reads its copies once per SCRUB_INTERVAL, and replaces corrupt ones \
-            from other nodes.
+            from other nodes. A scrub also verifies the chunk indexes and, if started by \
+            hand, the catalogue.
             """,
         subcommands: [Start.self, Status.self])
 

@@ -28,6 +28,7 @@ struct RangeReport: Encodable {
         case .restored(let name, let source):
             return "restored from \(source.rawValue), with older or less metadata: \(path(name))"
         case .lost(let name): return "lost: \(path(name))"
+        case .doubtful(let name): return "kept, but may be damaged: \(path(name))"
         case .lostTags(let name): return "tags lost, or taken from the backup: \(path(name))"
         case .hidden(let name): return "current version lost, delete marker added: \(path(name))"
         case .unnamed(let count): return "lost: \(count) objects or versions whose keys are unknown"
@@ -43,6 +44,10 @@ struct RangeReport: Encodable {
         case .lostConsumers:
             return
                 "the notification and replication rules of its buckets are lost, with their queues: set them again"
+        case .lostRows("sqlite_schema"):
+            return
+                "its list of tables is damaged: check the migrations, restores, notification and "
+                + "replication rules of its buckets"
         case .lostRows(let table): return "rows of the table \(table) may be lost"
         case .lostEntries(let after, let through):
             return

@@ -31,8 +31,8 @@ struct SurvivorStaging {
             }
             guard replicas <= 1 || acceptsLoss else {
                 throw CommandFailure(
-                    "\(lossy.range) is damaged (\(lossy.damage)). Another coordinator may have an intact replica: recover that "
-                        + "one, or pass --accept-loss")
+                    "\(lossy.range) is damaged (\(lossy.damage)). Another coordinator may have "
+                        + "an intact replica: recover that one, or pass --accept-loss")
             }
             try rebuild.confirm()
         }
@@ -60,7 +60,14 @@ struct SurvivorStaging {
 
     private func repair(_ range: RangeID) async throws -> (String, [RepairFinding]) {
         if let source = try core.repairExactly(range, of: survivor) { return (source, []) }
-        let backup: BackupManifest? = try await fetchBackup(of: range)
+        var backup: BackupManifest?
+        do { backup = try await fetchBackup(of: range) } catch  where location == nil {
+            let problem: String = "cannot read a backup in BACKUP_TARGET (\(error))"
+            guard acceptsLoss else {
+                throw CommandFailure("\(problem): fix that, or pass --accept-loss")
+            }
+            Terminal.complain("warning: \(problem)".printable)
+        }
         if let backup, backup.timeline >= survivor.incarnation,
             try core.repairExactly(range, of: survivor, from: core.scratchPath)
         {

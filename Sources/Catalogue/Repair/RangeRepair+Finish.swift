@@ -60,14 +60,15 @@ extension RangeRepair {
                     continue
                 }
                 try insert(waiting, body: body)
+                if waiting.version.kind != .multipart { try note(.doubtful(name)) }
             }
         }
         return Int64(findings.count { if case .lost = $0 { true } else { false } })
     }
 
-    /// The body in the row itself, if all that it needs is there by now.
+    /// The body that was read, if all that it needs is there by now.
     private func usableBody(of waiting: Bodiless) throws -> ProtoBody? {
-        guard let body = try? decode(ProtoBody.self, waiting.version.body ?? []) else { return nil }
+        guard let body = waiting.body else { return nil }
         if case .multipart(let multipart) = body.kind {
             if rescue.incomplete.contains("parts"),
                 try etag(of: multipart.upload) != waiting.head.etag

@@ -186,7 +186,7 @@ extension RangeRepair {
         guard rescue.incomplete.contains("parts"),
             try kind == .inline
                 ? bodiless.values.joined().contains(where: {
-                    (try? table.body(of: $0.version).multipart.upload) == upload
+                    $0.body?.multipart.upload == upload
                 })
                 : !rescue.incomplete.contains("garbage") && isUnclaimed(part.body)
         else { return }
@@ -218,7 +218,7 @@ extension RangeRepair {
             .first { try table.find(name.bucket, name.key, version: $0) == nil } ?? Data()
     }
 
-    private func isUnclaimed(_ body: ProtoBody) throws -> Bool {
+    func isUnclaimed(_ body: ProtoBody) throws -> Bool {
         switch body.kind {
         case nil: false
         case .inline: try exists("SELECT 1 FROM unclaimed_bodies WHERE body = ?1", encode(body))

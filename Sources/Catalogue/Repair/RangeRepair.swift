@@ -12,10 +12,12 @@ import SQLite
 /// 2. ``offer(backupAt:)``; ``offer(command:)``, newest first; ``offer(_:)``
 /// 3. ``finish(note:)``
 package final class RangeRepair {
-    /// An object whose row was read, and whose body was not.
+    /// An object whose row was read, and whose body is missing or contradicts other rows.
     struct Bodiless {
         let version: StoredVersion
         let head: ProtoObjectHead
+        /// As read, if at all.
+        let body: ProtoBody?
     }
 
     static let findingsMax: Int = 1_000_000
@@ -43,9 +45,12 @@ package final class RangeRepair {
     /// The last entry in the damaged file; 0 if that is unknown.
     package var appliedIndex: UInt64 { UInt64(clamping: writer.registers[.applied]) }
 
-    /// - Parameter rules: The feature version, for a file that has lost its own.
+    /// - Parameters:
+    ///   - buckets: Those of the range.
+    ///   - rules: The feature version, for a file that has lost its own.
     package init(
-        of range: RangeID, from damaged: String, into path: String, rules: Int, now: WallTime
+        of range: RangeID, from damaged: String, into path: String, buckets: [UInt64], rules: Int,
+        now: WallTime
     ) throws {
         let identity = Int64(range.rawValue)
         let connection: SQLiteConnection = try StoreFile.openWriter(
@@ -65,7 +70,7 @@ package final class RangeRepair {
             writer: writer,
             clocks: CommandClocks(proposer: now.milliseconds, leader: now.milliseconds),
             ledgerTime: now.milliseconds, random: Randomness.system.next())
-        try findUnclaimed()
+        try findUnclaimed(buckets: rescue.incomplete.contains("bucket_usage") ? buckets : [])
     }
 
     /// Whether anything is left for another source to explain.
@@ -105,7 +110,7 @@ package final class RangeRepair {
 
     // MARK: What the rows leave unclaimed
 
-    private func findUnclaimed() throws {
+    private func findUnclaimed(buckets: [UInt64]) throws {
         try connection.execute(
             """
             ALTER TABLE named RENAME TO unclaimed; \(RangeSchema.named);
@@ -119,7 +124,7 @@ package final class RangeRepair {
         let lastBody: Int64 = try connection.integer("SELECT max(row) FROM bodies") ?? 0
         writer.registers[.lastBody] = max(writer.registers[.lastBody], lastBody)
         try claimParts()
-        try claimObjects()
+        try claimObjects(of: buckets)
         try claimGarbage()
         try connection.execute(
             """
@@ -143,8 +148,14 @@ package final class RangeRepair {
         }
     }
 
-    private func claimObjects() throws {
-        var buckets: [UInt64: BucketUsage] = [:]
+    private func claimObjects(of expected: [UInt64]) throws {
+        var buckets: [UInt64: BucketUsage] = Dictionary(
+            expected.map { ($0, BucketUsage(bucket: $0)) }
+        ) { $1 }
+        let shared: Set<Int64?> = Set(
+            try connection.prepare(
+                "SELECT body_row FROM \(Self.objects) GROUP BY body_row HAVING count(body_row) > 1"
+            ).rows { $0.integer(0) })
         let rows = try connection.prepare("SELECT * FROM \(Self.objects)")
         while try rows.step() {
             let name = ObjectName(bucket: RangeSchema.bucket(rows.integer(9)), key: rows.data(10))
@@ -152,13 +163,15 @@ package final class RangeRepair {
             let version = try StoredVersion(
                 row: rows, bucket: name.bucket, key: name.key, decodesState: head != nil)
             buckets[name.bucket, default: BucketUsage(bucket: name.bucket)].infer(from: version)
-            if let head, try version.isMarker || claim(version, head: head) { continue }
+            let body: ProtoBody? =
+                shared.contains(version.bodyRow) ? nil : try? table.body(of: version)
+            if let head, try version.isMarker || claim(version, head: head, body: body) { continue }
             try BucketChange(change, bucket: name.bucket).deleteRow(of: version)
             guard let head, bodiless.count < Self.findingsMax else {
                 try note(.lost(name))
                 continue
             }
-            bodiless[name, default: []].append(Bodiless(version: version, head: head))
+            bodiless[name, default: []].append(Bodiless(version: version, head: head, body: body))
         }
         let known: Set<UInt64> = Set(
             try connection.prepare("SELECT bucket FROM bucket_usage").rows {
@@ -171,18 +184,21 @@ package final class RangeRepair {
     }
 
     /// - Returns: Whether the object is whole.
-    private func claim(_ version: StoredVersion, head: ProtoObjectHead) throws -> Bool {
+    private func claim(_ version: StoredVersion, head: ProtoObjectHead, body: ProtoBody?) throws
+        -> Bool
+    {
         if head.tagCount > 0, (try? table.tags(of: version).tags.count) != Int(head.tagCount) {
             lostTags.insert(ObjectName(bucket: version.bucket, key: version.key))
         }
-        guard let body = try? table.body(of: version), RangeChange.kind(of: body) == version.kind,
+        guard let body, RangeChange.kind(of: body) == version.kind,
             (head.etag, head.modifiedMs) == (version.etag, version.modifiedMs),
             head.size == version.size,
+            try body.chunked.chunks.isEmpty || rescue.incomplete.contains("named")
+                || isUnclaimed(body),
             try ReferenceCheck.isComplete(body, size: version.size, on: connection)
         else { return false }
         if let row = version.bodyRow {
             try connection.statement("DELETE FROM loose_bodies WHERE row = ?1").bind(1, row).run()
-            guard connection.changeCount == 1 else { return false }
         }
         try claim(body)
         return true

@@ -30,7 +30,7 @@ struct RowRescue {
     private(set) var gaps: [Gap] = []
 
     init(from source: DamagedDatabase, into target: SQLiteConnection) throws {
-        var roots: [String: Int] = Self.roots(in: source)
+        var roots: [String: Int] = findRoots(in: source)
         for group in Self.optionalSchemas
         where roots.keys.contains(where: { group.joined().contains("CREATE TABLE \($0) ") }) {
             for sql in group { try target.execute(sql) }
@@ -74,7 +74,7 @@ struct RowRescue {
         if isInGap { gaps.append(Gap(after: last)) }
     }
 
-    private static func roots(in source: DamagedDatabase) -> [String: Int] {
+    private mutating func findRoots(in source: DamagedDatabase) -> [String: Int] {
         var (roots, isWhole): ([String: Int], Bool) = ([:], true)
         func add(_ row: Row?) {
             guard let values = row?.values, values.count == 5, case .text = values[0],
@@ -83,7 +83,10 @@ struct RowRescue {
             roots[String(decoding: name, as: UTF8.self)] = Int(root)
         }
         source.walk(from: 1, add)
-        if !isWhole { source.forEachUnreachedPage { $0.forEach(add) } }
+        if !isWhole {
+            incomplete.insert("sqlite_schema")
+            source.forEachUnreachedPage { $0.forEach(add) }
+        }
         return roots
     }
 

@@ -89,7 +89,6 @@ package final class RaftHost: Sendable {
     let counters: HostCounters
     let receiver: SnapshotReceiver
     let sender: SnapshotSender
-    /// Says whether a second replica agrees on which of these chunks are referenced.
     let refusalCheck: Mutex<RefusalCheck?> = Mutex(nil)
     let isSendingReplacement = Atomic(false)
     let me: NodeID

@@ -48,7 +48,7 @@ package protocol ReplicaControl: Sendable {
     func sendReplacement(of range: RangeID, to node: NodeID, from index: UInt64) async throws
 }
 
-/// Whether a second replica agrees on whether a chunk is referenced.
+/// Whether two replicas agree that a chunk is unreferenced.
 package typealias RefusalCheck = @Sendable (RangeID, _ chunk: Data) async -> Bool
 
 /// What is known against one replica on this node.

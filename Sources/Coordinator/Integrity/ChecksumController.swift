@@ -9,6 +9,8 @@ import Synchronization
 final class ChecksumController: Sendable {
     private static let tick: Duration = .milliseconds(250)
     private static let retryPause: Duration = .seconds(30)
+    /// For so long a comparison counts, and a new file needs none.
+    private static let trustMilliseconds: UInt64 = 3_600_000
 
     private let context: CoordinatorContext
     private let checks: ReplicaChecks
@@ -31,6 +33,9 @@ final class ChecksumController: Sendable {
     func run() async throws {
         // The last comparison at the time that the range was first found without checksums.
         var waiting: [RangeID: UInt64] = [:]
+        var now: UInt64 { context.clocks.monotonic.milliseconds }
+        let started: UInt64 = now
+        var failingSince: [RangeID: UInt64] = [:]
         while true {
             try await context.clocks.tick(every: Self.tick)
             var hasFailed: Bool = false
@@ -45,10 +50,16 @@ final class ChecksumController: Sendable {
                 }
                 let before: UInt64 = waiting[range] ?? status.sequence
                 waiting[range] = before
-                if store.isNew
+                if store.isNew && now < started + Self.trustMilliseconds
                     || status.sequence > before && status.verified.contains(context.me.data)
                 {
-                    if try await !convert(store, of: range) { hasFailed = true }
+                    if try await convert(store, of: range) { continue }
+                    hasFailed = true
+                    let since: UInt64 = failingSince[range] ?? now
+                    failingSince[range] = since
+                    if now >= since + Self.trustMilliseconds {
+                        (waiting[range], failingSince[range]) = (nil, nil)
+                    }
                 } else {
                     obstacles.withLock { $0[range] = "the replicas are compared first" }
                     checks.requestComparison(of: range)
@@ -83,6 +94,9 @@ final class ChecksumController: Sendable {
         guard let failure else {
             context.logger.info("page checksums added to a catalogue replica", metadata: metadata)
             return true
+        }
+        if (failure as? CatalogueError)?.isDamage == true {
+            checks.hasPassed(range, within: 0, isUrgent: true)
         }
         metadata["error"] = "\(failure)"
         context.logger.warning("cannot add page checksums; retrying", metadata: metadata)

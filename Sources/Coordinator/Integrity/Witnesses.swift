@@ -47,7 +47,7 @@ struct Witnesses: Witnessing {
 
     func addRoutes(to routes: inout WireRoutes) {
         routes.on(.confirmedQuery) { call in call.respond { try await answerQuery($0) } }
-        consensus.confirmRefusals { await agreesOnReference(to: $1, in: $0) }
+        consensus.confirmRefusals { await isUnreferenced($1, in: $0) }
     }
 
     /// The witness's part.
@@ -86,13 +86,18 @@ struct Witnesses: Witnessing {
     }
 
     /// Beside older coordinators a refusal stands, as it does in their release.
-    private func agreesOnReference(to chunk: Data, in range: RangeID) async -> Bool {
+    private func isUnreferenced(_ chunk: Data, in range: RangeID) async -> Bool {
         do {
             let query: Data = try ProtoRangeQuery.with {
                 ($0.findUnnamed.chunks, $0.findUnnamed.ignoresFence) = ([chunk], true)
             }.serializedData()
-            let own = Data(try await consensus.localAnswer(range, Array(query)))
-            _ = try await confirm(query, of: range, heedsHold: false) { $0 == own }
+            func agrees(_ answer: Data) throws -> Bool {
+                try ProtoRangeAnswer(serializedBytes: answer).unnamed.chunks == [chunk]
+            }
+            guard try agrees(Data(await consensus.localAnswer(range, Array(query)))) else {
+                return false
+            }
+            _ = try await confirm(query, of: range, heedsHold: false, agrees: agrees)
             return true
         } catch {
             return error as? Unconfirmed == .outdated

@@ -14,6 +14,7 @@ final class SystemMirror: Sendable {
     private let clocks: any Clocks
     private let told: @Sendable () -> ClusterState
     private let shared = Mutex(ClusterState())
+    private let rebuildCount = Atomic<UInt64>(0)
 
     /// - Parameter told: What this node knows by its watch of the system range's leader.
     init(
@@ -49,7 +50,9 @@ final class SystemMirror: Sendable {
 
     /// Reads what is new. Called by one task.
     func refresh() async throws {
-        let since = shared.withLock { $0.revision }
+        // What was read before a rebuild may have been damaged.
+        let rebuilds = (consensus as? RaftHost)?.metrics.rebuilds ?? 0
+        let since = rebuilds == rebuildCount.load(ordering: .relaxed) ? own.revision : 0
         let query = try ProtoSystemQuery.with { $0.getChanges.since = since }
             .serializedData()
         let answer = try ProtoSystemAnswer(
@@ -66,6 +69,7 @@ final class SystemMirror: Sendable {
             throw SystemMirrorError.unanswered(
                 "the system range contains a record that cannot be decoded")
         }
+        rebuildCount.store(rebuilds, ordering: .relaxed)
         addresses.set(state.nodes.values)
     }
 }

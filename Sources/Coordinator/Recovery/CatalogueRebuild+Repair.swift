@@ -1,4 +1,5 @@
 import Catalogue
+import ClusterView
 import Core
 import Foundation
 import Raft
@@ -13,7 +14,7 @@ extension CatalogueRebuild {
     /// Whether ``stage(_:of:)`` has failed for the range's file, and not for the disk or the binary.
     package static func isRepairable(_ error: any Error) -> Bool {
         switch error {
-        case CatalogueError.damaged, CatalogueError.foreign, RebuildError.catalogueUnusable,
+        case CatalogueError.damaged, RebuildError.catalogueUnusable,
             RebuildError.logUnusable:
             true
         default: false
@@ -56,7 +57,10 @@ extension CatalogueRebuild {
     package func repairWithLoss(
         _ range: RangeID, of survivor: Survivor, backup: String?, owners: OwnerSearch
     ) throws -> [RepairFinding] {
-        var findings: [RepairFinding] = []
+        if let log = survivor.log, log.group(range) == nil {
+            throw RebuildError.logUnusable("\(RaftHostError.logLost(range))")
+        }
+        let findings: [RepairFinding]
         if range != .system, FileSync.size(original(of: range)) ?? 0 > 0 || backup == nil {
             findings = try rescueRows(of: range, survivor.log, backup: backup, owners: owners)
         } else {
@@ -73,7 +77,9 @@ extension CatalogueRebuild {
                 throw RebuildError.catalogueUnusable(
                     "\(range) is damaged, and --from names no usable backup")
             }
-            if survivor.log == nil { findings = [.lostEntries(after: applied, through: nil)] }
+            // If the log continued it, the repair would have been exact.
+            let gaps: [RepairFinding] = try staged.applyRest(of: range, from: survivor.log)
+            return gaps.isEmpty ? [.lostEntries(after: applied, through: nil)] : gaps
         }
         try staged.check(range)
         return findings + (try staged.applyRest(of: range, from: survivor.log))
@@ -86,8 +92,16 @@ extension CatalogueRebuild {
         try placeCorrected(range)
         if FileSync.size(path) == nil { try DurableFile.replace(path, with: []) }
         try FileSync.rename(path, to: damaged)
+        var cluster = ClusterState()
+        guard cluster.apply(try stagedState()) else {
+            throw RebuildError.catalogueUnusable("a record of the system range cannot be decoded")
+        }
+        let buckets: [UInt64] = try stagedState().buckets.map(\.id).filter {
+            cluster.range(of: BucketID(rawValue: $0)) == range
+        }
         let repair = try RangeRepair(
-            of: range, from: damaged, into: path, rules: Int(stagedState().featureVersion), now: now
+            of: range, from: damaged, into: path, buckets: buckets,
+            rules: Int(stagedState().featureVersion), now: now
         )
         try FileSync.remove(damaged)
         let (group, applied) = (log?.group(range), repair.appliedIndex)
@@ -106,8 +120,10 @@ extension CatalogueRebuild {
         }
         // Without its position, the file must not get any entry a second time.
         let last = group?.last ?? LogPosition(index: LogIndex(rawValue: 1), term: Term(rawValue: 1))
+        let term: Term? = applied == 0 ? nil : log?.term(range, at: LogIndex(rawValue: applied))
         return try repair.finish(
-            note: (last.index.rawValue, StoreNote(term: last.term, membership: .none).bytes))
+            note: (last.index.rawValue, StoreNote(term: term ?? last.term, membership: .none).bytes)
+        )
             + (applied == 0 ? [.lostRows(table: "registers")] : [])
     }
 

@@ -46,6 +46,11 @@ struct StagedCatalogue {
         try withStore(range) { store in
             let applied = store.appliedIndex
             guard let log, let start = log.group(range)?.mark.position.index else { return [] }
+            if let term = log.term(range, at: LogIndex(rawValue: applied)),
+                term != StoreNote(bytes: store.note)?.term
+            {
+                return [.lostEntries(after: applied, through: nil)]
+            }
             let from = max(start, LogIndex(rawValue: applied)).next
             if from <= log.group(range)?.last.index ?? .zero {
                 try Self.apply(try log.entries(range, from: from, bytesMax: .max), to: store)
