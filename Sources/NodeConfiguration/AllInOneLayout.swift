@@ -44,6 +44,10 @@ package struct AllInOneLayout: Sendable {
             && Hex.decode(String(name.dropFirst(prefix.count)))?.count == 4
     }
 
+    package static func modificationDate(of file: String) -> Date? {
+        (try? FileManager.default.attributesOfItem(atPath: file))?[.modificationDate] as? Date
+    }
+
     package var hasAddedReplica: Bool { replicaPaths.contains { $0 != path(of: .coordinator) } }
 
     /// Whether any role may have stored data.

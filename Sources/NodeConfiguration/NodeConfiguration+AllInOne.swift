@@ -108,7 +108,11 @@ extension NodeConfiguration {
         _ reader: inout SettingReader
     ) -> [Redacted<[UInt8]>] {
         let copies = storedCopies(of: setting)
-        let path = copies.first ?? layout.path(of: setting)
+        let valid = copies.first { [reader] in
+            var trial = reader
+            return !trial.hexKeys(setting, inFile: $0).isEmpty
+        }
+        let path = valid ?? copies.first ?? layout.path(of: setting)
         let isGiven = reader.values[setting] != nil
         guard access(path, F_OK) == 0 || errno == EACCES && layout.hasSecretsDirectory else {
             let isInVault = setting == .encryptionKey && reader.values[.vaultRingKey] != nil
@@ -119,7 +123,7 @@ extension NodeConfiguration {
         let stored = fileReader.hexKeys(setting, inFile: path)
         guard isGiven else {
             reader = fileReader
-            storedSecrets.append(setting)
+            storedSecrets[setting] = AllInOneLayout.modificationDate(of: path) ?? .distantPast
             return stored
         }
         if !given.isEmpty, let current = stored.first, !given.contains(current) {
@@ -130,7 +134,8 @@ extension NodeConfiguration {
         } else {
             reader.warn(
                 setting, "is also stored beside the data",
-                "delete " + ([path] + copies.dropFirst()).joined(separator: ", "))
+                "delete " + (copies.isEmpty ? [path] : copies).joined(separator: ", ")
+                    + ", and any .copy of it")
         }
         return given
     }
@@ -141,8 +146,7 @@ extension NodeConfiguration {
         return disks.responsivePlaces.compactMap { place -> (path: String, changed: Date)? in
             let path = AllInOneLayout(path: place).path(of: setting)
             guard files.contents(atPath: path) != nil else { return nil }
-            let changed = (try? files.attributesOfItem(atPath: path))?[.modificationDate] as? Date
-            return (path, changed ?? .distantPast)
+            return (path, AllInOneLayout.modificationDate(of: path) ?? .distantPast)
         }.sorted { $0.changed > $1.changed }.map(\.path)
     }
 

@@ -1,4 +1,5 @@
 import Core
+import Foundation
 import Logging
 import Provisioning
 import Vault
@@ -27,8 +28,9 @@ package struct NodeConfiguration: Sendable, Equatable {
     package var disks: DiskSettings
     /// With `DATA_PATHS`, the process's `NODE_ID`, which all its nodes report. Otherwise empty.
     package var machine = ""
-    /// The secrets that an `all` node has read from its own files, or has generated.
-    package var storedSecrets: [Setting] = []
+    /// The secrets that an `all` node has read from its own files or has generated, with when
+    /// they were written.
+    package var storedSecrets: [Setting: Date] = [:]
     /// The entry of `DATA_PATHS` whose file system holds ``dataPath``, once known. May be empty.
     package var disk = ""
     package var replicationFactor: Int

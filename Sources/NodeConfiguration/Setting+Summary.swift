@@ -12,7 +12,8 @@ extension Setting {
         case .dataPath: "The data directory. It holds the node's identity and all of its state."
         case .dataPaths:
             "Disks for chunks, separated by commas, or a range such as /mnt/disk{1...4}. With "
-                + "NODE_TYPE=all, the catalogue is on the first unless DATA_PATH is set."
+                + "NODE_TYPE=all, the catalogue starts on the first unless DATA_PATH is set, and a "
+                + "single machine replicates it to three."
         case .requireMounts:
             "Whether each entry of DATA_PATHS must be on its own mounted file system. false "
                 + "allows plain directories, for trials."

@@ -42,6 +42,13 @@ struct ReplicaPlanTests {
         #expect(plan.steps == [.stop(node(0))])
     }
 
+    @Test func `a voter without a successor keeps running on a removed disk`() {
+        var plan = plan([.current, .current, .current], voters: [0, 1, 2], places: 2)
+        plan.replicas[0].isLeaving = true
+        plan.up = Set(plan.replicas.map(\.node))
+        #expect(plan.steps == [])
+    }
+
     @Test func `with three machines the replicas without a vote stop`() {
         #expect(plan([.current, .current, .current], voters: [0, 1, 2], machines: 3).steps == [])
         #expect(

@@ -76,7 +76,7 @@ struct AllInOneNode: NodeProcess {
                 first.map { [NodeService(base: $0)] } ?? []
             }
         if let first {
-            // A dial by address reaches a coordinator, so its identity stands for the directory.
+            // The identity of a coordinator stands for the directory.
             try await CloneCheck(base: first).guarding { try await serve(coordinators + others) }
         } else {
             try await serve(coordinators + others)

@@ -14,8 +14,8 @@ enum GeneratedSecrets {
     ) throws -> NodeConfiguration {
         let layout = AllInOneLayout(path: configuration.dataPath)
         var complete = configuration
-        if complete.clusterSecrets.isEmpty { complete.storedSecrets.append(.clusterSecret) }
-        if !complete.canWrapKeyRing { complete.storedSecrets.append(.encryptionKey) }
+        if complete.clusterSecrets.isEmpty { complete.storedSecrets[.clusterSecret] = Date() }
+        if !complete.canWrapKeyRing { complete.storedSecrets[.encryptionKey] = Date() }
         if complete.clusterSecrets.isEmpty {
             complete.clusterSecrets = [try generate(.clusterSecret, in: layout, logger: logger)]
         }

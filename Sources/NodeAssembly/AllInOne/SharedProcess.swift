@@ -20,6 +20,7 @@ package final class SharedProcess: Sendable {
         var problems: [String] = []
         /// Whether the process goes on although none of its replicas runs.
         var lacksReplica = false
+        var lowRedundancy: String?
     }
 
     private struct State {
@@ -229,6 +230,9 @@ package final class SharedProcess: Sendable {
             },
             redundancy: {
                 if self.replicas.isEmpty { return "coordinator: it is not running" }
+                if let problem = self.state.withLock({ $0.supervision.lowRedundancy }) {
+                    return problem
+                }
                 return await self.firstProblem { await $0.redundant() }
             })
     }

@@ -141,8 +141,15 @@ package struct DiskSurvey: Sendable {
         if hasPeers { choices += joined.map { ($0.path, nil) } }
         // Opening the last one reports what is wrong.
         (home, firstReplica) =
-            choices.dropLast().first { Self.takesWrites($0.replica ?? $0.place) }
+            choices.dropLast().first { Self.isUsable($0.place, replica: $0.replica) }
             ?? choices[choices.count - 1]
+        if let used = joined.first,
+            configuration.clusterSecrets.isEmpty || !configuration.canWrapKeyRing
+        {
+            throw DiskProblem(
+                "\(used.path) holds data, but the secrets that it was written with are missing: "
+                    + "mount their disk, or set CLUSTER_SECRET and ENCRYPTION_KEY to the originals")
+        }
     }
 
     /// A node that started alone has no seeds, also after others have joined it.
@@ -153,15 +160,17 @@ package struct DiskSurvey: Sendable {
         return Set(known.adding(to: [])).count >= ReplicaPlan.replicaCount
     }
 
-    private static func takesWrites(_ directory: String) -> Bool {
+    private static func isUsable(_ place: String, replica: String?) -> Bool {
+        let directory: String = replica ?? place
         let call = BlockingCall { () -> Bool in
-            do throws(DurableFileError) {
+            do {
+                _ = try DataDirectory.read(directory)
+                _ = try DataDirectory.read(AllInOneLayout(path: place).path(of: .gateway))
                 try DurableFile.replace(directory + "/node.json.check", with: [])
                 unlink(directory + "/node.json.check")
                 return true
             } catch {
-                // Opening the directory deals with all other errors.
-                return ![EIO, EROFS].contains(error.code)
+                return [ENOSPC, EDQUOT, ENOENT].contains((error as? DurableFileError)?.code)
             }
         }
         let seconds = Double(DiskProbe.patienceMilliseconds) / 1000

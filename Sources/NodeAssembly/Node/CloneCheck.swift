@@ -67,10 +67,10 @@ struct CloneCheck: Sendable {
 
     private func responds(_ me: NodeID, at address: String) async -> Bool {
         let deadline = base.pool.now + Self.timeout
-        guard base.configuration.role == .storage, !base.configuration.disk.isEmpty else {
+        guard !base.configuration.machine.isEmpty else {
             return await base.pool.identify(address: address, deadline: deadline)?.node == me
         }
-        // Disks share a port, so the dial must name one. Any response comes from that identity.
+        // Disks and replicas share a port, so the dial must name one. Only it can respond.
         base.addresses.set(address, of: me)
         do {
             _ = try await base.pool.call(

@@ -64,7 +64,9 @@ struct ReplicaPlan: Sendable {
         guard staying.count(where: { $0.state == .current }) >= wantedCount,
             voters.joined().allSatisfy(up.contains)
         else { return [] }
-        let canLoseVoter: Bool = voters.allSatisfy { $0.count >= Self.replicaCount }
+        let canLoseVoter: Bool = voters.allSatisfy {
+            $0.count >= Self.replicaCount && !up.isSubset(of: $0)
+        }
         let leaving: Replica? = replicas.first {
             $0.isLeaving && $0.state != .down && (canLoseVoter || !votes($0.node))
         }

@@ -12,15 +12,31 @@ struct ReplicaSite: Sendable {
     let disks: DiskSet
     /// The entry of `DATA_PATHS` that shares the disk of a separate `DATA_PATH`; may be empty.
     private let catalogueDisk: String
+    /// A separate `DATA_PATH`, if it had a mounted disk to itself at the start.
+    let ownPlace: (path: String, device: UInt64)?
 
     init(_ node: NodeConfiguration, _ host: NodeHost, _ shared: SharedProcess, _ disks: DiskSet) {
         (self.node, self.host, self.shared, self.disks) = (node, host, shared, disks)
         catalogueDisk = node.disks.cataloguePath.map(disks.survey.disk) ?? ""
+        let rules: DiskRules = disks.survey.rules
+        if let path = node.disks.cataloguePath, catalogueDisk.isEmpty,
+            node.disks.responsivePlaces.contains(path), let device = Container.device(of: path),
+            !rules.requiresMounts || !rules.systemDevices.contains(device)
+        {
+            ownPlace = (path, device)
+        } else {
+            ownPlace = nil
+        }
     }
 
     var placeCount: Int {
         disks.all.count { !$0.isRemoved }
             + (node.disks.cataloguePath != nil && catalogueDisk.isEmpty ? 1 : 0)
+    }
+
+    func device(of place: String) -> UInt64? {
+        place == ownPlace?.path
+            ? ownPlace?.device : disks.runs.first { $0.facts.path == place }?.facts.device
     }
 
     func disk(of place: String) -> String {
@@ -59,9 +75,13 @@ struct ReplicaSite: Sendable {
             (Setting.clusterSecret, node.clusterSecrets), (.encryptionKey, node.encryptionKeys),
         ] {
             try ShadowCopy.synchronize(layout.path(of: setting))
-            guard node.storedSecrets.contains(setting) else { continue }
+            guard let written = node.storedSecrets[setting] else { continue }
+            let path: String = layout.path(of: setting)
+            // A newer file is an operator's, for the next start. One may be deleted for Vault.
+            let found: Date? = AllInOneLayout.modificationDate(of: path)
+            if found.map({ $0 > written }) ?? (replaces && node.vault?.ringKey != nil) { continue }
             let text: String = keys.map { Hex.encode($0.value) }.joined(separator: ",") + "\n"
-            try write(Data(text.utf8), to: layout.path(of: setting), replaces: replaces)
+            try write(Data(text.utf8), to: path, replaces: replaces, dated: written)
         }
         guard let gateway = shared.directories[.gateway], gateway.identity.cluster != nil else {
             return
@@ -73,19 +93,24 @@ struct ReplicaSite: Sendable {
 
     /// Deletes a replica that the cluster has removed. Its identity goes first, so that a crash
     /// leaves nothing that could start.
-    func erase(_ replica: ReplicaDirectory, withNodeFiles: Bool) throws {
-        let (layout, files) = (AllInOneLayout(path: replica.place), FileManager.default)
-        try files.removeItem(atPath: replica.path + "/node.json")
-        try files.removeItem(atPath: replica.path)
-        guard withNodeFiles else { return }
-        let secrets: [String] = node.storedSecrets.map(layout.path(of:))
+    func erase(_ replica: ReplicaDirectory) throws {
+        try FileManager.default.removeItem(atPath: replica.path + "/node.json")
+        try FileManager.default.removeItem(atPath: replica.path)
+    }
+
+    func moveNodeFiles(from place: String, to other: String) throws {
+        try copyNodeFiles(to: other, replaces: false)
+        let (layout, files) = (AllInOneLayout(path: place), FileManager.default)
+        let secrets: [String] = node.storedSecrets.keys.map(layout.path(of:))
         for path in secrets + secrets.map({ $0 + ShadowCopy.suffix }) + [layout.path(of: .gateway)]
         where files.fileExists(atPath: path) {
             try files.removeItem(atPath: path)
         }
     }
 
-    private func write(_ content: Data, to path: String, replaces: Bool) throws {
+    private func write(_ content: Data, to path: String, replaces: Bool, dated date: Date = Date())
+        throws
+    {
         let found: Data? = FileManager.default.contents(atPath: path)
         guard found == nil || replaces && found != content else { return }
         let directory: String = URL(filePath: path).deletingLastPathComponent().path
@@ -93,6 +118,7 @@ struct ReplicaSite: Sendable {
         _ = mkdir(directory, 0o700)
         unlink(path + ShadowCopy.suffix)
         try DurableFile.replace(path, with: Array(content))
+        try FileManager.default.setAttributes([.modificationDate: date], ofItemAtPath: path)
         try ShadowCopy.synchronize(path)
         try DurableFile.syncDirectory(directory + "/..")
     }

@@ -41,6 +41,8 @@ actor ReplicaSupervisor: Service {
     private var searches: [String: (diskStart: UInt64, call: BlockingCall<[ReplicaDirectory]>?)] =
         [:]
     private var createdAt: [String: UInt64] = [:]
+    /// Retired disks from which the secrets have been taken.
+    private var vacated: Set<String> = []
     private var lacksRedundancy: Bool = false
 
     init(_ site: ReplicaSite, first: NodeBase?) { (self.site, self.first) = (site, first) }
@@ -82,6 +84,7 @@ actor ReplicaSupervisor: Service {
         if let cluster, cluster.featureVersion >= FeatureVersion.integrity {
             let plan: ReplicaPlan = plan(in: cluster)
             lacksRedundancy = plan.lacksRedundancy
+            if !lacksRedundancy { vacate(in: cluster) }
             // A replica that is being opened is not in the plan yet.
             if !slots.values.contains(where: { $0.isRunning && $0.node == nil }) {
                 for step in plan.steps { await perform(step, in: cluster) }
@@ -107,7 +110,10 @@ actor ReplicaSupervisor: Service {
                     + "during an upgrade also restart it")
         }
         if lacksRedundancy { problems.append(Self.lowRedundancy) }
-        site.shared.update(.init(problems: problems, lacksReplica: lacksReplica))
+        site.shared.update(
+            .init(
+                problems: problems, lacksReplica: lacksReplica,
+                lowRedundancy: lacksRedundancy ? Self.lowRedundancy : nil))
         // The gateway needs its directory only to start, and the lock would prevent an unmount.
         if !slots.values.contains(where: {
             $0.isRunning && $0.directory.place == site.node.dataPath
@@ -171,6 +177,8 @@ actor ReplicaSupervisor: Service {
             slot.retries.isRemoved || slot.node.flatMap { cluster?.nodes[$0] }?.membership == .left
             || slot.directory.incarnation.map { $0 < incarnation } == true
         guard isRemoved else {
+            // Without a quorum, nothing can replace it.
+            if cluster == nil, slot.retries.isExhausted { slots[path]?.retries = DiskRetries() }
             guard now >= slot.pausedUntil, slot.retries.allowsStart(of: slot.node, now: now) else {
                 return
             }
@@ -182,11 +190,39 @@ actor ReplicaSupervisor: Service {
                 $0.isRunning && $0.run?.coordinator?.currentVoters != nil
             })
         else { return }
-        let isLeaving: Bool = site.isLeaving(slot.directory.place, in: cluster)
         slots[path]?.erasure = BlockingCall { [site, directory = slot.directory] in
-            do { try site.erase(directory, withNodeFiles: isLeaving) } catch { return "\(error)" }
+            do { try site.erase(directory) } catch { return "\(error)" }
             return nil
         }
+    }
+
+    /// A disk may have kept the secrets after its replica was deleted.
+    private func vacate(in cluster: ClusterState) {
+        let current: [String] = slots.values.filter {
+            $0.isRunning && $0.run?.coordinator?.currentVoters != nil
+        }.map(\.directory.place)
+        guard let keeper = current.first(where: { !site.isLeaving($0, in: cluster) }) else {
+            return
+        }
+        let leaving: [String] =
+            (site.node.disks.paths + [site.node.disks.cataloguePath].compactMap { $0 }).filter {
+                place in
+                site.isLeaving(place, in: cluster)
+                    && !slots.values.contains {
+                        $0.directory.place == place
+                            && $0.node.flatMap { cluster.nodes[$0] }?.membership != .left
+                    }
+            }
+        for place in leaving where !vacated.contains(place) {
+            _ = BlockingCall { [site, logger] in
+                do { try site.moveNodeFiles(from: place, to: keeper) } catch {
+                    logger.warning(
+                        "cannot delete the secrets on a retired disk",
+                        metadata: ["disk": "\(place)", "error": "\(error)"])
+                }
+            }
+        }
+        vacated = Set(leaving)
     }
 
     // MARK: Runs
@@ -266,8 +302,15 @@ actor ReplicaSupervisor: Service {
             (cluster.nodes[replica.node]?.joinedMilliseconds ?? .max, replica.node)
         }
         let taken: Set<String> = Set(running.map { site.disk(of: $0.place) })
-        let spare: [String] = site.workingDisks(in: cluster).filter { disk in
-            !taken.contains(disk) && searches[disk] != nil && searches[disk]?.call == nil
+        let searched: [String] = site.workingDisks(in: cluster).filter {
+            searches[$0] != nil && searches[$0]?.call == nil
+        }
+        // Nothing watches a separate `DATA_PATH`, so it gets one try for each start.
+        let own: [String] = [site.ownPlace?.path].compactMap { $0 }.filter { place in
+            createdAt[place] == nil && !site.disks.survey.replicas.contains { $0.place == place }
+        }
+        let spare: [String] = (own + searched).filter { disk in
+            !taken.contains(disk)
                 && createdAt[disk].map { now >= $0 + Self.creationPauseMilliseconds } != false
                 && slots.values.count { $0.directory.place == disk && $0.problem != nil } < 2
         }
@@ -283,7 +326,7 @@ actor ReplicaSupervisor: Service {
         switch step {
         case .create(let place):
             guard let id = cluster.cluster,
-                let device = site.disks.runs.first(where: { $0.facts.path == place })?.facts.device
+                let device = site.device(of: place)
             else { return }
             createdAt[place] = now
             logger.notice("adding a catalogue replica", metadata: ["disk": "\(place)"])
