@@ -69,23 +69,21 @@ class Damage(ComposeCase):
         return sorted((self.cluster.volume(service) / "chunks" / "segments").glob("segment-*"))
 
     def test_older_copy_of_a_coordinator(self):
-        """a coordinator whose disk is put back from a copy forgot what it said: it stops"""
+        """a coordinator whose disk is put back from a copy forgot what it said: it rejoins"""
         with self.load() as load:
             node = self.cluster.node("coordinator-2")
             node.stop()
             self.cluster.copy_volume(node.service, "older")
             node.start()
             self.cluster.wait_well()
+            before = self.cluster.reported(node.service)["id"]
             # Only who leads a range all the time knows what another has acknowledged of it.
             found = any(self.is_found_out(node, load) for _ in range(5))
             self.assertTrue(found, node.last_line())
-            # The engine starts it again and again: other lines follow.
-            said = [line for line in node.logs(100).splitlines() if "has acknowledged" in line]
-            self.assertIn("empty DATA_PATH", said[-1])
-            load.wait_for()
-            # As it says. What the disk had before is an older copy too by now: on the one that was put
-            # back the node has acknowledged entries of other ranges.
-            self.give_empty_disk(node.service)
+            self.wait_until(
+                "a new member has the name",
+                lambda: self.cluster.reported(node.service)["id"] != before, 90, 0.3,
+            )
             self.cluster.wait_well()
             load.wait_for()
         load.verify(self)
@@ -106,7 +104,7 @@ class Damage(ComposeCase):
         node.start()
 
         def outcome():
-            if "has acknowledged" in node.last_line() and node.exit_code != 0:
+            if "has acknowledged" in node.logs(200):
                 return "found out"
             ranges = {r["name"]: r["term"] for r in self.cluster.status()["ranges"]}
             return "led by another" if ranges[grown["name"]] != grown["term"] else None
@@ -117,12 +115,11 @@ class Damage(ComposeCase):
         return False
 
     def test_damaged_catalogue(self):
-        """a coordinator whose catalogue is damaged refuses to start and says what to do"""
+        """a coordinator whose catalogue is damaged is rebuilt from the others"""
         with self.load() as load:
             load.wait_for()
             node = self.cluster.node("coordinator-2")
             node.stop()
-            self.cluster.copy_volume(node.service, "whole")
             catalogue = self.cluster.volume(node.service) / "catalogue" / "range-2.sqlite"
             # A page that the write-ahead log has as well is not read from the file.
             with closing(sqlite3.connect(catalogue)) as store:
@@ -130,27 +127,10 @@ class Damage(ComposeCase):
             with catalogue.open("r+b") as file:
                 file.write(b"\xff" * 100)
             node.start()
-            code = self.wait_end(node, "range-2.sqlite", "empty DATA_PATH")
-            self.assertEqual(code, 78)
+            self.wait_until("the rebuild", lambda: "catalogue replica rebuilt" in node.logs(), 90, 0.3)
             load.wait_for()
-            node.stop()
-            self.cluster.put_back(node.service, "whole")
-            node.start()
             self.cluster.wait_well()
         load.verify(self)
-
-    def wait_end(self, node, *words):
-        """Until its last line has the words, and it has ended; with which exit code it did.
-
-        The engine starts it again and again: a moment later there is none.
-        """
-
-        def ended():
-            last = node.last_line()
-            assert all(word in last for word in words), last
-            return node.exit_code
-
-        return self.wait_until(f"{node.service} says why it ended", ended, 60, 0.1)
 
     # The network
 

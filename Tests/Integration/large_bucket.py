@@ -5,10 +5,9 @@ It stops the cluster, and copies the rows of one uploaded object in the catalogu
 
 import hashlib
 import shutil
-import sqlite3
-from contextlib import closing
 
 from slow_nodes import wait_for_health
+from sqlite_files import connect
 
 BODY = hashlib.sha512().digest()
 # Slots of Sources/Catalogue/Registers.swift.
@@ -60,14 +59,14 @@ class LargeBucket:
 
 def register(path, slot=1):
     """By default, the applied index."""
-    with closing(sqlite3.connect(path)) as database:
+    with connect(path) as database:
         return database.execute("SELECT max(value) FROM registers WHERE slot = ?", [slot]).fetchone()[0] or 0
 
 
 def add_rows(path, first, end):
     count = end - first
     values = {"first": first, "last": end - 1, "base": register(path, LAST_BODY) + 1 - first}
-    with closing(sqlite3.connect(path)) as database:
+    with connect(path) as database:
         database.executescript("""
             PRAGMA journal_mode = OFF;
             CREATE TEMP TABLE template AS

@@ -3,15 +3,15 @@
 import os
 import re
 import shutil
-import sqlite3
 import subprocess
 import threading
-from contextlib import closing, contextmanager
+from contextlib import contextmanager
 
 from botocore.exceptions import BotoCoreError, ClientError
 
 from cluster import DSTNODE, Cluster, http_get, wait_until
 from cluster_case import ClusterCase
+from sqlite_files import connect
 
 BUCKET = "replicas"
 OBJECTS = {f"key-{number}": os.urandom(1000) for number in range(20)}
@@ -24,12 +24,12 @@ def file_of(node, name):
 
 
 def query(path, sql):
-    with closing(sqlite3.connect(f"file:{path}?mode=ro", uri=True, timeout=10)) as connection:
+    with connect(path, "ro") as connection:
         return connection.execute(sql).fetchall()
 
 
 def edit(node, name, sql):
-    with closing(sqlite3.connect(file_of(node, name))) as connection:
+    with connect(file_of(node, name)) as connection:
         connection.executescript(sql)
         assert connection.total_changes > 0, sql
 
@@ -197,7 +197,7 @@ class OnRequest(Replicas):
         kept, *others = self.coordinators
         rebuilds = logged(self.coordinators, REBUILT)
         for number, node in enumerate(others):
-            edit(node, "range-1", f"UPDATE heads SET etag = '{number}'")
+            edit(node, "range-1", f"INSERT INTO tags VALUES ({number}, x'00', x'', x'')")
         self.cluster.dstnode("fsck")
         remedy = re.compile(r"no majority agrees.*dstnode recover")
         wait_until("the problem", lambda: remedy.search(str(self.cluster.status()["nodes"])))

@@ -158,14 +158,17 @@ class OneMachine(DisksCase):
         del self.node.environment["DATA_PATH"]
         self.equip(*FOUR)
         self.start()
+        self.wait_healthy()
         before = [disk["id"] for disk in self.disks()]
         self.node.terminate()
         for disk in FOUR:
             self.mounts.unplug(disk)
-        self.mounts.plug(self.shelves["d3"], "d2")
+        self.mounts.plug(self.shelves["d4"], "d2")
         self.refused("the catalogue's disk")
+        self.mounts.unplug("d2")
         self.mounts.plug(self.shelves["d4"], "d1")
         self.refused("its catalogue is missing")
+        self.mounts.plug(self.shelves["d3"], "d2")
         self.mounts.plug(self.shelves["d1"], "d4")
         self.cluster.start()
         self.wait_out("d3", "it is not mounted")
@@ -173,7 +176,7 @@ class OneMachine(DisksCase):
         self.mounts.plug(self.shelves["d2"], "d3")
         self.wait_healthy()
         self.assertEqual([disk["id"] for disk in self.disks()], before[::-1])
-        coordinator = next(node for node in self.cluster.status()["nodes"] if node["role"] == "coordinator")
+        coordinator = next(node for node in self.cluster.status()["nodes"] if node["label"] == "n1-coordinator")
         self.assertEqual(coordinator["disk"], str(self.mounts.path("d4")))
         self.assertEqual([file for disk in FOUR for file in self.mounts.path(disk).iterdir()], [])
 
@@ -188,8 +191,9 @@ class OneMachine(DisksCase):
         old = f"n1:{self.node.data}"
         self.assertIn("Without n1 there are 0", self.cluster.dstnode("disk", "drain", "n1").stderr)
         self.assertIn("drain it first", self.cluster.dstnode("disk", "remove", old).stderr)
-        self.ok("disk", "drain", old)
-        self.ok("disk", "remove", old)
+        for verb in ("drain", "remove"):
+            self.assertIn("holds a catalogue replica", self.cluster.dstnode("disk", verb, old).stderr)
+            self.ok("disk", verb, old, "--chunks-only")
         self.node.wait_for_log("it can be unmounted")
         self.assertEqual(self.node.terminate(), 0)
         self.cluster.start()
@@ -200,7 +204,8 @@ class OneMachine(DisksCase):
 
     def test_the_catalogue_is_restored_onto_a_blank_disk(self):
         del self.node.environment["DATA_PATH"]
-        self.equip(*FOUR)
+        self.node.environment["REPLICATION_FACTOR"] = "2"
+        self.equip("d1", "d2")
         self.start()
         backups = str(self.cluster.directory / "backups")
         self.ok("backup", "create", "--to", backups)
@@ -215,6 +220,59 @@ class OneMachine(DisksCase):
         self.assertEqual(self.node.start().process.wait(60), 0, self.node.tail())
         self.node.command = start
         self.cluster.start()
+        self.read()
+
+    def test_the_first_disk_fails_and_then_another_hangs(self):
+        del self.node.environment["DATA_PATH"]
+        self.equip(*FOUR, ext4=["d1", "d2"])
+        self.start()
+        self.wait_healthy()
+        self.mounts.fail("d1")
+        self.write()
+        self.wait_out("d1", "")
+        wait_until("the failed disk is released", lambda: self.mounts.unmount("d1"))
+        self.mounts.blank("d1")
+        self.wait_healthy()
+        with self.mounts.hung("d2"):
+            self.write()
+            self.wait_out("d2", "it has not responded")
+            self.write()
+        self.wait_healthy()
+        self.assertEqual(self.node.terminate(), 0)
+        self.cluster.start()
+        self.read()
+
+    def test_a_drain_moves_the_catalogue_and_the_secrets(self):
+        del self.node.environment["DATA_PATH"]
+        self.equip(*FOUR)
+        self.start()
+        self.wait_healthy()
+        self.ok("disk", "drain", self.name("d1"))
+        self.ok("disk", "remove", self.name("d1"))
+        wait_until("the secrets are gone", lambda: not any(self.mounts.seen("d1").glob("secrets/*")))
+        wait_until("the disk is released", lambda: self.mounts.unmount("d1"))
+        self.wait_healthy()
+        self.node.kill()
+        self.mounts.give(self.node, *FOUR[1:])
+        self.mounts.unplug("d2")
+        self.cluster.start()
+        self.read()
+
+    def test_the_voters_move_apart_when_machines_join(self):
+        self.equip(*FOUR)
+        self.start()
+        self.wait_healthy()
+        for name in ("n2", "n3"):
+            self.cluster.join(name)
+        self.cluster.start()
+
+        def are_apart():
+            status = self.cluster.status()
+            members = [node for node in status["nodes"] if node["role"] == "coordinator" and node["membership"] == "member"]
+            return len(members) == 3 and status["mayFail"]["catalogue"]["machines"] == 1
+
+        wait_until("one replica for each machine", are_apart, 240, pause=1)
+        self.wait_healthy()
         self.read()
 
     def test_wrong_lists(self):
@@ -267,17 +325,11 @@ class ThreeMachines(DisksCase):
         self.start()
         self.mounts.fail("d1")
         self.write()
-        self.assertIn(self.node.process.wait(120), (1, 75), self.node.tail())
-        self.node.start()
-        wait_until("the other disk serves", lambda: self.is_up("d2"))
-        wait_until("the reason", lambda: "n3 runs without its coordinator" in self.cluster.dstnode("status").stdout)
-        self.assertEqual([http_get(self.node.address, path)[0] for path in ("/health", "/ready")], [200, 503])
+        self.wait_out("d1", "")
+        wait_until("a replica on the other disk", lambda: any(self.mounts.seen("d2").glob("coordinator-*/catalogue")))
         self.assertEqual(self.node.terminate(), 0)
         self.mounts.unplug("d1")
         self.mounts.blank("d1")
-        wait_until("the old roles are down", lambda: all(
-            node["state"] in ("down", "stopped") for node in self.cluster.status()["nodes"] if node.get("machine")
-        ))
         self.cluster.start()
         self.wait_healthy()
         self.read()

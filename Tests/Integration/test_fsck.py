@@ -4,13 +4,11 @@ import itertools
 import json
 import os
 import random
-import sqlite3
 import subprocess
 import sys
 import time
 import unittest
 from collections import Counter
-from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -21,6 +19,7 @@ from cluster_case import ClusterCase
 from content import MIB, content
 from rollback import metric, put_many
 from writers import Writers
+from sqlite_files import connect
 
 sys.path.append(str(Path(__file__).resolve().parent.parent / "Proof"))
 
@@ -28,7 +27,7 @@ from audit import Audit, segment_path
 
 
 def edit(path, statement, *parameters):
-    with closing(sqlite3.connect(path, timeout=10)) as connection, connection:
+    with connect(path) as connection, connection:
         return connection.execute(statement, parameters).fetchall()
 
 

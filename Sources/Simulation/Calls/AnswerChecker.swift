@@ -107,7 +107,7 @@ final class AnswerChecker {
     }
 
     private func isApplied(_ command: Data, in range: RangeID, on node: SimulatedNode) -> Bool {
-        content(of: range, on: node)?.commands.contains(command) ?? false
+        content(of: range, on: node)?.commands.contains(command) ?? node.isCorrupted
     }
 
     private func content(of range: RangeID, on node: SimulatedNode) -> RangeContent? {

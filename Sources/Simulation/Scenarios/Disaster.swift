@@ -9,6 +9,7 @@ package struct Disaster: Sendable, CustomStringConvertible {
         case slowCoordinator, mute, lose, stuckDisk, zone, refreshNext, relieve, retire, ahead
         case isolateCoordinator, estrange, loseSegment, stuckLog, muteStorage, stopCoordinator
         case loseDrained, freeze, ambush, outage, depose, rotOther, surge, wrongClock, slowSyncs
+        case corrupt
     }
 
     package enum Kind: Sendable {
@@ -51,6 +52,8 @@ package struct Disaster: Sendable, CustomStringConvertible {
         case failingDisk(String, down: UInt64)
         /// Bits of so many pages of chunks turn.
         case rot(String, pages: Int, seed: UInt64)
+        /// A coordinator is killed, and one page of its catalogue or its Raft log is damaged.
+        case corrupt(String, down: UInt64, seed: UInt64)
         /// A segment file is deleted: under the running process, or after a kill if `seed` is even.
         case loseSegment(String, down: UInt64, seed: UInt64)
         /// The machine is replaced by one with an empty disk.
@@ -119,6 +122,7 @@ package struct Disaster: Sendable, CustomStringConvertible {
         case .fullDisk(let node, let lasts): "\(node)'s disk is full for \(lasts) ms"
         case .failingDisk(let node, let down): "\(node)'s disk fails, back after \(down) ms"
         case .rot(let node, let pages, _): "\(pages) pages of \(node) rot"
+        case .corrupt(let node, let down, _): "\(node) is killed for \(down) ms, and corrupted"
         case .loseSegment(let node, let down, let seed):
             "\(node) loses a segment, " + (seed % 2 == 0 ? "killed for \(down) ms" : "running")
         case .wipe(let node, let down): "\(node) is replaced after \(down) ms, its disk is lost"

@@ -105,7 +105,7 @@ struct ScenarioPlan {
                 ? end(node, down: down, using: &random) : .powerCut(node, down: down)
         case .stopCoordinator:
             return .stop(any([.coordinator], using: &random), down: while_(&random))
-        case .lose, .loseDrained, .rot, .rotOther, .loseSegment, .wipe, .wipeCoordinator:
+        case .lose, .loseDrained, .rot, .rotOther, .loseSegment, .wipe, .wipeCoordinator, .corrupt:
             return loss(of: sort, while_, using: &random)
         case .ambush:
             return .ambush(Ambush(scenario.ambushes, lasts: while_(&random), using: &random))
@@ -159,6 +159,8 @@ struct ScenarioPlan {
         case .loseSegment: return .loseSegment(victim, down: down(&random), seed: random.next())
         case .wipe: return .wipe(victim, down: down(&random))
         case .wipeCoordinator: return .wipe(victims[.coordinator] ?? "", down: down(&random))
+        case .corrupt:
+            return .corrupt(victims[.coordinator] ?? "", down: down(&random), seed: random.next())
         case .loseDrained:
             return .loseDrained(victim, after: .random(in: 10...5_000, using: &random))
         default: return .lose(victim, isStopped: .random(using: &random))

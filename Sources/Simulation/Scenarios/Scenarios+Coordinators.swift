@@ -120,6 +120,16 @@ extension Scenario {
             $0.clients.pauseMax = 1_000
         },
         Scenario(
+            "corruption", "bits flip and pages are zeroed in one coordinator's catalogue and log",
+            [(.corrupt, 4), (.depose, 1), (.killStorage, 1)]
+        ) {
+            $0.lateOneIn = nil
+            $0.pauses = 4_000...15_000
+            $0.seconds = 90
+            $0.clients.count = 3
+            $0.settings.keptEntries = 10
+        },
+        Scenario(
             "slow-syncs", "all syncs take up to 2 s and the leader fails: the others elect one",
             [(.slowSyncs, 1)]
         ) {

@@ -96,6 +96,7 @@ extension ClusterWorld {
         try end(clients, sole)
         try finish(versions)
         try erasure?.finish()
+        for node in nodes { node.isCorrupted = false }
         let settled = try settle(keys)
         if !watch.rotten.isEmpty {
             try expectReplacements()

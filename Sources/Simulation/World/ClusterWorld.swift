@@ -4,6 +4,7 @@ import Core
 import Foundation
 import Logging
 import ObjectStore
+import SQLite
 import StorageNode
 
 /// A whole cluster in one thread: real coordinators, storage nodes, and gateways up to their HTTP.

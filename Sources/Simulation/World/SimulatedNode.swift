@@ -33,6 +33,8 @@ final class SimulatedNode: @unchecked Sendable {
     /// Chunks that damage of the disk has hit: such a copy may be bad or gone, and nobody can know
     /// before it is read.
     private(set) var struckChunks: Set<ChunkID> = []
+    /// Whether a coordinator's files may be damaged. They must have healed once the world is ready.
+    var isCorrupted: Bool = false
     /// What was read last of each range's file.
     private var contents: [RangeID: (version: DatabaseVersion, content: RangeContent?)] = [:]
     private static let restartMilliseconds: UInt64 = 2_000
@@ -87,6 +89,11 @@ final class SimulatedNode: @unchecked Sendable {
     /// - Parameter other: Of another replica, which may be the same.
     /// - Returns: `nil` where there is none yet.
     func content(of range: RangeID, like other: RangeContent? = nil) throws -> RangeContent? {
+        guard isCorrupted else { return try read(range, like: other) }
+        return process?.consensus?.store(of: range) == nil ? nil : try? read(range, like: other)
+    }
+
+    private func read(_ range: RangeID, like other: RangeContent?) throws -> RangeContent? {
         let path = directory + "/catalogue/\(range).sqlite"
         guard let version = DatabaseVersion(path: path) else { return nil }
         if let known = contents[range], known.version == version { return known.content }

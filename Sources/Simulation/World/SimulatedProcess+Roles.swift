@@ -55,7 +55,22 @@ extension SimulatedProcess {
                 }))
         self.coordinator = coordinator
         unreadiness = { await coordinator.unreadiness() }
-        return { try await coordinator.run() }
+        return {
+            do { try await coordinator.run() } catch  where node.isCorrupted && Rejoin.cures(error)
+            {
+                try await self.prepareRejoin(base)
+                throw error
+            }
+        }
+    }
+
+    /// The program then starts again within its process, and the simulation in a new one.
+    private func prepareRejoin(_ base: Base) async throws {
+        let (node, rejoin): (SimulatedNode, Rejoin) = (base.node, Rejoin(base.directory))
+        let others: [String] = node.network.seeds.filter { $0 != node.address }
+        guard let proposal = await rejoin.findQuorum(at: others, by: pool), node.process === self
+        else { return }
+        try node.rebuildDisk { _, _ in try rejoin.reset(for: proposal) }
     }
 
     private static func raft(

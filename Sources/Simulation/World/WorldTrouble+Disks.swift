@@ -40,6 +40,7 @@ extension WorldTrouble {
             time.slowDisks[name] = SimulatedTime.milliseconds(86_400_000)
             later(lasts) { self.unstick(name) }
         case .slowSyncs(let milliseconds): slowSyncs(disaster, milliseconds: milliseconds)
+        case .corrupt(let name, let down, let seed): corrupt(disaster, name, down: down, seed: seed)
         case .rot(let name, let pages, let seed):
             guard let node = node(name) else { return }
             note(disaster)

@@ -1,0 +1,53 @@
+import Core
+import Foundation
+
+/// Damage to a coordinator's files.
+extension WorldTrouble {
+    private static let pageBytes: Int = 4096
+
+    func corrupt(_ disaster: Disaster, _ name: String, down: UInt64, seed: UInt64) {
+        // Without checksums, only a comparison would find the damage.
+        guard let node = spare(name), let host = node.process?.consensus,
+            host.ranges.allSatisfy({ host.store(of: $0)?.hasChecksums == true }),
+            host.memberships.allSatisfy({ $0.voters.count >= 3 })
+        else { return }
+        note(disaster)
+        crash(node, losesPower: false)
+        node.isCorrupted = true
+        var random = SeededRandom(seed: seed)
+        do {
+            try seed % 4 == 0 ? corruptLog(of: node, &random) : corruptCatalogue(of: node, &random)
+        } catch {
+            failure = "\(name): its files cannot be changed: \(error)"
+        }
+        start(node, after: down)
+    }
+
+    private func corruptLog(of node: SimulatedNode, _ random: inout SeededRandom) throws {
+        guard let name = try node.logDisk.list().sorted().randomElement(using: &random),
+            let last = node.logDisk.bytes(of: name)?.lastIndex(where: { $0 != 0 })
+        else { return }
+        let offset: Int = .random(in: 0...last, using: &random)
+        note("a bit flips at \(offset) of \(name)")
+        node.logDisk.flipBit(.random(in: 0..<8, using: &random), ofByte: offset, in: name)
+    }
+
+    private func corruptCatalogue(of node: SimulatedNode, _ random: inout SeededRandom) throws {
+        let folder: String = node.directory + "/catalogue/"
+        let names: [String] = try DataDirectory.files(in: folder).filter { !$0.hasSuffix("-shm") }
+        guard let name = names.sorted().randomElement(using: &random) else { return }
+        let file = try FileHandle(forUpdating: URL(filePath: folder + name))
+        guard var bytes = try file.readToEnd(), !bytes.isEmpty else { return }
+        let offset: Int = .random(in: bytes.indices, using: &random)
+        if Bool.random(using: &random) {
+            bytes[offset] ^= 1 << UInt8.random(in: 0..<8, using: &random)
+        } else {
+            let page: Int = offset - offset % Self.pageBytes
+            bytes.resetBytes(in: page..<min(page + Self.pageBytes, bytes.count))
+        }
+        note("\(name) is damaged at \(offset)")
+        try file.seek(toOffset: 0)
+        try file.write(contentsOf: bytes)
+        try file.close()
+    }
+}
