@@ -44,6 +44,9 @@ struct RangeRepairTests {
                     unnamed -= 1
                 }
             }
+            if source != .nothing {
+                #expect(try store.usage().objectCount == sample.objectCount, "page \(page)")
+            }
             #expect(unnamed >= 0, "page \(page): \(findings)")
             var make = CommandMaker(seed: 2)
             for key in sample.keys.prefix(4) {

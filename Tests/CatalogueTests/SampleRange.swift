@@ -14,6 +14,7 @@ struct SampleRange {
     /// For each key.
     let answers: [ProtoRangeAnswer]
     let commands: [ProtoRangeCommand]
+    let objectCount: UInt64
     let bytes: [UInt8]
 
     var path: String { scratch.file("sample") }
@@ -47,6 +48,7 @@ struct SampleRange {
         for command in commands { _ = try store.apply(command) }
         self.commands = commands
         answers = try keys.map { try store.get($0) }
+        objectCount = try store.usage().objectCount
         store.close()
         bytes = Array(try Data(contentsOf: URL(filePath: store.path)))
     }

@@ -228,7 +228,7 @@ struct OfflineRebuild {
             Next steps:
               1. Start this coordinator (`dstnode start`). Leave the data directories of storage \
             nodes as they are.
-              2. When `dstnode status` shows it, start the other coordinators with new, empty data \
+              2. When `dstnode status` shows it, start any other coordinators with new, empty data \
             directories. Do not run `dstnode \(kind)` on them.
               3. Check your objects and access keys. `dstnode salvage` finds objects that the \
             catalogue lacks.

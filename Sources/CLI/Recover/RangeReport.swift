@@ -28,8 +28,9 @@ struct RangeReport: Encodable {
         case .restored(let name, let source):
             return "restored from \(source.rawValue), with older or less metadata: \(path(name))"
         case .lost(let name): return "lost: \(path(name))"
+        case .lostNoncurrent(let name): return "a noncurrent version is lost: \(path(name))"
         case .doubtful(let name): return "kept, but may be damaged: \(path(name))"
-        case .lostTags(let name): return "tags lost, or taken from the backup: \(path(name))"
+        case .lostTags(let name): return "tags lost or outdated: \(path(name))"
         case .hidden(let name): return "current version lost, delete marker added: \(path(name))"
         case .unnamed(let count): return "lost: \(count) objects or versions whose keys are unknown"
         case .gap(let after, let before):

@@ -53,21 +53,22 @@ struct SurvivorStaging {
         let (source, findings) = try await repair(range)
         try SQLiteStore.remove(path: core.scratchPath)
         let buckets = Dictionary(try core.stagedState().buckets.map { ($0.id, $0.name) }) { $1 }
-        return RangeReport(
+        let report = RangeReport(
             range: "\(range)", damage: damage, source: source,
             findings: findings.map { RangeReport.line($0, buckets: buckets) })
+        for case .lostTags in findings where !acceptsLoss {
+            rebuild.explain(report.text)
+            throw CommandFailure(
+                "objects would lose their tags, and a policy that denies access by tag would no "
+                    + "longer cover them: keep clients away until the tags are set again, and pass "
+                    + "--accept-loss")
+        }
+        return report
     }
 
     private func repair(_ range: RangeID) async throws -> (String, [RepairFinding]) {
         if let source = try core.repairExactly(range, of: survivor) { return (source, []) }
-        var backup: BackupManifest?
-        do { backup = try await fetchBackup(of: range) } catch  where location == nil {
-            let problem: String = "cannot read a backup in BACKUP_TARGET (\(error))"
-            guard acceptsLoss else {
-                throw CommandFailure("\(problem): fix that, or pass --accept-loss")
-            }
-            Terminal.complain("warning: \(problem)".printable)
-        }
+        let backup: BackupManifest? = try await findBackup(of: range)
         if let backup, backup.timeline >= survivor.incarnation,
             try core.repairExactly(range, of: survivor, from: core.scratchPath)
         {
@@ -90,15 +91,35 @@ struct SurvivorStaging {
         )
     }
 
-    /// Writes the range's file from the newest backup to the scratch path.
-    private func fetchBackup(of range: RangeID) async throws -> BackupManifest? {
-        guard let target = location ?? node.backup.target else { return nil }
-        let stored: StoredBackup
+    private func findBackup(of range: RangeID) async throws -> BackupManifest? {
+        if let location { return try await fetchBackup(of: range, from: location) }
+        let last: String? = try range == .system ? nil : core.lastBackupTarget()
         do {
-            stored = try await StoredBackup.open(target, s3: node.backup.s3)
-        } catch BackupError.notFound where location == nil {
+            if let target = node.backup.target {
+                return try await fetchBackup(of: range, from: target)
+            }
+            guard let last else { return nil }
+            guard last.hasPrefix("/") else { throw CommandFailure("it is not a local directory") }
+            return try await fetchBackup(of: range, from: BackupLocation(last))
+        } catch BackupError.notFound where last == nil {
+            return nil
+        } catch {
+            let problem: String =
+                "cannot read the last backup\(last.map { ", written to \($0)" } ?? "") (\(error))"
+                .printable
+            guard acceptsLoss else {
+                throw CommandFailure("\(problem): name it with --from, or pass --accept-loss")
+            }
+            Terminal.complain("warning: \(problem)")
             return nil
         }
+    }
+
+    /// Writes the range's file from the newest backup to the scratch path.
+    private func fetchBackup(of range: RangeID, from target: BackupLocation) async throws
+        -> BackupManifest
+    {
+        let stored: StoredBackup = try await StoredBackup.open(target, s3: node.backup.s3)
         guard stored.manifest.cluster == survivor.cluster,
             let file = stored.manifest.files.first(where: { $0.range == range.rawValue })
         else {

@@ -16,7 +16,7 @@ extension RangeRepair {
 
     /// - Parameter fallback: The position of a file that has lost its own.
     package func finish(note fallback: (index: UInt64, bytes: [UInt8])) throws -> [RepairFinding] {
-        let lostCount: Int64 = try settleBodiless()
+        try settleBodiless()
         try hideUncovered()
         try releaseUnclaimed()
         try resetQueues()
@@ -51,19 +51,17 @@ extension RangeRepair {
         return findings
     }
 
-    /// - Returns: The number of objects that are named as lost.
-    private func settleBodiless() throws -> Int64 {
+    private func settleBodiless() throws {
         for (name, all) in exchange(&bodiless, with: [:]).sorted(by: { $0.key < $1.key }) {
             for waiting in all {
                 guard let body = try usableBody(of: waiting) else {
-                    try note(.lost(name))
+                    try noteLoss(of: name, isCurrent: waiting.version.isCurrent)
                     continue
                 }
                 try insert(waiting, body: body)
                 if waiting.version.kind != .multipart { try note(.doubtful(name)) }
             }
         }
-        return Int64(findings.count { if case .lost = $0 { true } else { false } })
     }
 
     /// The body that was read, if all that it needs is there by now.
@@ -87,7 +85,8 @@ extension RangeRepair {
         let names: [ObjectName] = try connection.prepare(
             """
             SELECT bucket, key FROM versions GROUP BY bucket, key HAVING min(noncurrent) > 0
-                AND NOT EXISTS (SELECT 1 FROM heads WHERE bucket = versions.bucket AND key = versions.key)
+                AND NOT EXISTS (
+                    SELECT 1 FROM heads WHERE bucket = versions.bucket AND key = versions.key)
             """
         ).rows { ObjectName(bucket: RangeSchema.bucket($0.integer(0)), key: $0.data(1)) }
         for name in names {
@@ -177,7 +176,8 @@ extension RangeRepair {
                 (objects, object_bytes) = (
                     SELECT count(*), coalesce(sum(size), 0) FROM heads WHERE bucket = own.bucket),
                 (noncurrent, noncurrent_bytes, markers) = (
-                    SELECT count(nullif(kind, 0)), coalesce(sum(size), 0), coalesce(sum(kind = 0), 0)
+                    SELECT count(nullif(kind, 0)), coalesce(sum(size), 0),
+                        coalesce(sum(kind = 0), 0)
                     FROM versions WHERE bucket = own.bucket),
                 (uploads, upload_bytes) = (
                     SELECT count(DISTINCT upload), coalesce(sum(size), 0)

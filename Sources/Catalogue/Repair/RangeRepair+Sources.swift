@@ -17,7 +17,15 @@ extension RangeRepair {
                 .init(ObjectName(bucket: bucket, key: key), head: head, body: body, from: .log))
         }
         switch command.kind {
-        case .putObject(let put): try offer(put.bucket, put.key, put.head, put.body)
+        case .putObject(let put):
+            try offer(put.bucket, put.key, put.head, put.body)
+            try self.offer(put.tags, of: ObjectName(bucket: put.bucket, key: put.key)) {
+                $0.etag == put.head.etag
+            }
+        case .updateVersion(let update) where !update.tags.tags.isEmpty:
+            try self.offer(update.tags, of: ObjectName(bucket: update.bucket, key: update.key)) {
+                !update.hasVersion || $0.id == update.version
+            }
         case .putPart(let put): try self.offer(put.part, of: put.upload)
         case .completeUpload(let done):
             try offer(done.bucket, done.key, done.head, .with { $0.multipart.upload = done.upload })
@@ -74,7 +82,7 @@ extension RangeRepair {
         if try adopt(candidate) {
             try note(.restored(candidate.name, from: candidate.source))
         } else if candidate.source == .ownerRecords {
-            try note(.lost(candidate.name))
+            try noteLoss(of: candidate.name, isCurrent: rescue.incomplete.contains("heads"))
         }
     }
 
@@ -102,14 +110,15 @@ extension RangeRepair {
         try connection.statement("DELETE FROM layouts WHERE upload = ?1").bind(1, upload).run()
         try connection.statement(
             """
-            INSERT OR IGNORE INTO layouts SELECT upload, sum(size) OVER (ORDER BY number) - size, number
+            INSERT OR IGNORE INTO layouts
+            SELECT upload, sum(size) OVER (ORDER BY number) - size, number
             FROM parts WHERE upload = ?1
             """
         ).bind(1, upload).run()
     }
 
-    /// Grants may have been revoked since the source was written, and a lock extended. So the object
-    /// returns private, and with a legal hold where there are locks.
+    /// Grants may have been revoked since the source was written, and a lock extended. So the
+    /// object returns private, and with a legal hold where there are locks.
     ///
     /// - Returns: `false` if it has no place among the versions of its key.
     private func adopt(_ candidate: RepairCandidate) throws -> Bool {
@@ -122,18 +131,20 @@ extension RangeRepair {
             return false
         }
         let newest: StoredVersion? = try table.find(name.bucket, name.key, version: nil)
+        let tagged: Data =
+            try candidate.position == nil ? idOfUnclaimedTags(name) : version.head.version
+        if candidate.position == nil { bucket.identify(&version.head) }
         if newest?.isCurrent == true || !rescue.incomplete.contains("heads")
             || candidate.position ?? 0 > newest?.position ?? .max
         {
-            guard let position = candidate.position, bucket.settings.versioning != .never,
+            guard bucket.settings.versioning != .never,
+                let position = try candidate.position
+                    ?? place(&version.head, behind: newest, in: name.bucket),
                 try table.find(name.bucket, name.key, version: version.head.version) == nil
             else { return false }
             (version.position, version.noncurrentMs) = (position, change.time)
-        }
-        var tagged: Data = version.head.version
-        if candidate.position == nil {
-            tagged = try idOfUnclaimedTags(name)
-            bucket.identify(&version.head)
+            // They may be those of another lost version.
+            if candidate.position == nil, !tagged.isEmpty { lostTags.insert(name) }
         }
         version.tags = try table.tags(name.bucket, name.key, id: tagged)
         if try table.find(name.bucket, name.key, version: tagged) != nil {
@@ -149,6 +160,38 @@ extension RangeRepair {
         version.head.clearReplication()
         try insert(version, key: name.key, by: &bucket)
         return true
+    }
+
+    /// Gives a noncurrent version an id that orders it by its time.
+    ///
+    /// - Returns: Its position; `nil` if its neighbours leave none.
+    private func place(
+        _ head: inout ProtoObjectHead, behind newest: StoredVersion?, in bucket: UInt64
+    ) throws -> Int64? {
+        var sequence: Int64 = try change.usageTable?.usage(of: bucket).lastSequence ?? 0
+        var older: StoredVersion? = newest
+        while let version = older, version.isCurrent || version.modifiedMs >= head.modifiedMs {
+            sequence = Int64(clamping: version.sequence) - 1
+            older = try table.next(bucket, version.key, after: version.position)
+        }
+        guard sequence > older.map({ Int64(clamping: $0.sequence) }) ?? -1 else { return nil }
+        head.nullSequence = 0
+        head.version =
+            sequence == 0
+            ? Data() : Data(VersionID(sequence: UInt64(sequence), random: change.random).bytes)
+        return StoredVersion.position(sequence: UInt64(sequence))
+    }
+
+    /// The newest tags in the log are the best guess for a current version that has lost its own.
+    private func offer(
+        _ tags: ProtoTagSet, of name: ObjectName, if applies: (StoredVersion) -> Bool
+    ) throws {
+        guard lostTags.contains(name), let own = try table.head(name.bucket, name.key),
+            applies(own),
+            try decode(ProtoObjectHead.self, own.head).tagCount == tags.tags.count,
+            retagged.insert(name).inserted
+        else { return }
+        try BucketChange(change, bucket: name.bucket).setTags(tags, key: name.key, id: own.id)
     }
 
     /// Takes the size and the number of parts of a multipart body from the parts that are there.
@@ -180,7 +223,8 @@ extension RangeRepair {
             .bind(1, encode(version.body)).run()
     }
 
-    /// An inline part leaves nothing unclaimed, so ``finish(note:)`` checks it by the object's ETag.
+    /// An inline part leaves nothing unclaimed, so ``finish(note:)`` checks it by the object's
+    /// ETag.
     private func offer(_ part: ProtoPart, of upload: Data) throws {
         let kind: RangeBodyKind = RangeChange.kind(of: part.body)
         guard rescue.incomplete.contains("parts"),

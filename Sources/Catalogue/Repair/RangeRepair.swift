@@ -5,8 +5,8 @@ import SQLite
 
 /// Builds a consistent range from the readable rows of a damaged one. Blocks.
 ///
-/// A lost row leaves its body or its chunk references behind. An older source's row is taken only if
-/// it names such an *unclaimed* body, so no deleted or replaced content returns.
+/// A lost row leaves its body or its chunk references behind. An older source's row is taken only
+/// if it names such an *unclaimed* body, so no deleted or replaced content returns.
 ///
 /// 1. ``init(of:from:into:rules:now:)``
 /// 2. ``offer(backupAt:)``; ``offer(command:)``, newest first; ``offer(_:)``
@@ -35,6 +35,8 @@ package final class RangeRepair {
     /// Buckets whose settings were lost, with whether the backup had them.
     var guessedSettings: [UInt64: Bool] = [:]
     var lostTags: Set<ObjectName> = []
+    var retagged: Set<ObjectName> = []
+    private(set) var lostCount: Int64 = 0
     var findings: [RepairFinding] = []
     /// By the damaged file's counter.
     let recordedObjectCount: Int64
@@ -76,8 +78,8 @@ package final class RangeRepair {
     /// Whether anything is left for another source to explain.
     package var needsSources: Bool { !rescue.incomplete.isEmpty || !bodiless.isEmpty }
 
-    /// The chunks whose owner records could name an object: the unclaimed ones, and the first of each
-    /// unclaimed multipart body.
+    /// The chunks whose owner records could name an object: the unclaimed ones, and the first of
+    /// each unclaimed multipart body.
     package func chunksToIdentify() throws -> [ChunkID] {
         let loose: [ChunkID?] = try connection.prepare(
             "SELECT chunk FROM unclaimed LIMIT \(Self.findingsMax)"
@@ -108,6 +110,11 @@ package final class RangeRepair {
         findings.append(finding)
     }
 
+    func noteLoss(of name: ObjectName, isCurrent: Bool) throws {
+        lostCount += 1
+        try note(isCurrent ? .lost(name) : .lostNoncurrent(name))
+    }
+
     // MARK: What the rows leave unclaimed
 
     private func findUnclaimed(buckets: [UInt64]) throws {
@@ -128,7 +135,8 @@ package final class RangeRepair {
         try claimGarbage()
         try connection.execute(
             """
-            INSERT OR IGNORE INTO unclaimed_bodies SELECT body FROM bodies WHERE row IN loose_bodies;
+            INSERT OR IGNORE INTO unclaimed_bodies
+                SELECT body FROM bodies WHERE row IN loose_bodies;
             DELETE FROM bodies WHERE row IN loose_bodies; DROP TABLE loose_bodies
             """)
     }
@@ -168,7 +176,7 @@ package final class RangeRepair {
             if let head, try version.isMarker || claim(version, head: head, body: body) { continue }
             try BucketChange(change, bucket: name.bucket).deleteRow(of: version)
             guard let head, bodiless.count < Self.findingsMax else {
-                try note(.lost(name))
+                try noteLoss(of: name, isCurrent: version.isCurrent)
                 continue
             }
             bodiless[name, default: []].append(Bodiless(version: version, head: head, body: body))

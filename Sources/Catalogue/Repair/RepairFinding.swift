@@ -24,6 +24,7 @@ package enum RepairFinding: Equatable, Sendable {
     /// Its content is right, and its metadata is that of the source.
     case restored(ObjectName, from: Source)
     case lost(ObjectName)
+    case lostNoncurrent(ObjectName)
     /// Kept as it was read, although its rows contradict each other.
     case doubtful(ObjectName)
     case lostTags(ObjectName)

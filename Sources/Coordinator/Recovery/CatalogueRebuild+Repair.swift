@@ -11,7 +11,8 @@ extension CatalogueRebuild {
     /// Describes the objects that own these chunks.
     package typealias OwnerSearch = ([ChunkID]) throws -> [RepairCandidate]
 
-    /// Whether ``stage(_:of:)`` has failed for the range's file, and not for the disk or the binary.
+    /// Whether ``stage(_:of:)`` has failed for the range's file, and not for the disk or the
+    /// binary.
     package static func isRepairable(_ error: any Error) -> Bool {
         switch error {
         case CatalogueError.damaged, RebuildError.catalogueUnusable,
@@ -26,6 +27,13 @@ extension CatalogueRebuild {
 
     /// The folder of the data directory that keeps the damaged files and the old log.
     package var keptFolder: String { "damaged-\(now.milliseconds)" }
+
+    /// Where the newest good backup was written, once the system range is staged.
+    package func lastBackupTarget() throws -> String? {
+        try staged.backups().filter { $0.finishedMs > 0 && $0.failure.isEmpty }.max {
+            $0.startedMs < $1.startedMs
+        }?.target
+    }
 
     /// Tries what loses nothing: an older state with the whole log since, or the file itself with
     /// flipped bits corrected.

@@ -65,8 +65,8 @@ package struct Rejoin: Sendable {
         }
     }
 
-    /// Sets the old files aside. Until its last step the directory counts as one whose log was lost,
-    /// so after a crash it is repeated. Blocks.
+    /// Sets the old files aside. Until its last step the directory counts as one whose log was
+    /// lost, so after a crash it is repeated. Blocks.
     package func reset(for proposal: FormationProposal) throws {
         let (files, beginning) = (FileManager.default, BeginningRecord(directory: directory.path))
         let aside: String = directory.path(of: Self.folder)

@@ -28,6 +28,14 @@ struct StagedCatalogue {
         return try store.changes(since: 0)
     }
 
+    func backups() throws -> [ProtoBackupRecord] {
+        let query = ProtoSystemQuery.with { $0.listBackups = ProtoListBackups() }
+        return try withStore(.system) {
+            try ProtoSystemAnswer(serializedBytes: $0.answer(query.serializedBytes())).backups
+                .backups
+        }
+    }
+
     /// Applies every entry that the log has and the store lacks. Some were never committed, but
     /// others were acknowledged, and the log does not tell them apart.
     func applyTail(of range: RangeID, from log: RaftLog) throws {
