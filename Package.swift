@@ -17,8 +17,9 @@ let instruments: [SwiftSetting] =
     ]
     + (isFuzzed ? [.unsafeFlags(["-sanitize=fuzzer,address", "-assert-config", "Debug"])] : [])
 
-/// The program that users have brings Swift's libraries, so that it runs where there are none. Said here
-/// and not by `--static-swift-stdlib`, which compiles all dependencies in a way that tests can't use.
+/// The program that users have brings Swift's libraries, so that it runs where there are none. Said
+/// here and not by `--static-swift-stdlib`, which compiles all dependencies in a way that tests
+/// can't use.
 let standalone = ["-static-stdlib"]
 let isStandalone = BuildSettingCondition.when(platforms: [.linux], configuration: .release)
 /// A static link exports every symbol, for plug-ins. There are none, and the table takes 9 MB.
@@ -26,8 +27,8 @@ let unexported = ["-Xlinker", "--no-export-dynamic"]
 /// See Sources/CCore/dispatch_open.c.
 let wrappedOpen = ["-Xlinker", "--wrap=open"]
 
-/// For the ground that simulated nodes stand on, never for nodes: a twentieth of a world's time goes
-/// into looking for overlapping accesses there. Debug builds look for them everywhere.
+/// For the ground that simulated nodes stand on, never for nodes: a twentieth of a world's time
+/// goes into looking for overlapping accesses there. Debug builds look for them everywhere.
 let uncheckedAccess = SwiftSetting.unsafeFlags(
     ["-enforce-exclusivity=unchecked"], .when(configuration: .release))
 
@@ -465,7 +466,8 @@ if isFuzzed {
             exclude: ["README.md", "CFuzzer", "Program"], swiftSettings: testSettings))
 }
 
-// Some modules are re-exported, but SwiftPM rebuilds a target only when a direct dependency changes.
+// Some modules are re-exported, but SwiftPM rebuilds a target only when a direct dependency
+// changes.
 for target in package.targets {
     let names = target.dependencies.compactMap { dependency -> String? in
         if case .byNameItem(let name, _) = dependency { name } else { nil }

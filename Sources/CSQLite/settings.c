@@ -31,7 +31,7 @@ static void allocate_whole_pages(void) {
 static void allocate_whole_pages(void) {}
 #endif
 
-int dst_sqlite_count_no_memory(void) {
+int dst_sqlite_configure(void) {
     int code = sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
     // Second, because it initializes SQLite, which then refuses configuration.
     allocate_whole_pages();

@@ -21,7 +21,8 @@ extension ClusterState {
         }
     }
 
-    /// Partitions that still have, or are moving to, more replica nodes than a lowered factor needs.
+    /// Partitions that still have, or are moving to, more replica nodes than a lowered factor
+    /// needs.
     package var surplusPartitionCount: Int {
         partitions.count { max($0.nodes.count, $0.next.count) > targetReplicationFactor }
     }

@@ -22,8 +22,8 @@ package enum ShadowCopy {
         }
     }
 
-    /// Repairs the file from its copy, or else makes the copy follow the file. A full disk postpones
-    /// either to the next call.
+    /// Repairs the file from its copy, or else makes the copy follow the file. A full disk
+    /// postpones either to the next call.
     package static func synchronize(_ path: String) throws(DurableFileError) {
         do throws(DurableFileError) {
             if let content = correction(of: path) {

@@ -140,7 +140,8 @@ extension NodeConfiguration {
         return given
     }
 
-    /// The readable files of a secret on all disks. The newest comes first: it may have been rotated.
+    /// The readable files of a secret on all disks. The newest comes first: it may have been
+    /// rotated.
     private func storedCopies(of setting: Setting) -> [String] {
         let files = FileManager.default
         return disks.responsivePlaces.compactMap { place -> (path: String, changed: Date)? in

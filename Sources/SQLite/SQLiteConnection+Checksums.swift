@@ -34,7 +34,9 @@ extension SQLiteConnection {
     package func checkIntegrity(until interruption: Interruption) throws(SQLiteError) {
         try run(until: interruption) { () throws(SQLiteError) in
             let result: String = try text("PRAGMA integrity_check(1)") ?? "no result"
-            guard result == "ok" else { throw .damage(result) }
+            guard result == "ok" else {
+                throw .damage(result.replacing("*** in database main ***\n", with: ""))
+            }
         }
     }
 

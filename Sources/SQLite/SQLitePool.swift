@@ -51,11 +51,15 @@ package final class SQLitePool: Sendable {
         writer.withLock { writer in
             for _ in 0..<readerCountMax { readerSlots.wait() }
             // The last connection to close checkpoints the log, which a reader cannot do.
-            idleReaders.withLock { $0 = nil }
+            closeReaders()
             writer = nil
             for _ in 0..<readerCountMax { readerSlots.signal() }
         }
     }
+
+    /// If it were inlined, the optimizer could release the readers after the writer.
+    @inline(never)
+    private func closeReaders() { idleReaders.withLock { $0 = nil } }
 
     /// Each statement sees the latest commit, unless `body` starts a transaction.
     package func read<Value>(_ body: (SQLiteConnection) throws -> Value) throws -> Value {
@@ -120,7 +124,7 @@ package final class SQLitePool: Sendable {
         try writer.withLock { writer in
             for _ in 0..<readerCountMax { readerSlots.wait() }
             defer { for _ in 0..<readerCountMax { readerSlots.signal() } }
-            idleReaders.withLock { $0 = nil }
+            closeReaders()
             try usable(writer).checkpointFully()
             writer = nil
             for suffix in ["-wal", "-shm"] { try FileSync.remove(path + suffix) }

@@ -10,7 +10,7 @@ enum EntryPoint {
     static func main() async {
         dst_allocator_configure()
         FirstProcess.prepare()
-        let code: Int32 = dst_sqlite_count_no_memory()
+        let code: Int32 = dst_sqlite_configure()
         precondition(code == 0, "nothing has used SQLite yet")
         BuildInfo.commit = String(cString: dst_commit())
         await runCommandLine()

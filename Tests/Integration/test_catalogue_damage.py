@@ -78,14 +78,26 @@ class OneMachine(RotCase):
         self.ok("backup", "create", "--to", backups)
         self.empty_log()
         self.zero("bodies")
-        self.recover("--from", backups)
+        self.recover()
         self.assertEqual(self.errors(), {})
         self.zero("bodies")
-        lost = re.findall(r"lost: (plain)/(\S+)", self.recover())
+        shutil.rmtree(backups)
+        self.assertRaisesRegex(AssertionError, "name it with --from", self.recover)
+        lost = re.findall(r"lost: (plain)/(\S+)", self.recover("--accept-loss"))
         self.assertIn(len(lost), (1, 2))
         for name in lost:
             del self.objects[name]
         self.assertEqual(self.errors(), {})
+
+    @pytest.mark.extended
+    def test_lost_tags_need_consent(self):
+        self.write(1)
+        self.empty_log()
+        self.s3.put_object(Bucket="plain", Key="tagged", Tagging="class=secret")
+        self.zero("tags")
+        self.assertRaisesRegex(AssertionError, "denies access by tag", self.recover)
+        self.recover("--accept-loss")
+        self.assertEqual(self.s3.get_object_tagging(Bucket="plain", Key="tagged")["TagSet"][0]["Value"], "secret")
 
     @pytest.mark.extended
     def test_a_short_history_and_a_flipped_bit_lose_nothing(self):
@@ -112,16 +124,17 @@ class OneMachine(RotCase):
 
 
 class ThreeDisks(RotCase):
-    def test_the_node_starts_without_its_first_disk(self):
+    def test_the_node_starts_without_the_disk_that_was_recovered(self):
         cluster = AllInOneCluster("disks", METADATA_RANGES=1, REQUIRE_MOUNTS="false")
         settings = cluster.nodes[0].environment
         settings["DATA_PATHS"] = settings.pop("DATA_PATH") + "/disk{1...3}"
         self.start(cluster)
+        self.empty_log()
         self.write(3)
         may_fail = cluster.status()["mayFail"]["overall"]
         self.assertEqual((may_fail["disks"], may_fail["machines"]), (1, 0))
         self.node.kill()
-        shutil.rmtree(self.node.data / "disk1")
+        shutil.rmtree(next(self.node.data.glob("disk?/coordinator*/recovery.json")).parents[1])
         cluster.start()
         self.write(1)
         self.assertEqual(self.errors(), {})

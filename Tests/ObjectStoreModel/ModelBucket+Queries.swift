@@ -12,7 +12,7 @@ extension ModelBucket {
             answer.failure = failure
             if let marker { answer.marker = marker }
         } else if let found = version(id, of: query.key), let body = found.body {
-            answer.object.head = found.head
+            (answer.object.key, answer.object.head) = (query.key, found.head)
             answer.object.noncurrentMs = found.noncurrentSince
             if query.withBody { answer.object.body = body }
             if query.withTags, !found.tags.isEmpty { answer.object.tags.tags = found.tags }

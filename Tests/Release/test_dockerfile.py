@@ -26,7 +26,7 @@ var count = 0
 _ = dst_console_assets(&count)
 precondition(gf_mul(2, 3) == 6)
 let revision = String(cString: dst_commit())
-print(revision, count > 0, dst_sqlite_count_no_memory(), EVP_sha256() != nil, Data(count: 1).count)
+print(revision, count > 0, dst_sqlite_configure(), EVP_sha256() != nil, Data(count: 1).count)
 """
 
 

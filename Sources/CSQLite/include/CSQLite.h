@@ -7,7 +7,7 @@
 
 // SQLite stops counting the memory that it takes: for that, each allocation of each thread takes
 // one lock of the process. To be called before anything else of SQLite. Returns its result code.
-int dst_sqlite_count_no_memory(void);
+int dst_sqlite_configure(void);
 
 #define DST_PAGE_BYTES 4096
 #define DST_TRAILER_BYTES 24

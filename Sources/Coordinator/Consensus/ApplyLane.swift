@@ -237,8 +237,8 @@ final class ApplyLane: Sendable {
         inbox.post(.applied(range, .checkpointed(durable: durable, storeBytes: store.byteCount)))
     }
 
-    /// Nothing is served without the system range, and it is small. So its only voter keeps a spare,
-    /// which is written before the log is truncated.
+    /// Nothing is served without the system range, and it is small. So its only voter keeps a
+    /// spare, which is written before the log is truncated.
     private func updateSpare() throws(CatalogueError) {
         guard range == .system, let store = store as? SQLiteStore, store.hasChecksums,
             state.withLock({ $0.spareIndex }) != store.appliedIndex

@@ -13,7 +13,7 @@ struct QuarantineFiles: Sendable {
     static func createFolder(in directory: String) throws {
         guard !FileManager.default.fileExists(atPath: folder(in: directory)) else { return }
         try FileManager.default.createDirectory(
-            atPath: folder(in: directory), withIntermediateDirectories: true)
+            atPath: folder(in: directory), withIntermediateDirectories: false)
         try DurableFile.syncDirectory(directory)
     }
 

@@ -4,8 +4,8 @@ import Foundation
 import SQLite
 import Synchronization
 
-/// Runs the integrity checks of this coordinator's replicas, one at a time, and keeps their results.
-/// Damage is reported to the replica's group.
+/// Runs the integrity checks of this coordinator's replicas, one at a time, and keeps their
+/// results. Damage is reported to the replica's group.
 final class ReplicaChecks: Sendable {
     /// Times are monotonic milliseconds.
     private struct Record {

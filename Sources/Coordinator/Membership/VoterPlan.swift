@@ -157,10 +157,10 @@ package struct VoterPlan: Equatable, Sendable {
         max(seats(for: healthyVoters + readyLearners), floorCount)
     }
 
-    /// Of each machine its oldest voter, or else its oldest coordinator.
+    /// Of each machine its oldest coordinator, so that all ranges choose the same.
     private func onePerMachine(_ nodes: [NodeID]) -> [NodeID] {
-        func rank(_ node: NodeID) -> (Int, Int64, NodeID) {
-            (voters.contains(node) ? 0 : 1, coordinators[node]?.joinedMilliseconds ?? 0, node)
+        func rank(_ node: NodeID) -> (Int64, NodeID) {
+            (coordinators[node]?.joinedMilliseconds ?? 0, node)
         }
         return nodes.filter { node in
             guard let machine = coordinators[node]?.machine, !machine.isEmpty else { return true }

@@ -5,8 +5,8 @@ import NodeConfiguration
 import ServiceLifecycle
 import Wire
 
-/// `NODE_TYPE=all`: a gateway, a storage node for each disk and up to three coordinators, behind one
-/// port.
+/// `NODE_TYPE=all`: a gateway, a storage node for each disk and up to three coordinators, behind
+/// one port.
 struct AllInOneNode: NodeProcess {
     private enum Storage {
         case single(NodeBase)

@@ -26,7 +26,10 @@ struct DiskFacts: Sendable, Equatable {
     var identity: NodeIdentity?
     /// Saved by `ZONE=auto`.
     var zone: String?
+    /// Whether its file system is large enough for a catalogue replica beside the chunks.
+    var fitsReplica = true
 
+    private static let replicaDiskBytesMin = 224 << 20
     private static let prefix = "storage-"
 
     /// Files are opened by path. With a name that no other disk has, a late write fails after an
@@ -57,6 +60,8 @@ struct DiskFacts: Sendable, Equatable {
         var facts = DiskFacts(
             path: path, realPath: String(cString: resolved), device: UInt64(status.st_dev),
             inode: UInt64(status.st_ino))
+        let size = try? FileManager.default.attributesOfFileSystem(forPath: path)[.systemSize]
+        facts.fitsReplica = !(1..<replicaDiskBytesMin).contains((size as? NSNumber)?.intValue ?? 0)
         let parts = facts.realPath.split(separator: "/")
         let ancestors = parts.indices.map { "/" + parts[..<$0].joined(separator: "/") }
         facts.outerDevices = Set(ancestors.compactMap(Container.device)).subtracting([facts.device])

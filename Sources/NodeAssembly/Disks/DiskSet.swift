@@ -89,7 +89,8 @@ final class DiskSet: Sendable {
                 self.reporter == facts.path ? DiskRules.sharingNotes(self.runs.map(\.facts)) : []
             })
         // A replica may have to move to any of them.
-        let mayHoldReplica = shared != nil && survey.disks.count >= ReplicaPlan.replicaCount
+        let mayHoldReplica =
+            shared != nil && facts.fitsReplica && survey.disks.count >= ReplicaPlan.replicaCount
         return StorageAssembly.node(
             on: base, disk: disk,
             sharesCatalogueDisk: mayHoldReplica || facts.device == catalogueDevice

@@ -21,7 +21,8 @@ package struct ReplicaDirectory: Sendable {
         }
     }
 
-    /// The newest incarnation first, and within it the one in `DATA_PATH`. Blocks for a bounded time.
+    /// The newest incarnation first, and within it the one in `DATA_PATH`. Blocks for a bounded
+    /// time.
     static func all(of node: NodeConfiguration) -> [ReplicaDirectory] {
         let calls = node.disks.responsivePlaces.map { place in BlockingCall { all(in: place) } }
         let found: [ReplicaDirectory] = BlockingCall.values(

@@ -37,7 +37,8 @@ struct ReplicaPlan: Sendable {
     /// Working places without a replica, the best first.
     var sparePlaces: [String]
 
-    /// Three only on the machine that the catalogue depends on, while too few machines can share it.
+    /// Three only on the machine that the catalogue depends on, while too few machines can share
+    /// it.
     var wantedCount: Int {
         guard machineCount < Self.replicaCount, placeCount >= Self.replicaCount else { return 1 }
         let holdsMajority: Bool =
@@ -47,7 +48,8 @@ struct ReplicaPlan: Sendable {
         return machineCount <= 1 || holdsMajority || isReplacing ? Self.replicaCount : 1
     }
 
-    /// Whether the loss of one disk would stop the catalogue, although the disks could prevent that.
+    /// Whether the loss of one disk would stop the catalogue, although the disks could prevent
+    /// that.
     var lacksRedundancy: Bool {
         wantedCount > 1
             && voters?.allSatisfy { $0.count(where: up.contains) >= Self.replicaCount } != true

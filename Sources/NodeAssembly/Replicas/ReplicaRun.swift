@@ -104,11 +104,20 @@ final class ReplicaRun: Sendable {
     /// A replica joins only once the node could start from its disk.
     private func adopt(_ base: NodeBase) async throws {
         try site.copyNodeFiles(to: place, replaces: false)
-        let proposal: FormationProposal = try await cancelWhenGracefulShutdown {
-            try await CoordinatorRestarts.awaitQuorum(
-                base, for: 0, or: DiskProblem("\(self.path)/formation.json is missing or damaged"))
+        // These connections announce no incarnation, so they are of no use afterwards.
+        let probing: NodeBase = try base.renewed()
+        do {
+            let proposal: FormationProposal = try await cancelWhenGracefulShutdown {
+                try await CoordinatorRestarts.awaitQuorum(
+                    probing, for: 0,
+                    or: DiskProblem("\(self.path)/formation.json is missing or damaged"))
+            }
+            try Rejoin(base.directory).adopt(proposal)
+        } catch {
+            await probing.pool.shutdown()
+            throw error
         }
-        try Rejoin(base.directory).adopt(proposal)
+        await probing.pool.shutdown()
     }
 
     private func updateNodeFiles(_ base: NodeBase) async throws {

@@ -30,7 +30,7 @@ struct ReplicaSite: Sendable {
     }
 
     var placeCount: Int {
-        disks.all.count { !$0.isRemoved }
+        disks.all.count { !$0.isRemoved && $0.run?.facts.fitsReplica != false }
             + (node.disks.cataloguePath != nil && catalogueDisk.isEmpty ? 1 : 0)
     }
 
@@ -43,11 +43,15 @@ struct ReplicaSite: Sendable {
         place == node.disks.cataloguePath ? catalogueDisk : place
     }
 
-    /// The disks that serve and are not being drained, the largest first.
+    /// The disks that serve, have space and are not being drained, the largest first.
     func workingDisks(in cluster: ClusterState) -> [String] {
-        disks.all.filter(\.isServing).compactMap { $0.run?.node.flatMap { cluster.nodes[$0] } }
-            .filter(\.isMember).sorted { $0.capacityBytes >> 30 > $1.capacityBytes >> 30 }
-            .map(\.disk).filter(node.disks.paths.contains)
+        disks.all.filter { $0.isServing && $0.run?.facts.fitsReplica == true }.compactMap {
+            $0.run?.node.flatMap { cluster.nodes[$0] }
+        }
+        .filter { $0.isMember && cluster.liveness[$0.id]?.freeBytes ?? 0 > 0 }.sorted {
+            $0.capacityBytes >> 30 > $1.capacityBytes >> 30
+        }
+        .map(\.disk).filter(node.disks.paths.contains)
     }
 
     /// A separate `DATA_PATH` is not retired with a disk, unless it is on that disk.
