@@ -31,6 +31,21 @@ struct ImportTests {
         for text in ["null", "a\0", Self.ids[3]] { #expect(VersionID(bytes: text.utf8) == nil) }
     }
 
+    @Test func `a repair keeps foreign ids, and leaves lost versions to the migration`() throws {
+        try bucket.set(.enabled)
+        try #require(send(.put, "old", 1) == .none && send(.put, "new", 2) == .none)
+        let old = try bucket.repaired(without: "version_aliases").store.ask {
+            ($0.getObject.bucket, $0.getObject.key, $0.getObject.version) = (
+                1, Data("k".utf8), id("old")
+            )
+        }
+        #expect(old.failure == .none)
+        let (store, findings) = try bucket.repaired(without: "heads")
+        #expect(try store.get("k").object.head.version == id("old"))
+        #expect(findings.contains(.needsMigrationPass(1)))
+        #expect(try bucket.repaired(without: "changed_keys").findings == [.lostLocalChanges(1)])
+    }
+
     @Test func `imports and foreign ids need feature version 4`() throws {
         let old = try VersionedBucket()
         let result = try old.send { ($0.beginImport.bucket, $0.beginImport.migration) = (1, 1) }

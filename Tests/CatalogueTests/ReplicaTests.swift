@@ -39,6 +39,15 @@ import Testing
         #expect(usage.objectBytes + usage.noncurrentBytes == 0)
     }
 
+    @Test func `the delete marker of a repair ranks below the lost replica`() throws {
+        let site = try site()
+        try send(.put, "a", to: site) { $0.sequence = 10 }
+        try send(.put, "b", to: site) { $0.sequence = 20 }
+        let (store, findings) = try site.repaired(without: "heads")
+        #expect(try VersionID(nativeBytes: store.get("k").marker.version)?.sequence == 11)
+        #expect(findings.contains(.needsResync(1)))
+    }
+
     @Test func `a write follows a replica from a clock that is ahead`() throws {
         let (site, high) = (try site(), VersionID.replicaSequenceEnd - 1)
         let old = try site.put().version

@@ -30,7 +30,7 @@ struct RecoverCommand: AsyncParsableCommand {
             "The backups to repair a damaged range with. Default: BACKUP_TARGET.",
             valueName: "location"))
     var from: String?
-    @Flag(help: "Repair with losses despite other coordinators, a missing backup or lost tags.")
+    @Flag(help: "Accept losses that may be avoidable, or that affect access or other stores.")
     var acceptLoss = false
     @Option(
         help: ArgumentHelp(

@@ -17,6 +17,19 @@ struct RangeReport: Encodable {
         return (lines + findings.map { "- " + $0 }).map(\.printable).joined(separator: "\n")
     }
 
+    /// What a finding can lead to without anybody noticing. It needs the operator's consent.
+    static func hazard(of finding: RepairFinding) -> String? {
+        switch finding {
+        case .lostTags:
+            "a policy that denies access by tag would not cover objects until their tags are set again"
+        case .needsResync, .lostConsumers:
+            "replication and notifications would skip changes without reporting it"
+        case .lostLocalChanges: "objects that were deleted during the migration would return"
+        case .lostEntries: "deleted objects, and revoked keys and rights, would return"
+        default: nil
+        }
+    }
+
     static func line(_ finding: RepairFinding, buckets: [UInt64: String]) -> String {
         func bucket(_ id: UInt64) -> String {
             buckets[id] ?? "bucket_" + Hex.encode(id.bigEndianBytes)
@@ -31,7 +44,8 @@ struct RangeReport: Encodable {
         case .lostNoncurrent(let name): return "a noncurrent version is lost: \(path(name))"
         case .doubtful(let name): return "kept, but may be damaged: \(path(name))"
         case .lostTags(let name): return "tags lost or outdated: \(path(name))"
-        case .hidden(let name): return "current version lost, delete marker added: \(path(name))"
+        case .hidden(let name):
+            return "current version or delete marker lost, delete marker added: \(path(name))"
         case .unnamed(let count): return "lost: \(count) objects or versions whose keys are unknown"
         case .gap(let after, let before):
             return
@@ -42,6 +56,15 @@ struct RangeReport: Encodable {
         case .bucketSettings(let id, let isFromBackup):
             return "check versioning, object lock and quota of the bucket \(bucket(id)): they are "
                 + (isFromBackup ? "those of the backup" : "inferred from its objects")
+        case .needsResync(let id):
+            return
+                "if \(bucket(id)) is replicated, run `dstnode replication resync` at its source"
+        case .needsMigrationPass(let id):
+            return
+                "the migration of \(bucket(id)) copies lost objects again, once the hold is released"
+        case .lostLocalChanges(let id):
+            return
+                "the migration of \(bucket(id)) may undo deletions and changes of metadata made here"
         case .lostConsumers:
             return
                 "the notification and replication rules of its buckets are lost, with their queues: set them again"

@@ -56,12 +56,10 @@ struct SurvivorStaging {
         let report = RangeReport(
             range: "\(range)", damage: damage, source: source,
             findings: findings.map { RangeReport.line($0, buckets: buckets) })
-        for case .lostTags in findings where !acceptsLoss {
+        let hazards: [String] = Set(findings.compactMap(RangeReport.hazard)).sorted()
+        guard hazards.isEmpty || acceptsLoss else {
             rebuild.explain(report.text)
-            throw CommandFailure(
-                "objects would lose their tags, and a policy that denies access by tag would no "
-                    + "longer cover them: keep clients away until the tags are set again, and pass "
-                    + "--accept-loss")
+            throw CommandFailure(hazards.joined(separator: "; ") + ". To go on, pass --accept-loss")
         }
         return report
     }

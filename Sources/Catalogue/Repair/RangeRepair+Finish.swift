@@ -9,6 +9,7 @@ extension RangeRepair {
     private static let accountedFor: Set<String> = [
         "heads", "versions", "bodies", "layouts", "named", "tags", "bucket_usage", "garbage",
         "commands", "registers", "facts", "repairs", "repair_index", "damaged", "census",
+        "version_aliases", "changed_keys", "overrides",
     ]
     private static let changeLog: Set<String> = [
         "consumers", "consumer_specs", "consumer_documents", "changes", "dropped_queues",
@@ -17,10 +18,12 @@ extension RangeRepair {
     /// - Parameter fallback: The position of a file that has lost its own.
     package func finish(note fallback: (index: UInt64, bytes: [UInt8])) throws -> [RepairFinding] {
         try settleBodiless()
+        try rebuildImportTables()
         try hideUncovered()
         try releaseUnclaimed()
         try resetQueues()
         try recount()
+        try noteOtherStores()
         let unnamed: Int64 = recordedObjectCount - writer.registers[.objectCount] - lostCount
         if unnamed > 0 { try note(.unnamed(count: unnamed)) }
         if unnamed > 0 || rescue.incomplete.contains("versions")
@@ -90,13 +93,18 @@ extension RangeRepair {
             """
         ).rows { ObjectName(bucket: RangeSchema.bucket($0.integer(0)), key: $0.data(1)) }
         for name in names {
+            if try isLeftToMigration(name) {
+                var bucket = try BucketChange(change, bucket: name.bucket)
+                try bucket.promoteNewest(name.key)
+                continue
+            }
             guard var usage = try change.usageTable?.usage(of: name.bucket) else { continue }
             usage.lastSequence += 1
             try change.usageTable?.save(usage)
-            let sequence = UInt64(usage.lastSequence)
+            let sequence: UInt64 = try lowestSequence(above: name) ?? UInt64(usage.lastSequence)
             let head = ProtoObjectHead.with {
                 $0.modifiedMs = change.time
-                $0.version = Data(VersionID(sequence: sequence, random: change.random).bytes)
+                $0.version = Data(VersionID(sequence: sequence, random: 0).bytes)
             }
             var bucket = try BucketChange(change, bucket: name.bucket)
             try bucket.insertMarkerRow(

@@ -79,6 +79,7 @@ extension RangeRepair {
             return try insert(waiting, body: candidate.body)
         }
         guard isUnclaimed, mayAdopt, bodiless[candidate.name]?.isEmpty != false else { return }
+        if candidate.source != .backup, try isLeftToMigration(candidate.name) { return }
         if try adopt(candidate) {
             try note(.restored(candidate.name, from: candidate.source))
         } else if candidate.source == .ownerRecords {
@@ -133,7 +134,13 @@ extension RangeRepair {
         let newest: StoredVersion? = try table.find(name.bucket, name.key, version: nil)
         let tagged: Data =
             try candidate.position == nil ? idOfUnclaimedTags(name) : version.head.version
-        if candidate.position == nil { bucket.identify(&version.head) }
+        if candidate.position == nil {
+            bucket.identify(&version.head)
+            if !version.head.version.isEmpty, let sequence = try lowestSequence(above: name) {
+                version.head.version = Data(
+                    VersionID(sequence: sequence, random: 0).bytes)
+            }
+        }
         if newest?.isCurrent == true || !rescue.incomplete.contains("heads")
             || candidate.position ?? 0 > newest?.position ?? .max
         {

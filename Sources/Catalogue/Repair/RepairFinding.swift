@@ -38,6 +38,11 @@ package enum RepairFinding: Equatable, Sendable {
     /// Versioning, object lock and quota.
     case bucketSettings(UInt64, isFromBackup: Bool)
     case lostConsumers
+    /// This case and the next two name a bucket.
+    case needsResync(UInt64)
+    case needsMigrationPass(UInt64)
+    /// The record of what clients deleted or changed during its migration.
+    case lostLocalChanges(UInt64)
     case lostRows(table: String)
     /// The changes in these entries of the log.
     case lostEntries(after: UInt64, through: UInt64?)

@@ -83,7 +83,7 @@ extension CatalogueRebuild {
             }
             guard let applied else {
                 throw RebuildError.catalogueUnusable(
-                    "\(range) is damaged, and --from names no usable backup")
+                    "\(range) is damaged, and needs a usable backup, named with --from")
             }
             // If the log continued it, the repair would have been exact.
             let gaps: [RepairFinding] = try staged.applyRest(of: range, from: survivor.log)
