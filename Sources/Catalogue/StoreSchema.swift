@@ -107,7 +107,7 @@ enum StoreSchema {
         for check in checks {
             let answer = try connection.text(check) ?? "no answer"
             guard answer == "ok" else {
-                throw CatalogueError.damaged(path: path, detail: answer)
+                throw SQLiteError.damage(answer)
             }
         }
     }

@@ -35,7 +35,7 @@ extension SQLiteConnection {
         try run(until: interruption) { () throws(SQLiteError) in
             let result: String = try text("PRAGMA integrity_check(1)") ?? "no result"
             guard result == "ok" else {
-                throw .damage(result.replacing("*** in database main ***\n", with: ""))
+                throw .damage(result)
             }
         }
     }

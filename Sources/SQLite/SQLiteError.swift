@@ -23,7 +23,8 @@ package struct SQLiteError: Error, Equatable, CustomStringConvertible {
 
     /// A row that cannot be what was written.
     package static func damage(_ detail: String) -> SQLiteError {
-        SQLiteError(code: SQLITE_CORRUPT, message: detail)
+        SQLiteError(
+            code: SQLITE_CORRUPT, message: detail.replacing("*** in database main ***\n", with: ""))
     }
 
     package var isFull: Bool { code & 0xFF == SQLITE_FULL }

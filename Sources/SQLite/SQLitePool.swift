@@ -51,15 +51,10 @@ package final class SQLitePool: Sendable {
         writer.withLock { writer in
             for _ in 0..<readerCountMax { readerSlots.wait() }
             // The last connection to close checkpoints the log, which a reader cannot do.
-            closeReaders()
-            writer = nil
+            withExtendedLifetime(writer.take()) { idleReaders.withLock { $0 = nil } }
             for _ in 0..<readerCountMax { readerSlots.signal() }
         }
     }
-
-    /// If it were inlined, the optimizer could release the readers after the writer.
-    @inline(never)
-    private func closeReaders() { idleReaders.withLock { $0 = nil } }
 
     /// Each statement sees the latest commit, unless `body` starts a transaction.
     package func read<Value>(_ body: (SQLiteConnection) throws -> Value) throws -> Value {
@@ -124,7 +119,7 @@ package final class SQLitePool: Sendable {
         try writer.withLock { writer in
             for _ in 0..<readerCountMax { readerSlots.wait() }
             defer { for _ in 0..<readerCountMax { readerSlots.signal() } }
-            closeReaders()
+            idleReaders.withLock { $0 = nil }
             try usable(writer).checkpointFully()
             writer = nil
             for suffix in ["-wal", "-shm"] { try FileSync.remove(path + suffix) }

@@ -166,6 +166,7 @@ struct ReplicationSurvey {
         var blockers = nodeShortage(for: target).map { [$0] } ?? []
         for node in report.nodes where node.role == NodeRole.storage.rawValue {
             guard node.membership == "member" || node.partitions > 0 else { continue }
+            if isLowering, node.membership == "left" { continue }
             if node.state != "up" {
                 blockers.append("\(node.label) is \(node.state): start or replace it")
             } else if node.usedBytes > 0, node.freeBytes < PlacementLimits.refusalBytes {
