@@ -33,7 +33,7 @@ struct ImportTests {
 
     @Test func `a repair keeps foreign ids, and leaves lost versions to the migration`() throws {
         try bucket.set(.enabled)
-        try #require(send(.put, "old", 1) == .none && send(.put, "new", 2) == .none)
+        #expect(try [send(.put, "old", 1), send(.put, "new", 2)] == [.none, .none])
         let old = try bucket.repaired(without: "version_aliases").store.ask {
             ($0.getObject.bucket, $0.getObject.key, $0.getObject.version) = (
                 1, Data("k".utf8), id("old")

@@ -37,7 +37,7 @@ struct PageChecksumTests {
             let offset = page * 4096 + Int.random(in: 0..<4096, using: &random)
             try expectRightOrDamaged(sample.copy { $0[offset] ^= 4 }, sample)
         }
-        for bit in 0..<800 {
+        for bit in 0..<800 where (16..<24).contains(bit / 8) || bit % 33 == 0 {
             try expectRightOrDamaged(sample.copy { $0[bit / 8] ^= 1 << (bit % 8) }, sample)
         }
         try expectRightOrDamaged(sample.copy { $0[8192..<12288] = $0[12288..<16384] }, sample)

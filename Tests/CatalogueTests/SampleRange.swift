@@ -50,6 +50,7 @@ struct SampleRange {
         answers = try keys.map { try store.get($0) }
         objectCount = try store.usage().objectCount
         store.close()
+        try FileSync.remove(store.path + "-wal")
         bytes = Array(try Data(contentsOf: URL(filePath: store.path)))
     }
 

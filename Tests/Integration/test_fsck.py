@@ -18,8 +18,8 @@ from cluster import DSTNODE, Cluster, wait_until
 from cluster_case import ClusterCase
 from content import MIB, content
 from rollback import metric, put_many
-from writers import Writers
 from sqlite_files import connect
+from writers import Writers
 
 sys.path.append(str(Path(__file__).resolve().parent.parent / "Proof"))
 

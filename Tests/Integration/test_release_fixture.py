@@ -28,6 +28,7 @@ from first_release import FirstReleaseChecks
 from fragments import coded_chunks, inspect, live_chunks, set_profile, wait_for_none
 from half_upload import HalfUpload
 from key_rotation import rotate_encryption_key
+from sqlite_files import has_checksums
 from stalling_source import StallingSource
 from test_recovery import offline
 
@@ -109,6 +110,8 @@ class FixtureCase(unittest.TestCase):
 
     def finalize(self):
         wait_until("finalization", lambda: not self.admin("upgrade", "finalize")["isPending"], pause=0.5)
+        files = [*self.cluster.directory.glob("**/catalogue/*.sqlite"), *self.cluster.directory.glob("**/index.sqlite")]
+        wait_until("page checksums in every file", lambda: files and all(map(has_checksums, files)), 120)
 
     def check_finalized(self):
         """Finalizes the upgrade, and replaces the release's ENCRYPTION_KEY."""

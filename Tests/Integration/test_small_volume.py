@@ -128,12 +128,17 @@ class SmallVolume(VolumeCase):
         self.assertEqual(self.node.terminate(), 0)
         self.mount_point /= "data/storage/chunks"
         self.disk /= "data/storage/chunks"
-        # Too little for the store's header, its index, and the index's shared memory.
-        for free in (0, 4096, 20480):
+        # Too little for the store's header, and for its index.
+        for free in (0, 4096):
             self.mount("-t", "tmpfs", "-o", "size=1m", "tmpfs")
             self.leave_free(free)
             self.assertEqual(self.node.start().process.wait(60), 78)
             self.assertIn("free up space, and keep the disk", self.node.tail(1))
+        # The index opens without its shared memory.
+        self.mount("-t", "tmpfs", "-o", "size=1m", "tmpfs")
+        self.leave_free(20480)
+        self.node.start()
+        wait_until("the report", lambda: "full" in str(self.cluster.status()["health"]["problems"]), 30)
 
 
 @pytest.mark.extended
