@@ -97,7 +97,7 @@ final class PowerDrill {
             }
             record.promises[range] = promise
         }
-        guard isDue else { return }
+        guard isDue, !node.isCorrupted else { return }
         record.nextDrill = time.now + Self.pauseNanoseconds
         do {
             if let loss = try loss(of: node, &record) {

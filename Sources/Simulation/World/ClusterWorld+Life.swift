@@ -96,7 +96,7 @@ extension ClusterWorld {
         try end(clients, sole)
         try finish(versions)
         try erasure?.finish()
-        for node in nodes { node.isCorrupted = false }
+        try expectIntactFiles(within: Patience.healed)
         let settled = try settle(keys)
         if !watch.rotten.isEmpty {
             try expectReplacements()

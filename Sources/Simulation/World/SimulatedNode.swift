@@ -33,7 +33,7 @@ final class SimulatedNode: @unchecked Sendable {
     /// Chunks that damage of the disk has hit: such a copy may be bad or gone, and nobody can know
     /// before it is read.
     private(set) var struckChunks: Set<ChunkID> = []
-    /// Whether a coordinator's files may be damaged. They must have healed once the world is ready.
+    /// Whether a coordinator's files may be damaged.
     var isCorrupted: Bool = false
     /// What was read last of each range's file.
     private var contents: [RangeID: (version: DatabaseVersion, content: RangeContent?)] = [:]

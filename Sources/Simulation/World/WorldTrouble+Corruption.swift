@@ -1,3 +1,4 @@
+import Catalogue
 import Core
 import Foundation
 
@@ -49,5 +50,20 @@ extension WorldTrouble {
         try file.seek(toOffset: 0)
         try file.write(contentsOf: bytes)
         try file.close()
+    }
+}
+
+extension ClusterWorld {
+    func expectIntactFiles(within milliseconds: UInt64) throws(Broken) {
+        for node in nodes where node.isCorrupted {
+            let took: UInt64? = runUntil(atMost: milliseconds, asking: 1_000) {
+                guard let host = node.process?.consensus else { return false }
+                return host.ranges.allSatisfy {
+                    (try? (host.store(of: $0) as? SQLiteStore)?.check()) != nil
+                }
+            }
+            if took == nil { throw Broken(text: "liveness: \(node.name) is still damaged") }
+            node.isCorrupted = false
+        }
     }
 }
