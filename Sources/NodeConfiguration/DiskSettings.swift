@@ -11,6 +11,7 @@ package struct DiskSettings: Sendable, Equatable {
     /// By path. The capacity of a disk without an entry follows its file system.
     package private(set) var capacityBytes: [String: Int] = [:]
     package private(set) var requiresMounts = true
+    package private(set) var replicatesCatalogue = true
     /// Of an `all` node: `DATA_PATH`, if it was set or holds the catalogue, and is not in the list.
     package fileprivate(set) var cataloguePath: String?
     /// Of an `all` node: the directories that responded, among the list and `DATA_PATH`.
@@ -22,6 +23,7 @@ package struct DiskSettings: Sendable, Equatable {
         guard type == .storage || type == .all, let text = reader.text(.dataPaths) else { return }
         isSet = true
         requiresMounts = reader.flag(.requireMounts) ?? true
+        replicatesCatalogue = reader.flag(.replicateCatalogue) ?? true
         do {
             paths = try PathList.parse(text)
         } catch {

@@ -12,11 +12,12 @@ extension Setting {
         case .dataPath: "The data directory. It holds the node's identity and all of its state."
         case .dataPaths:
             "Disks for chunks, separated by commas, or a range such as /mnt/disk{1...4}. With "
-                + "NODE_TYPE=all, the catalogue starts on the first unless DATA_PATH is set, and a "
-                + "single machine replicates it to three."
+                + "NODE_TYPE=all, the catalogue starts on the first unless DATA_PATH is set."
         case .requireMounts:
             "Whether each entry of DATA_PATHS must be on its own mounted file system. false "
                 + "allows plain directories, for trials."
+        case .replicateCatalogue:
+            "Whether a single machine with three or more disks adds two catalogue replicas."
         case .storageBackend: "sqlite: segment files with a SQLite index."
         case .replicationFactor: "Copies of each chunk, each on a different storage node."
         case .erasureCoding:

@@ -8,6 +8,7 @@ package enum Setting: String, CaseIterable, Sendable {
     case dataPath = "DATA_PATH"
     case dataPaths = "DATA_PATHS"
     case requireMounts = "REQUIRE_MOUNTS"
+    case replicateCatalogue = "REPLICATE_CATALOGUE"
     case storageBackend = "STORAGE_BACKEND"
     case replicationFactor = "REPLICATION_FACTOR"
     case erasureCoding = "ERASURE_CODING"
@@ -162,7 +163,7 @@ package enum Setting: String, CaseIterable, Sendable {
         switch self {
         case .listenAddress: "0.0.0.0:9000"
         case .dataPath: "/var/lib/dstorage"
-        case .requireMounts: "true"
+        case .requireMounts, .replicateCatalogue: "true"
         case .storageBackend: "sqlite"
         case .replicationFactor: "3"
         case .erasureCoding: "off"

@@ -113,7 +113,7 @@ class OneMachine(DisksCase):
         self.use(AllInOneCluster("disks"), "n1")
 
     def test_erasure_coding_survives_two_replacements(self):
-        self.node.environment["ERASURE_CODING"] = "2+2"
+        self.node.environment.update(ERASURE_CODING="2+2", REPLICATE_CATALOGUE="false")
         self.equip(*FOUR, ext4=["d1"])
         self.start()
         self.assertLess(sum(Scrape(self.node).values("dst_used_bytes")), 2.4 * sum(map(len, self.objects.values())))
@@ -273,6 +273,25 @@ class OneMachine(DisksCase):
 
         wait_until("one replica for each machine", are_apart, 240, pause=1)
         self.wait_healthy()
+        self.read()
+
+    def test_a_recovery_returns_to_one_replica(self):
+        self.equip(*FOUR)
+        self.start()
+        self.wait_healthy()
+        self.node.terminate()
+        self.node.environment["REPLICATE_CATALOGUE"] = "false"
+        self.cluster.start()
+        wait_until("the advice", lambda: "recover --replica" in self.cluster.dstnode("status").stdout)
+        self.node.terminate()
+        start = self.node.command
+        self.node.command = [*start[:-1], "recover", "--yes", "--replica", f"{self.node.data}/coordinator"]
+        self.assertEqual(self.node.start().process.wait(60), 0, self.node.tail())
+        self.node.command = start
+        self.cluster.start()
+        self.ok("hold", "release")
+        self.wait_healthy()
+        wait_until("the others are deleted", lambda: not any(any(self.mounts.seen(d).glob("coordinator*")) for d in FOUR))
         self.read()
 
     def test_wrong_lists(self):

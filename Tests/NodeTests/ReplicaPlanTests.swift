@@ -49,6 +49,15 @@ struct ReplicaPlanTests {
         #expect(plan.steps == [])
     }
 
+    @Test func `the setting prevents growth, and abandons no voter`() {
+        var (single, three) = (
+            plan([.current], voters: [0]), plan([.down, .current, .current], voters: [0, 1, 2])
+        )
+        (single.mayGrow, three.mayGrow) = (false, false)
+        #expect(single.steps == [] && !single.lacksRedundancy)
+        #expect(three.steps == [.create(place: "a")])
+    }
+
     @Test func `with three machines the replicas without a vote stop`() {
         #expect(plan([.current, .current, .current], voters: [0, 1, 2], machines: 3).steps == [])
         #expect(

@@ -25,6 +25,8 @@ struct SettingFlags: ParsableArguments {
     var dataPaths: [String] = []
     @Option(help: "\(Setting.requireMounts.summary)")
     var requireMounts: String?
+    @Option(help: "\(Setting.replicateCatalogue.summary)")
+    var replicateCatalogue: String?
     @Option(help: "\(Setting.storageBackend.summary)")
     var storageBackend: String?
     @Option(
@@ -223,7 +225,7 @@ struct SettingFlags: ParsableArguments {
             (.nodeType, nodeType), (.nodeID, nodeId), (.listenAddress, listenAddress),
             (.advertiseAddress, advertiseAddress), (.dataPath, dataPath),
             (.dataPaths, dataPaths.isEmpty ? nil : dataPaths.joined(separator: ",")),
-            (.requireMounts, requireMounts),
+            (.requireMounts, requireMounts), (.replicateCatalogue, replicateCatalogue),
             (.storageBackend, storageBackend), (.replicationFactor, replicationFactor),
             (.erasureCoding, erasureCoding),
             (.discoveryMethod, discoveryMethod), (.seedNodes, seedNodes), (.capacity, capacityGb),

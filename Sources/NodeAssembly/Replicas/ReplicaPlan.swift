@@ -36,10 +36,15 @@ struct ReplicaPlan: Sendable {
     var placeCount: Int
     /// Working places without a replica, the best first.
     var sparePlaces: [String]
+    /// `REPLICATE_CATALOGUE`. Replicas that already vote are maintained in any case.
+    var mayGrow: Bool = true
 
     /// Three only on the machine that the catalogue depends on, while too few machines can share
     /// it.
     var wantedCount: Int {
+        guard mayGrow || voters?.contains(where: { $0.count(where: isLocal) > 1 }) == true else {
+            return 1
+        }
         guard machineCount < Self.replicaCount, placeCount >= Self.replicaCount else { return 1 }
         let holdsMajority: Bool =
             voters?.contains { $0.count(where: isLocal) * 2 > $0.count } == true

@@ -44,6 +44,7 @@ actor ReplicaSupervisor: Service {
     /// Retired disks from which the secrets have been taken.
     private var vacated: Set<String> = []
     private var lacksRedundancy: Bool = false
+    private var hasUnwantedVoters: Bool = false
 
     init(_ site: ReplicaSite, first: NodeBase?) { (self.site, self.first) = (site, first) }
 
@@ -84,6 +85,7 @@ actor ReplicaSupervisor: Service {
         if let cluster, cluster.featureVersion >= FeatureVersion.integrity {
             let plan: ReplicaPlan = plan(in: cluster)
             lacksRedundancy = plan.lacksRedundancy
+            hasUnwantedVoters = !plan.mayGrow && plan.wantedCount > 1
             if !lacksRedundancy { vacate(in: cluster) }
             // A replica that is being opened is not in the plan yet.
             if !slots.values.contains(where: { $0.isRunning && $0.node == nil }) {
@@ -93,7 +95,7 @@ actor ReplicaSupervisor: Service {
             // Also before the first heartbeat of a new node, which must not look healthy yet.
             let isUpgrading: Bool = cluster?.featureVersion ?? 0 >= FeatureVersion.firstRelease
             lacksRedundancy =
-                !isUpgrading && site.node.isStandalone
+                !isUpgrading && site.node.isStandalone && site.node.disks.replicatesCatalogue
                 && site.placeCount >= ReplicaPlan.replicaCount
         }
         publish()
@@ -108,6 +110,11 @@ actor ReplicaSupervisor: Service {
             problems.append(
                 "\(site.node.label) runs without its coordinator: give it a working disk, and "
                     + "during an upgrade also restart it")
+        }
+        if hasUnwantedVoters {
+            problems.append(
+                "REPLICATE_CATALOGUE=false removes no replicas: unset it, or stop the node and run "
+                    + "`dstnode recover --replica` on the one to keep")
         }
         if lacksRedundancy { problems.append(Self.lowRedundancy) }
         site.shared.update(
@@ -319,7 +326,8 @@ actor ReplicaSupervisor: Service {
             replicas: replicas.sorted { joined($0) < joined($1) },
             voters: running.lazy.compactMap { $0.coordinator?.currentVoters }.first, up: up,
             machineCount: Set(others.map(\.address) + ["\(site.node.advertiseAddress)"]).count,
-            placeCount: site.placeCount, sparePlaces: site.disks.hasStarted ? spare : [])
+            placeCount: site.placeCount, sparePlaces: site.disks.hasStarted ? spare : [],
+            mayGrow: site.node.disks.replicatesCatalogue)
     }
 
     private func perform(_ step: ReplicaPlan.Step, in cluster: ClusterState) async {
