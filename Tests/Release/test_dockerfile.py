@@ -60,6 +60,10 @@ def write_context(context):
     (sources / "dstnode/main.swift").write_text("".join(f"import {name}\n" for name in targets) + MAIN)
     # The link wraps `open` with this file of CCore.
     shutil.copy(sources / "CCore/dispatch_open.c", sources / "CBuild")
+    # And these are all that CSQLite needs of it.
+    for name in ("checksums.c", "include/CCore.h"):
+        shutil.copy(sources / "CCore" / name, sources / "CSQLite")
     with (context / "Package.swift").open("a") as manifest:
+        manifest.write('package.targets.first { $0.name == "CSQLite" }?.dependencies = []\n')
         names = ", ".join(f'"{name}"' for name in targets)
         manifest.write(f'package.targets.first {{ $0.name == "dstnode" }}?.dependencies = [{names}]\n')
