@@ -38,3 +38,15 @@ class ClusterCase(unittest.TestCase):
         name = name or self.id().split(".")[-1].replace("_", "-").lower()[:60].strip("-")
         self.cluster.s3().create_bucket(Bucket=name)
         return name
+
+
+class OwnClusterCase(unittest.TestCase):
+    """Each test sets `self.cluster`, which is closed after it."""
+
+    def run(self, result=None):
+        before = len(result.failures) + len(result.errors)
+        try:
+            return super().run(result)
+        finally:
+            if hasattr(self, "cluster"):
+                self.cluster.close(keep=len(result.failures) + len(result.errors) > before)

@@ -2,28 +2,20 @@
 
 import os
 import subprocess
-import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from botocore.exceptions import BotoCoreError, ClientError
 from urllib3.exceptions import HTTPError
 
 from cluster import DSTNODE, http_get, wait_until
+from cluster_case import OwnClusterCase
 from content import content
 from sqlite_files import has_checksums
 
 BUCKETS = ("plain", "versioned")
 
 
-class RotCase(unittest.TestCase):
-    def run(self, result=None):
-        before = len(result.failures) + len(result.errors)
-        try:
-            return super().run(result)
-        finally:
-            if hasattr(self, "cluster"):
-                self.cluster.close(keep=len(result.failures) + len(result.errors) > before)
-
+class RotCase(OwnClusterCase):
     def start(self, cluster):
         self.cluster, self.node = cluster, cluster.nodes[0]
         self.objects, self.deleted = {}, []

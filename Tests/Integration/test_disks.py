@@ -2,12 +2,12 @@
 
 import json
 import shutil
-import unittest
 
 import pytest
 
 from all_in_one import AllInOneCluster
 from cluster import Cluster, http_get, wait_until
+from cluster_case import OwnClusterCase
 from content import MIB, content
 from exposition import Scrape
 from mounts import Mounts
@@ -18,19 +18,11 @@ pytestmark = pytest.mark.extended
 FOUR = ("d1", "d2", "d3", "d4")
 
 
-class DisksCase(unittest.TestCase):
+class DisksCase(OwnClusterCase):
     def use(self, cluster, name):
         self.cluster, self.node, self.objects = cluster, cluster.node(name), {}
         self.mounts = Mounts(cluster.directory)
         self.addCleanup(self.mounts.close)
-
-    def run(self, result=None):
-        before = len(result.failures) + len(result.errors)
-        try:
-            return super().run(result)
-        finally:
-            if hasattr(self, "cluster"):
-                self.cluster.close(keep=len(result.failures) + len(result.errors) > before)
 
     def equip(self, *names, ext4=()):
         self.shelves = {name: self.mounts.blank(name, ext4=name in ext4) for name in names}
