@@ -48,7 +48,7 @@ package class SQLiteStore: CatalogueStore, @unchecked Sendable {
 
     package func beginConversion() -> ChecksumConversion { ChecksumConversion(file) }
 
-    /// Removes the files of a closed or damaged store, for a replica that begins anew.
+    /// Removes the files of a closed or damaged store, before it is rebuilt.
     package static func remove(path: String) throws(CatalogueError) {
         try StoreFile.removeFiles(at: path)
     }

@@ -241,7 +241,7 @@ package struct MovePlan: Equatable, Sendable {
     }
 
     /// Whether a move under way can't end: it goes to a node that is gone or full, or there is
-    /// nobody to copy from. Or it is for more copies than are wanted by now.
+    /// no source to copy from. Or it exceeds the target replication factor.
     private static func isPointless(
         _ place: PartitionPlace, _ living: Set<NodeID>, _ lost: Set<NodeID>, _ full: Set<NodeID>,
         _ replicas: Int
