@@ -141,7 +141,7 @@ extension ChunkStore {
     }
 
     /// The database never shrinks; its log does.
-    private func checkIndex(_ seen: inout [String: FileStatus]) throws(DiskError) {
+    func checkIndex(_ seen: inout [String: FileStatus]) throws(DiskError) {
         for path in [indexPath, indexPath + "-wal"] {
             let status = try FileStatus(path: path)
             defer { seen[path] = status }

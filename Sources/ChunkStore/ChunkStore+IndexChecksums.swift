@@ -31,16 +31,34 @@ extension ChunkStore {
         // Every write to the index holds this lock.
         tombstoneLog.withLock { _ in state.withLock { $0.isIndexFrozen = true } }
         defer { state.withLock { $0.isIndexFrozen = false } }
+        // Here a failure can be retried; during the replacement it would stop the store.
+        try index.pool.checkpoint()
         do {
             try SQLiteConnection.copyAddingChecksums(of: indexPath, to: copy, until: interruption)
         } catch {
             try FileSync.removeDatabase(copy)
             throw error
         }
-        try fileCheck.withLock { check in
-            check.index = [:]
-            do { try index.pool.replaceFile(with: copy) } catch { throw indexFailed(error) }
+        try fileCheck.withLock { try replaceIndex(with: copy, seen: &$0.index) }
+    }
+
+    /// Keeps `seen` complete, so that a change from outside is found whenever it happens.
+    private func replaceIndex(with copy: String, seen: inout [String: FileStatus]) throws {
+        // The copy of a replaced index may lack rows. The next opening removes it.
+        try checkIndex(&seen)
+        if let fileDamage { throw ChunkStoreError.diskFailed(fileDamage) }
+        guard let status: FileStatus = try FileStatus(path: copy) else {
+            throw ChunkStoreError.diskFailed("the copy of the index was deleted")
         }
+        do {
+            try index.pool.replaceFile(with: copy)
+            seen = [indexPath: status]
+            // SQLite creates the write-ahead log with the first transaction.
+            try index.pool.write { _ in }
+        } catch {
+            throw indexFailed(error)
+        }
+        try checkIndex(&seen)
     }
 
     /// Damage stops the store, and its next opening rebuilds the index. Blocks.

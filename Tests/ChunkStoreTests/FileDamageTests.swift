@@ -1,5 +1,6 @@
 import Core
 import Foundation
+import SQLite
 import Testing
 
 @testable import ChunkStore
@@ -120,6 +121,45 @@ import Testing
         store = try await open()
         #expect(try store.presence(of: chunks).allSatisfy { $0 == .stored })
         if name.hasPrefix("index") { #expect(store.damage?.reason.contains("index") == true) }
+        await store.close()
+    }
+
+    @Test(arguments: ["index.sqlite", "index.sqlite-wal"])
+    func `a deletion right after the index gets checksums is found`(name: String) async throws {
+        var store = try await filled()
+        #expect(try store.addIndexChecksums(until: Interruption()))
+        #expect(try store.contains(chunks[0]))
+        #expect(unlink(folder.path + "/" + name) == 0)
+        await store.maintain()
+        #expect(store.fileDamage != nil)
+        await store.close()
+        store = try await open()
+        #expect(try store.presence(of: chunks).allSatisfy { $0 == .stored })
+        await store.close()
+    }
+
+    @Test func `adding checksums does not hide that the index was replaced`() async throws {
+        let (index, other) = (folder.path + "/index.sqlite", folder.path + "/other")
+        let store = try await filled()
+        try FileManager.default.copyItem(atPath: index, toPath: other)
+        #expect(rename(other, index) == 0)
+        #expect(throws: (any Error).self) { try store.addIndexChecksums(until: Interruption()) }
+        await store.maintain()
+        #expect(store.fileDamage != nil)
+        await store.close()
+    }
+
+    @Test func `adding checksums is no damage, and can be retried`() async throws {
+        let store = try await filled()
+        try store.index.pool.write { try $0.execute("PRAGMA busy_timeout = 0") }
+        try SQLitePool(path: store.indexPath, readerCountMax: 1, cacheKiB: 64).write { _ in
+            _ = #expect(throws: SQLiteError.self) { try store.addIndexChecksums(until: .init()) }
+        }
+        #expect(try store.addIndexChecksums(until: Interruption()))
+        try await write(chunk(99), to: store)
+        store.flush()
+        await store.maintain()
+        #expect(store.problems.isEmpty)
         await store.close()
     }
 
