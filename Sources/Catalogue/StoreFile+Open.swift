@@ -71,7 +71,7 @@ extension StoreFile {
         return index
     }
 
-    private func openCheckpointer() throws(SQLiteError) -> SQLiteConnection {
+    func openCheckpointer() throws(SQLiteError) -> SQLiteConnection {
         let connection = try SQLiteConnection(
             path: path, mode: .readWrite, cacheKiB: CatalogueLimits.readerCacheKiB)
         try connection.execute("PRAGMA synchronous = NORMAL")

@@ -122,6 +122,8 @@ extension StoreFile {
             try FileSync.rename(source, to: path)
             try FileSync.syncDirectory(of: path)
             writer = try open(check: .byChecksums)
+            // Opened later, it would create a deleted file anew, and so hide the deletion.
+            checkpointer = try openCheckpointer()
             durable.store(appliedIndex, ordering: .releasing)
             if Mutation.isOn(.installForgetsLedger) {
                 try? writer?.connection.execute("DELETE FROM commands")

@@ -60,6 +60,15 @@ struct PageChecksumTests {
         try store.check()
     }
 
+    @Test func `a checkpoint does not hide the deletion of a converted file`() throws {
+        let sample = try SampleRange(hasChecksums: false)
+        let store = try RangeStore.open(path: sample.path, range: range)
+        try store.addChecksums {}
+        #expect(unlink(sample.path) == 0)
+        _ = try store.checkpoint()
+        #expect(try unlessDamaged { try store.checkFileExists() } == nil)
+    }
+
     @Test(arguments: ["NONE", "FULL"])
     func `new tables, spills and rollbacks raise no false alarm`(vacuum: String) throws {
         let scratch = try ScratchDirectory(isInMemory: true)
