@@ -7,6 +7,7 @@ from typing import ClassVar
 
 from cluster import Cluster, http_get, wait_until
 from cluster_case import ClusterCase
+from sqlite_files import wait_for_checksums
 
 SIZE = 100_000
 
@@ -60,6 +61,7 @@ class DiskCase(ClusterCase):
         if not self.keys:
             self.cluster.s3().create_bucket(Bucket="data")
             self.put(20)
+        wait_for_checksums(self.cluster)
 
     def put(self, count):
         client = self.cluster.s3()

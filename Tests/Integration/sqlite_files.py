@@ -8,6 +8,8 @@ import tempfile
 from contextlib import closing
 from pathlib import Path
 
+from cluster import wait_until
+
 SOURCES = Path(__file__).resolve().parents[2] / "Sources"
 PAGE = 4096
 
@@ -32,6 +34,16 @@ def connect(path, mode="rw"):
 def has_checksums(path):
     with open(path, "rb") as file:
         return file.read(21)[20:] == bytes([24])
+
+
+def wait_for_checksums(cluster):
+    """Nodes replace their new files soon after the start, which can undo a change from outside."""
+
+    def are_replaced():
+        files = [*cluster.directory.glob("*/catalogue/*.sqlite"), *cluster.directory.glob("*/chunks/*.sqlite")]
+        return files and all(has_checksums(file) and not Path(f"{file}.backlog").exists() for file in files)
+
+    wait_until("checksums in all files", are_replaced)
 
 
 def leaf_pages(path, table):

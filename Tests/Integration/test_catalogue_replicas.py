@@ -11,7 +11,7 @@ from botocore.exceptions import BotoCoreError, ClientError
 
 from cluster import DSTNODE, Cluster, http_get, wait_until
 from cluster_case import ClusterCase
-from sqlite_files import connect
+from sqlite_files import connect, wait_for_checksums
 
 BUCKET = "replicas"
 OBJECTS = {f"key-{number}": os.urandom(1000) for number in range(20)}
@@ -46,6 +46,7 @@ class Replicas(ClusterCase):
         cls.s3.create_bucket(Bucket=BUCKET)
         for key, body in OBJECTS.items():
             cls.s3.put_object(Bucket=BUCKET, Key=key, Body=body)
+        wait_for_checksums(cls.cluster)
 
     def wait_healthy(self):
         wait_until("the cluster is healthy", lambda: self.cluster.status_code() == 0, 90, 0.3)

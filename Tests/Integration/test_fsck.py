@@ -18,7 +18,7 @@ from cluster import DSTNODE, Cluster, wait_until
 from cluster_case import ClusterCase
 from content import MIB, content
 from rollback import metric, put_many
-from sqlite_files import connect
+from sqlite_files import connect, wait_for_checksums
 from writers import Writers
 
 sys.path.append(str(Path(__file__).resolve().parent.parent / "Proof"))
@@ -83,6 +83,7 @@ class FsckCase(ClusterCase):
     def stop_storage(self):
         """Returns the audit of the stopped nodes."""
         self.wait_healthy()
+        wait_for_checksums(self.cluster)
         for node in self.cluster.of("storage"):
             node.terminate()
         return Audit(self.cluster)

@@ -5,6 +5,7 @@ import os
 import re
 import struct
 import subprocess
+import time
 from pathlib import Path
 
 import pytest
@@ -13,6 +14,7 @@ from botocore.exceptions import ClientError
 from chunk_counts import wait_for_chunks
 from cluster import Cluster, clock_library, wait_until
 from cluster_case import ClusterCase
+from sqlite_files import connect, wait_for_checksums
 
 # Below the coordinator's reserve, while the storage node is not nearly full.
 FREE = 900 << 20
@@ -149,6 +151,12 @@ class CorrectedClocks(RefusalCase):
         with self.offset.open("r+b") as file:
             file.write(struct.pack("q", minutes * 60 * 10**9))
 
+    def sweep_fence(self):
+        """In seconds since 1970. The status shows it only once the clocks are behind it."""
+        wait_for_checksums(self.cluster)
+        with connect(self.cluster.node("c1").data / "catalogue/range-1.sqlite", "ro") as database:
+            return database.execute("SELECT total(value) FROM registers WHERE slot = 17").fetchone()[0]
+
     def test_ledger_and_fence(self):
         """a lock bucket takes writes after clocks are set back behind the ledger and the fence"""
         s3 = self.cluster.s3()
@@ -159,6 +167,7 @@ class CorrectedClocks(RefusalCase):
         # Two blocks of the ledger, which then forgets the first write.
         for _ in range(520):
             s3.delete_object(Bucket="vault", Key="other")
+        wait_until("a sweep while the clocks are ahead", lambda: self.sweep_fence() > time.time())
         self.set_clocks(-14)
         self.assertEqual(put(s3, "vault"), "ok")
         self.wait_for_status(r"sweep fence \d+ min in the future", 0)

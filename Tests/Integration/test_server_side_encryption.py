@@ -13,6 +13,7 @@ from cluster import Cluster, s3_client
 from content import MIB, content
 from form_upload import post
 from s3_case import S3Case
+from sqlite_files import wait_for_checksums
 
 PREFIX = "x-amz-server-side-encryption"
 
@@ -243,6 +244,7 @@ class ServerSideEncryption(S3Case):
                 self.get(f"k{size}", **B.options)
         result = self.cluster.dstnode("fsck", "--deep")
         self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
+        wait_for_checksums(self.cluster)
         secret = [A.raw, A.text.encode(), A.md5.encode(), base64.b64decode(A.md5)]
         for path in [*self.cluster.directory.glob("*.log"), *(self.cluster.directory / "c1").rglob("*")]:
             if path.is_file():

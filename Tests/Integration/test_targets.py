@@ -13,6 +13,7 @@ from event_receivers import Webhook
 from exposition import Scrape
 from ports import free_ports
 from raw_s3 import RawS3
+from sqlite_files import wait_for_checksums
 from targets import add_target, delivery_status, run, subscribe
 
 TOKEN = "t0ken-of-the-test"
@@ -67,6 +68,7 @@ class Targets(TargetCase):
         self.cli("target remove orders")
         self.assertIn("no target 'orders'", self.cli("target show orders", 1))
         self.gateway.wait_for_log("Admin DELETE /targets/{id}")
+        wait_for_checksums(self.cluster)
         files = [self.gateway.log, *self.cluster.node("c1").data.rglob("*.sqlite*")]
         self.assertGreater(len(files), 1)
         stored = b"".join(path.read_bytes() for path in files)
