@@ -122,7 +122,7 @@ extension StoreFile {
             try FileSync.rename(source, to: path)
             try FileSync.syncDirectory(of: path)
             writer = try open(check: .byChecksums)
-            // Opened later, it would create a deleted file anew, and so hide the deletion.
+            // Opened later, it would recreate a deleted file, and so hide the deletion.
             checkpointer = try openCheckpointer()
             durable.store(appliedIndex, ordering: .releasing)
             if Mutation.isOn(.installForgetsLedger) {
