@@ -23,6 +23,10 @@ package enum CoordinatorLimits {
     package static var pullsPerTakerMax: Int { min(16, movesMax / 2) }
     /// Further pulls to one node, for partitions with one copy left.
     package static var lastCopyPullsPerTakerMax: Int { pullsPerTakerMax / 2 }
+    /// Queued pulls delay the next round of planning by this multiple of the last one's duration.
+    static let planDelayFactor: UInt64 = 8
+    /// Bounds that delay, which the repair of a newly lost node waits for too.
+    static let planDelayMillisecondsMax: UInt64 = 5_000
     /// A pull takes as long as the repair budgets make it, and one that is cut short reads again
     /// what it had. A node that is gone ends its pulls sooner, and a stalled transfer times out.
     static let pullDeadline = TimeAmount.hours(7 * 24)

@@ -47,6 +47,39 @@ import Testing
         #expect(next == [repair])
     }
 
+    @Test(arguments: [(0, 0), (100, 800), (60_000, 5_000)] as [(UInt64, UInt64)])
+    func `queued pulls delay planning by its cost, up to a limit`(cost: UInt64, delay: UInt64) {
+        var queue = PullQueue()
+        plan((0..<100 as Range<UInt16>).map { pull($0, copies: 2) }, &queue)
+        queue.notePlanning(from: 0, to: cost)
+        _ = begin(&queue)
+        let first = (0..<10_000 as Range<UInt64>).first { !queue.defersPlanning(now: cost + $0) }
+        #expect(first == delay)
+    }
+
+    @Test func `pulls in flight do not delay planning`() {
+        var queue = PullQueue()
+        plan([pull(1, copies: 2)], &queue)
+        queue.notePlanning(from: 0, to: 1_000)
+        #expect(queue.defersPlanning(now: 1_000))
+        _ = begin(&queue)
+        #expect(!queue.defersPlanning(now: 1_000))
+    }
+
+    @Test(arguments: [(1, 3), (400, 1)] as [(UInt16, UInt64)])
+    func `an idle destination or a finished repair ends the delay`(number: UInt16, copies: UInt64) {
+        var queue = PullQueue()
+        let slow = (0..<100 as Range<UInt16>).map { pull(2 * $0, copies: 3) }
+        let other = pull(number, copies: copies)
+        plan(slow + [other], &queue)
+        queue.notePlanning(from: 0, to: 1_000)
+        #expect(Set(begin(&queue)).isSuperset(of: [slow[0], other]))
+        queue.ended(slow[0], .done, now: 1_000)
+        #expect(queue.defersPlanning(now: 1_000))
+        queue.ended(other, .done, now: 1_000)
+        #expect(!queue.defersPlanning(now: 1_000))
+    }
+
     @Test func `one slow node does not hold up the copies of others`() {
         var queue = PullQueue()
         let slow = (0..<100 as Range<UInt16>).map { pull(2 * $0, copies: 2) }

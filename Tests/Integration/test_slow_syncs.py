@@ -1,6 +1,8 @@
 """Slow disks make a cluster slow, not down. A node whose disk hangs is not ready."""
 
 import contextlib
+import re
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from botocore.exceptions import BotoCoreError, ClientError
@@ -87,6 +89,31 @@ class DamagedStorageNode(SlowCase):
         with slow_disk(self.cluster.node("c1"), 2100):
             self.cluster.wait_ready([node.start()])
             wait_for_health(self.cluster)
+
+
+class Rebalance(SlowCase):
+    @classmethod
+    def make_cluster(cls):
+        settings = {"REPLICATION_FACTOR": 1, "METADATA_RANGES": 1}
+        return with_slow_disks(Cluster("slow-syncs-moves", 1, storage=2, gateways=1, **settings))
+
+    def test_slow_map_changes_commit_many_moves_each(self):
+        client = self.cluster.s3()
+        with ThreadPoolExecutor(8) as pool:
+            list(pool.map(lambda n: client.put_object(Bucket=self.name, Key=str(n), Body=bytes(20_000)), range(3000)))
+        leader = self.cluster.node("c1")
+        offset = len(leader.log.read_text())
+
+        def first_commits():
+            counts = re.findall(r"begun=0 .*committed=([1-9]\d*) ", leader.log.read_text()[offset:])
+            return len(counts) >= 6 and [int(count) for count in counts[:6]]
+
+        with slow_disk(leader, 300), slow_disk(self.cluster.node("s2"), 100):
+            drain = self.cluster.dstnode("node", "drain", "s1", "--wait", "0s")
+            self.assertEqual(drain.returncode, 2, drain.stderr)
+            counts = wait_until("six commits of moves", first_commits, 120)
+        # A node is the destination of 128 moves at a time, of which 16 can be in flight.
+        self.assertGreater(sum(counts), 6 * 64, counts)
 
 
 class SingleNode(SlowCase):

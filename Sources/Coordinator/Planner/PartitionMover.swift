@@ -99,8 +99,10 @@ struct PartitionMover: Sendable {
 
     /// - Returns: Whether the next step is due.
     private func advance(_ memory: inout Memory, _ queue: inout PullQueue) async -> Bool {
+        let start: UInt64 = clocks.monotonic.milliseconds
+        if consensus.isLeader(.system), queue.defersPlanning(now: start) { return false }
         for _ in 0..<Self.stepsMax {
-            guard await plan(&memory, &queue) else { return false }
+            guard await plan(&memory, &queue, since: start) else { return false }
         }
         return true
     }
@@ -138,8 +140,11 @@ struct PartitionMover: Sendable {
 
     /// Proposes the next change of the map; where there is none, says which pulls are needed.
     ///
+    /// - Parameter start: When the first step of this round began.
     /// - Returns: Whether the map was changed: the next step is due.
-    private func plan(_ memory: inout Memory, _ queue: inout PullQueue) async -> Bool {
+    private func plan(
+        _ memory: inout Memory, _ queue: inout PullQueue, since start: UInt64
+    ) async -> Bool {
         let now = clocks.monotonic.milliseconds
         guard consensus.isLeader(.system) else {
             memory.planned = nil
@@ -191,6 +196,7 @@ struct PartitionMover: Sendable {
         let pulls = planner.pulls
         backlog.isMoving.store(planner.movingCount > 0, ordering: .relaxed)
         queue.plan(pulls, for: planner.arrivals, up: situation.up, now: now)
+        queue.notePlanning(from: start, to: clocks.monotonic.milliseconds)
         if memory.planned == situation { publish(state, situation, memory.target, queue, now: now) }
         if pulls.isEmpty, planner.movingCount == 0, memory.planned == situation {
             memory.idle = situation

@@ -35,6 +35,7 @@ struct PullQueue {
     private var failures = PullFailures()
     /// Nodes that the leader hears.
     private var up: Set<NodeID> = []
+    private var nextPlanAt: UInt64 = 0
 
     /// Takes the pulls that can be done now; what has failed is tried again.
     ///
@@ -61,6 +62,16 @@ struct PullQueue {
 
     /// Whether every pull of the newest plan has ended.
     var isDrained: Bool { waiting.isEmpty && underWay.isEmpty }
+
+    /// Records a round of planning and map changes, during which no pull could start.
+    mutating func notePlanning(from start: UInt64, to end: UInt64) {
+        let delay: UInt64 = (end - start) * CoordinatorLimits.planDelayFactor
+        nextPlanAt = end + min(delay, CoordinatorLimits.planDelayMillisecondsMax)
+    }
+
+    /// Whether queued pulls go before the next round. On a slow disk or a busy CPU a round at
+    /// every tick would take nearly all the time, and commit only a few moves.
+    func defersPlanning(now: UInt64) -> Bool { !waiting.isEmpty && now < nextPlanAt }
 
     /// The pull to begin now; `nil` where enough are under way, or none waits.
     ///
@@ -91,6 +102,11 @@ struct PullQueue {
 
     mutating func ended(_ pull: Pull, _ outcome: Outcome, now: UInt64) {
         let begunAt = underWay.removeValue(forKey: pull.arrival) ?? now
+        // Neither a fast destination nor an urgent repair waits for the other queued pulls.
+        let hasMore: Bool = waiting.contains {
+            $0.taker == pull.taker && $0.lossesTolerated <= pull.lossesTolerated
+        }
+        if !hasMore { nextPlanAt = 0 }
         switch outcome {
         case .done, .incomplete:
             if outcome == .incomplete { incomplete.insert(pull.arrival) }
