@@ -64,7 +64,9 @@ ci_tier() {
     together "[ $group = more ] || socket_tests" "proof_suite $group"
     # Fewer clusters at once use less CPU time in all.
     together "JOBS=$((JOBS - 1)) integration_suite $group" 'templates_suite ci; packaging_suite ci; console_suite ci'
-    together 'compose_suite ci; monitoring_suite ci' 'helm_suite ci; JOBS=2 cloud_suite ci' &
+    # The kernel may give all Docker containers together the CPU share of one node of the suites below.
+    together 'compose_suite ci' 'helm_suite ci'
+    together 'JOBS=2 cloud_suite ci; monitoring_suite ci' &
     deployments=$!
     wait "$previous"
     upgrade_suite
