@@ -16,10 +16,13 @@ package struct IAMAccount: Sendable {
     package let name: String
     private var entities: [String: IAMEntity] = [:]
     private var ids: [Name: String] = [:]
+    private var importedPolicyCount: Int = 0
 
     package init(name: String) { self.name = name }
 
     package var isEmpty: Bool { entities.isEmpty }
+
+    package var hasImportedPolicies: Bool { importedPolicyCount > 0 }
 
     /// Also finds a built-in policy.
     package subscript(id id: String) -> IAMEntity? { entities[id] ?? BuiltInPolicies.byID[id] }
@@ -54,11 +57,13 @@ package struct IAMAccount: Sendable {
     package mutating func apply(_ change: IAMChange) {
         for id in change.delete + change.put.map(\.id) {
             guard let old = entities.removeValue(forKey: id) else { continue }
+            if old.kind == .policy, old.isImported { importedPolicyCount -= 1 }
             // The feed skips intermediate states, so another entity may have taken the name.
             let name = Name(old.kind, old.name)
             if ids[name] == id { ids[name] = nil }
         }
         for entity in change.put {
+            if entity.kind == .policy, entity.isImported { importedPolicyCount += 1 }
             entities[entity.id] = entity
             ids[Name(entity.kind, entity.name)] = entity.id
         }

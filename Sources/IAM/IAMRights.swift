@@ -61,7 +61,7 @@ extension IAMDirectory {
         var principal: IAMPrincipal
         if session.role.isEmpty {
             guard let provider, !isChained else { return nil }
-            documents.add(mappedBy: provider.provider, from: claims)
+            documents.add(mappedBy: provider.provider, from: claims, in: self)
             principal = IAMPrincipal(
                 kind: .federated, account: session.account,
                 id: "\(provider.id):\(session.subject)", name: session.name, path: "/")
@@ -105,7 +105,10 @@ private struct PolicyDocuments {
         for policy in holder.attachedPolicies { add(account[id: policy], of: origin) }
     }
 
-    mutating func add(mappedBy provider: ProtoOIDCProvider, from claims: [String: [String]]) {
+    mutating func add(
+        mappedBy provider: ProtoOIDCProvider, from claims: [String: [String]],
+        in directory: IAMDirectory
+    ) {
         for mapping in provider.mappings {
             // Comparing strings would equate different Unicode spellings of a name.
             let values = claims[mapping.claim] ?? []
@@ -118,8 +121,10 @@ private struct PolicyDocuments {
             for group in mapping.groups { add(holder: group) }
         }
         guard !provider.policyClaim.isEmpty else { return }
-        for name in claims[provider.policyClaim] ?? [] where name.allSatisfy(\.isASCII) {
-            add(account.policy(named: name), of: "claim \(provider.policyClaim)")
+        for name in claims[provider.policyClaim] ?? [] {
+            for policy in directory.policies(claimedAs: name, in: account) {
+                add(policy, of: "claim \(provider.policyClaim)")
+            }
         }
     }
 

@@ -27,12 +27,19 @@ package struct SessionClaims {
         let name = provider.provider.policyClaim
         if !name.isEmpty, var values = claims[name] {
             // As in MinIO, one value may list names with commas. A distinguished name is no list.
-            if values.count == 1, values[0].contains(","), !values[0].contains("=") {
-                values += values[0].split(separator: ",").map { String($0.drop { $0 == " " }) }
-                self.claims[name] = values
+            let lists = values.count == 1 || account.hasImportedPolicies ? values : []
+            for list in lists where !list.contains("=") {
+                let names = list.split(separator: ",").map {
+                    String($0.drop { $0 == " " }.reversed().drop { $0 == " " }.reversed())
+                }
+                // MinIO also trims a single name.
+                if list.contains(",") || account.hasImportedPolicies {
+                    values += names.filter { $0 != list }
+                }
             }
+            self.claims[name] = values
             mappedPositions[name] = Set(
-                values.indices.filter { account.policy(named: values[$0]) != nil })
+                values.indices.filter { !account.policies(claimedAs: values[$0]).isEmpty })
         }
         for mapping in provider.provider.mappings {
             let position = self.claims[mapping.claim]?.firstIndex {

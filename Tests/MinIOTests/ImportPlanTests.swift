@@ -1,11 +1,11 @@
 import AdminAPI
 import Core
-import IAM
 import Messages
 import S3
 import Testing
 
 @testable import Catalogue
+@testable import IAM
 @testable import MinIO
 
 struct ImportPlanTests {
@@ -55,6 +55,39 @@ struct ImportPlanTests {
         #expect(account.policy(named: "readonly")?.isBuiltIn == true)
         let again = try run()
         #expect(again.changes.isEmpty && again.keysToCreate.isEmpty && again.keysToDelete.isEmpty)
+    }
+
+    @Test mutating func claimsMeanWhatTheyMeantInMinIO() throws {
+        func local(_ name: String) {
+            var policy = IAMEntity(.policy, named: name, account: account.name, now: now)
+            policy.versions = BuiltInPolicies.all[0].versions
+            (policy.defaultVersion, policy.lastVersion) = (1, 1)
+            directory.apply(IAMChange(put: [policy]), to: account.name)
+        }
+        func claimed(_ name: String, in account: String = UserName.builtIn) -> [String] {
+            directory.policies(claimedAs: name, in: directory[account: account]).map(\.name)
+        }
+        for name in ["taken", "empty", "own"] { local(name) }
+        #expect(claimed("administrator") == ["administrator"])
+        let adminOnly = SourcePolicy(statements: [.init(actions: ["admin:ServerInfo"])])
+        let resources = (0..<1000).map { "arn:aws:s3:::a-bucket-with-the-number-\($0)/*" }
+        let large = SourcePolicy(statements: [
+            .init(actions: ["s3:GetObject"], resources: resources)
+        ])
+        for name in ["operator", "taken", "équipe"] { archive.policies[name] = .fullAccess }
+        for name in ["administrator", "empty"] { archive.policies[name] = adminOnly }
+        archive.policies["large"] = large
+        try run()
+        for name in ["operator", "taken", "administrator", "empty"] {
+            #expect(claimed(name) == ["minio-" + name])
+        }
+        #expect(claimed("équipe").count == 1 && claimed("large").count > 1)
+        for name in ["viewer", "Operator", "ALL", "minio-operator", "large.part1"] {
+            #expect(claimed(name) == [])
+        }
+        #expect(claimed("own") == ["own"])
+        #expect(claimed("operator", in: "other") == [] && claimed("viewer", in: "other") != [])
+        #expect(try run().changes.isEmpty)
     }
 
     @Test mutating func unknownParentsNeedTheRootUsersName() throws {

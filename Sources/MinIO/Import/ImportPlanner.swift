@@ -15,6 +15,11 @@ struct ImportPlanner {
     /// Starts the name of each inline policy that an import manages.
     static let inlinePrefix = "minio-import-"
 
+    /// A policy needs a statement. No request has this action.
+    private static let emptyPolicy: String = Statement.document([
+        #"{"Effect":"Allow","Action":"minio:Nothing","Resource":"*"}"#
+    ])
+
     let archive: IAMArchive
     let target: ImportTarget
     let protectedBuckets: [String]
@@ -42,6 +47,12 @@ struct ImportPlanner {
         addGroups()
         addCredentials(rootUser: rootUser)
         reportUnusedMappings()
+        let hasPolicyClaim = account.all(.provider).contains { !$0.provider.policyClaim.isEmpty }
+        if hasPolicyClaim, !target.account.hasImportedPolicies {
+            report.warnings.append(
+                "a provider's policy claim no longer selects built-in policies such as "
+                    + "administrator: grant those with `dstnode iam provider attach`")
+        }
         let elsewhere = target.buckets.filter { $0.migration == .active && !target.isOwn($0) }
         if let owner = elsewhere.first?.owner {
             report.warnings.append(
@@ -56,9 +67,7 @@ struct ImportPlanner {
     ///
     /// - Parameter variant: Tells apart several entities for one name in MinIO.
     func entity(_ kind: ProtoEntityKind, for name: String, variant: String = "") -> IAMEntity {
-        let digest = Hex.encode(
-            Digest.of("\(account.name)/\(variant)/\(name)".utf8, .sha256))
-        let id = kind.idPrefix + IAMPrincipal.importMarker + digest.prefix(20).uppercased()
+        let (id, digest) = account.importedID(kind, named: name, variant: variant)
         if let existing = target.account[id: id] { return Self.withoutImportedRights(existing) }
         let plain = String(name.map { $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "-" })
         let free = [name + variant, "minio-" + name + variant].first { candidate in
@@ -135,8 +144,7 @@ struct ImportPlanner {
             var parts: [IAMEntity] = []
             var isChanged = false
             for (index, document) in documents.enumerated() {
-                // No part has the plain name, by which a token's claim could select it alone.
-                let variant = documents.count > 1 ? ".part\(index + 1)" : ""
+                let variant = documents.count > 1 ? IAMAccount.partVariant(index + 1) : ""
                 var part = entity(.policy, for: name, variant: variant)
                 set(document, of: &part)
                 isChanged = put(part) || isChanged
@@ -147,6 +155,7 @@ struct ImportPlanner {
                 losses: translation.losses.isEmpty ? [] : ["policy \(name) grants less here"])
             let names = parts.map(\.name)
             if parts.isEmpty {
+                reserve(policyName: name)
                 let reasons = ["none of its statements applies here"] + translation.losses
                 report.entities.append(.init(.policy, name, .skipped, reasons: reasons))
             } else {
@@ -163,6 +172,14 @@ struct ImportPlanner {
         report.warnings.append(
             "policies grant access by name to these buckets, which no migration copied: "
                 + named.sorted().abridged)
+    }
+
+    /// Keeps a token's claim from selecting another policy in place of one that grants nothing.
+    private mutating func reserve(policyName name: String) {
+        guard account.policy(named: name)?.isImported == false else { return }
+        var placeholder = entity(.policy, for: name)
+        set(Self.emptyPolicy, of: &placeholder)
+        _ = put(placeholder)
     }
 
     private func set(_ document: String, of policy: inout IAMEntity) {
@@ -195,9 +212,12 @@ struct ImportPlanner {
             users.filter { archive.users[$0.key] == nil }
             + Array(archive.groupPolicies).filter { archive.groups[$0.key] == nil }
         for (name, policies) in unused.sorted(by: { $0.key < $1.key }) where !policies.isEmpty {
-            let reason =
-                "the archive has no such user or group; for an LDAP or OIDC identity, map a claim "
-                + "to \(policies.abridged) with `dstnode iam provider`"
+            // By their names here: MinIO's may be those of built-in policies.
+            let names = rights(of: policies).policyIDs.compactMap { account[id: $0]?.name }
+            let advice =
+                "; for an LDAP or OIDC identity, map a claim to \(names.abridged) with "
+                + "`dstnode iam provider`"
+            let reason = "the archive has no such user or group" + (names.isEmpty ? "" : advice)
             report.entities.append(.init(.mapping, name, .skipped, reasons: [reason]))
         }
     }
