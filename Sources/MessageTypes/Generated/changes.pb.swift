@@ -238,6 +238,9 @@ package nonisolated struct ProtoConsumerSpec: Sendable {
   /// the target's limit in this range, for all its consumers
   package var queueBytesMax: UInt64 = 0
 
+  /// Its author could use the target and read what it sends. Release 0.3.0 checked neither.
+  package var isAuthorized: Bool = false
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -315,6 +318,21 @@ package nonisolated struct ProtoConsumerAddress: Sendable {
   package var bucket: UInt64 = 0
 
   package var id: UInt64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+/// As in ObjectHead.
+package nonisolated struct ProtoEventMetadata: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var headers: [ProtoNameValue] = []
+
+  package var userMetadata: [ProtoNameValue] = []
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -429,6 +447,22 @@ package nonisolated struct ProtoChangeRecord: @unchecked Sendable {
     get {_storage._firstSequence}
     set {_uniqueStorage()._firstSequence = newValue}
   }
+
+  /// Both only for events, since feature version 5.
+  package var clock: UInt64 {
+    get {_storage._clock}
+    set {_uniqueStorage()._clock = newValue}
+  }
+
+  /// not for removals, and only if the consumer is authorized
+  package var metadata: ProtoEventMetadata {
+    get {_storage._metadata ?? ProtoEventMetadata()}
+    set {_uniqueStorage()._metadata = newValue}
+  }
+  /// Returns true if `metadata` has been explicitly set.
+  package var hasMetadata: Bool {_storage._metadata != nil}
+  /// Clears the value of `metadata`. Subsequent reads from it will return its default value.
+  package mutating func clearMetadata() {_uniqueStorage()._metadata = nil}
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1016,7 +1050,7 @@ nonisolated extension ProtoChangeRule: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoConsumerSpec: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ConsumerSpec"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}kind\0\u{1}target\0\u{1}destination\0\u{3}bucket_name\0\u{3}bucket_owner\0\u{1}rules\0\u{1}options\0\u{3}queue_bytes_max\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}kind\0\u{1}target\0\u{1}destination\0\u{3}bucket_name\0\u{3}bucket_owner\0\u{1}rules\0\u{1}options\0\u{3}queue_bytes_max\0\u{4}\u{6}is_authorized\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1033,6 +1067,7 @@ nonisolated extension ProtoConsumerSpec: SwiftProtobuf.Message, SwiftProtobuf._M
       case 7: try { try decoder.decodeRepeatedMessageField(value: &self.rules) }()
       case 8: try { try decoder.decodeSingularBytesField(value: &self.options) }()
       case 9: try { try decoder.decodeSingularUInt64Field(value: &self.queueBytesMax) }()
+      case 15: try { try decoder.decodeSingularBoolField(value: &self.isAuthorized) }()
       default: break
       }
     }
@@ -1066,6 +1101,9 @@ nonisolated extension ProtoConsumerSpec: SwiftProtobuf.Message, SwiftProtobuf._M
     if self.queueBytesMax != 0 {
       try visitor.visitSingularUInt64Field(value: self.queueBytesMax, fieldNumber: 9)
     }
+    if self.isAuthorized != false {
+      try visitor.visitSingularBoolField(value: self.isAuthorized, fieldNumber: 15)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1079,6 +1117,7 @@ nonisolated extension ProtoConsumerSpec: SwiftProtobuf.Message, SwiftProtobuf._M
     if lhs.rules != rhs.rules {return false}
     if lhs.options != rhs.options {return false}
     if lhs.queueBytesMax != rhs.queueBytesMax {return false}
+    if lhs.isAuthorized != rhs.isAuthorized {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1243,9 +1282,44 @@ nonisolated extension ProtoConsumerAddress: SwiftProtobuf.Message, SwiftProtobuf
   }
 }
 
+nonisolated extension ProtoEventMetadata: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".EventMetadata"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}headers\0\u{3}user_metadata\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedMessageField(value: &self.headers) }()
+      case 2: try { try decoder.decodeRepeatedMessageField(value: &self.userMetadata) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.headers.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.headers, fieldNumber: 1)
+    }
+    if !self.userMetadata.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.userMetadata, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoEventMetadata, rhs: ProtoEventMetadata) -> Bool {
+    if lhs.headers != rhs.headers {return false}
+    if lhs.userMetadata != rhs.userMetadata {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
 nonisolated extension ProtoChangeRecord: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ChangeRecord"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}sequence\0\u{1}nonce\0\u{1}kind\0\u{1}key\0\u{1}version\0\u{1}size\0\u{1}etag\0\u{3}time_ms\0\u{1}rule\0\u{1}requester\0\u{3}is_versioned\0\u{3}is_marker\0\u{3}is_from_peer\0\u{3}remote_version\0\u{3}is_scanned\0\u{3}is_resync\0\u{1}failure\0\u{3}first_sequence\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}sequence\0\u{1}nonce\0\u{1}kind\0\u{1}key\0\u{1}version\0\u{1}size\0\u{1}etag\0\u{3}time_ms\0\u{1}rule\0\u{1}requester\0\u{3}is_versioned\0\u{3}is_marker\0\u{3}is_from_peer\0\u{3}remote_version\0\u{3}is_scanned\0\u{3}is_resync\0\u{1}failure\0\u{3}first_sequence\0\u{2}\u{c}clock\0\u{1}metadata\0")
 
   fileprivate class _StorageClass {
     var _sequence: UInt64 = 0
@@ -1266,6 +1340,8 @@ nonisolated extension ProtoChangeRecord: SwiftProtobuf.Message, SwiftProtobuf._M
     var _isResync: Bool = false
     var _failure: String = String()
     var _firstSequence: UInt64 = 0
+    var _clock: UInt64 = 0
+    var _metadata: ProtoEventMetadata? = nil
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -1294,6 +1370,8 @@ nonisolated extension ProtoChangeRecord: SwiftProtobuf.Message, SwiftProtobuf._M
       _isResync = source._isResync
       _failure = source._failure
       _firstSequence = source._firstSequence
+      _clock = source._clock
+      _metadata = source._metadata
     }
   }
 
@@ -1330,6 +1408,8 @@ nonisolated extension ProtoChangeRecord: SwiftProtobuf.Message, SwiftProtobuf._M
         case 16: try { try decoder.decodeSingularBoolField(value: &_storage._isResync) }()
         case 17: try { try decoder.decodeSingularStringField(value: &_storage._failure) }()
         case 18: try { try decoder.decodeSingularUInt64Field(value: &_storage._firstSequence) }()
+        case 30: try { try decoder.decodeSingularUInt64Field(value: &_storage._clock) }()
+        case 31: try { try decoder.decodeSingularMessageField(value: &_storage._metadata) }()
         default: break
         }
       }
@@ -1396,6 +1476,12 @@ nonisolated extension ProtoChangeRecord: SwiftProtobuf.Message, SwiftProtobuf._M
       if _storage._firstSequence != 0 {
         try visitor.visitSingularUInt64Field(value: _storage._firstSequence, fieldNumber: 18)
       }
+      if _storage._clock != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._clock, fieldNumber: 30)
+      }
+      try { if let v = _storage._metadata {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 31)
+      } }()
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1423,6 +1509,8 @@ nonisolated extension ProtoChangeRecord: SwiftProtobuf.Message, SwiftProtobuf._M
         if _storage._isResync != rhs_storage._isResync {return false}
         if _storage._failure != rhs_storage._failure {return false}
         if _storage._firstSequence != rhs_storage._firstSequence {return false}
+        if _storage._clock != rhs_storage._clock {return false}
+        if _storage._metadata != rhs_storage._metadata {return false}
         return true
       }
       if !storagesAreEqual {return false}

@@ -194,6 +194,9 @@ package nonisolated struct ProtoRestoredSettings: Sendable {
   /// Clears the value of `objectsMax`. Subsequent reads from it will return its default value.
   package mutating func clearObjectsMax() {self._objectsMax = nil}
 
+  /// of the bucket's range. Since feature version 5.
+  package var eventClock: Int64 = 0
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -571,7 +574,7 @@ nonisolated extension ProtoRestoredRows: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension ProtoRestoredSettings: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RestoredSettings"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}settings\0\u{3}last_sequence\0\u{3}bytes_max\0\u{3}objects_max\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}settings\0\u{3}last_sequence\0\u{3}bytes_max\0\u{3}objects_max\0\u{4}\u{b}event_clock\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -583,6 +586,7 @@ nonisolated extension ProtoRestoredSettings: SwiftProtobuf.Message, SwiftProtobu
       case 2: try { try decoder.decodeSingularInt64Field(value: &self.lastSequence) }()
       case 3: try { try decoder.decodeSingularInt64Field(value: &self._bytesMax) }()
       case 4: try { try decoder.decodeSingularInt64Field(value: &self._objectsMax) }()
+      case 15: try { try decoder.decodeSingularInt64Field(value: &self.eventClock) }()
       default: break
       }
     }
@@ -605,6 +609,9 @@ nonisolated extension ProtoRestoredSettings: SwiftProtobuf.Message, SwiftProtobu
     try { if let v = self._objectsMax {
       try visitor.visitSingularInt64Field(value: v, fieldNumber: 4)
     } }()
+    if self.eventClock != 0 {
+      try visitor.visitSingularInt64Field(value: self.eventClock, fieldNumber: 15)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -613,6 +620,7 @@ nonisolated extension ProtoRestoredSettings: SwiftProtobuf.Message, SwiftProtobu
     if lhs.lastSequence != rhs.lastSequence {return false}
     if lhs._bytesMax != rhs._bytesMax {return false}
     if lhs._objectsMax != rhs._objectsMax {return false}
+    if lhs.eventClock != rhs.eventClock {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -157,6 +157,12 @@ package nonisolated struct ProtoRestoreReply: @unchecked Sendable {
     set {_uniqueStorage()._chunks = newValue}
   }
 
+  /// /restore/cluster; release 0.3.0 sends none
+  package var featureVersion: UInt32 {
+    get {_storage._featureVersion}
+    set {_uniqueStorage()._featureVersion = newValue}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -349,13 +355,14 @@ nonisolated extension ProtoRestoreRequest: SwiftProtobuf.Message, SwiftProtobuf.
 
 nonisolated extension ProtoRestoreReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RestoreReply"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}cluster\0\u{1}buckets\0\u{1}state\0\u{1}chunks\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}cluster\0\u{1}buckets\0\u{1}state\0\u{1}chunks\0\u{3}feature_version\0")
 
   fileprivate class _StorageClass {
     var _cluster: ProtoClusterRestore? = nil
     var _buckets: [ProtoBucket] = []
     var _state: ProtoRestoreState? = nil
     var _chunks: [ProtoRestoredChunk] = []
+    var _featureVersion: UInt32 = 0
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -370,6 +377,7 @@ nonisolated extension ProtoRestoreReply: SwiftProtobuf.Message, SwiftProtobuf._M
       _buckets = source._buckets
       _state = source._state
       _chunks = source._chunks
+      _featureVersion = source._featureVersion
     }
   }
 
@@ -392,6 +400,7 @@ nonisolated extension ProtoRestoreReply: SwiftProtobuf.Message, SwiftProtobuf._M
         case 2: try { try decoder.decodeRepeatedMessageField(value: &_storage._buckets) }()
         case 3: try { try decoder.decodeSingularMessageField(value: &_storage._state) }()
         case 4: try { try decoder.decodeRepeatedMessageField(value: &_storage._chunks) }()
+        case 5: try { try decoder.decodeSingularUInt32Field(value: &_storage._featureVersion) }()
         default: break
         }
       }
@@ -416,6 +425,9 @@ nonisolated extension ProtoRestoreReply: SwiftProtobuf.Message, SwiftProtobuf._M
       if !_storage._chunks.isEmpty {
         try visitor.visitRepeatedMessageField(value: _storage._chunks, fieldNumber: 4)
       }
+      if _storage._featureVersion != 0 {
+        try visitor.visitSingularUInt32Field(value: _storage._featureVersion, fieldNumber: 5)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -429,6 +441,7 @@ nonisolated extension ProtoRestoreReply: SwiftProtobuf.Message, SwiftProtobuf._M
         if _storage._buckets != rhs_storage._buckets {return false}
         if _storage._state != rhs_storage._state {return false}
         if _storage._chunks != rhs_storage._chunks {return false}
+        if _storage._featureVersion != rhs_storage._featureVersion {return false}
         return true
       }
       if !storagesAreEqual {return false}

@@ -1751,6 +1751,23 @@ package nonisolated struct ProtoRestoredRecord: Sendable {
     set {kind = .accessKey(newValue)}
   }
 
+  /// Ids. Both since feature version 5.
+  package var deletedAccessKey: String {
+    get {
+      if case .deletedAccessKey(let v)? = kind {return v}
+      return String()
+    }
+    set {kind = .deletedAccessKey(newValue)}
+  }
+
+  package var deletedEntity: String {
+    get {
+      if case .deletedEntity(let v)? = kind {return v}
+      return String()
+    }
+    set {kind = .deletedEntity(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Kind: Equatable, Sendable {
@@ -1761,6 +1778,9 @@ package nonisolated struct ProtoRestoredRecord: Sendable {
     /// stored as paused
     case target(ProtoTarget)
     case accessKey(ProtoCreateAccessKey)
+    /// Ids. Both since feature version 5.
+    case deletedAccessKey(String)
+    case deletedEntity(String)
 
   }
 
@@ -2767,6 +2787,9 @@ package nonisolated struct ProtoFindDeleted: Sendable {
 
   package var accessKeys: [String] = []
 
+  /// prefixes of ids. From feature version 5.
+  package var entities: [String] = []
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -2779,10 +2802,13 @@ package nonisolated struct ProtoDeletedNames: Sendable {
 
   package var users: [String] = []
 
-  /// Only those among the last deletions. One may have been created again since.
+  /// one may have been created again since
   package var accessKeys: [String] = []
 
   package var revision: UInt64 = 0
+
+  /// only those that GetIAMChanges no longer reports
+  package var entities: [String] = []
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -5702,7 +5728,7 @@ nonisolated extension ProtoMarkMigrationBucket: SwiftProtobuf.Message, SwiftProt
 
 nonisolated extension ProtoRestoredRecord: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RestoredRecord"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}user\0\u{3}deleted_user\0\u{1}bucket\0\u{1}entity\0\u{1}target\0\u{3}access_key\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}user\0\u{3}deleted_user\0\u{1}bucket\0\u{1}entity\0\u{1}target\0\u{3}access_key\0\u{3}deleted_access_key\0\u{3}deleted_entity\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -5783,6 +5809,22 @@ nonisolated extension ProtoRestoredRecord: SwiftProtobuf.Message, SwiftProtobuf.
           self.kind = .accessKey(v)
         }
       }()
+      case 7: try {
+        var v: String?
+        try decoder.decodeSingularStringField(value: &v)
+        if let v = v {
+          if self.kind != nil {try decoder.handleConflictingOneOf()}
+          self.kind = .deletedAccessKey(v)
+        }
+      }()
+      case 8: try {
+        var v: String?
+        try decoder.decodeSingularStringField(value: &v)
+        if let v = v {
+          if self.kind != nil {try decoder.handleConflictingOneOf()}
+          self.kind = .deletedEntity(v)
+        }
+      }()
       default: break
       }
     }
@@ -5817,6 +5859,14 @@ nonisolated extension ProtoRestoredRecord: SwiftProtobuf.Message, SwiftProtobuf.
     case .accessKey?: try {
       guard case .accessKey(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
+    }()
+    case .deletedAccessKey?: try {
+      guard case .deletedAccessKey(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularStringField(value: v, fieldNumber: 7)
+    }()
+    case .deletedEntity?: try {
+      guard case .deletedEntity(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularStringField(value: v, fieldNumber: 8)
     }()
     case nil: break
     }
@@ -7685,7 +7735,7 @@ nonisolated extension ProtoDocumentList: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension ProtoFindDeleted: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".FindDeleted"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}users\0\u{3}access_keys\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}users\0\u{3}access_keys\0\u{1}entities\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -7695,6 +7745,7 @@ nonisolated extension ProtoFindDeleted: SwiftProtobuf.Message, SwiftProtobuf._Me
       switch fieldNumber {
       case 1: try { try decoder.decodeRepeatedStringField(value: &self.users) }()
       case 2: try { try decoder.decodeRepeatedStringField(value: &self.accessKeys) }()
+      case 3: try { try decoder.decodeRepeatedStringField(value: &self.entities) }()
       default: break
       }
     }
@@ -7707,12 +7758,16 @@ nonisolated extension ProtoFindDeleted: SwiftProtobuf.Message, SwiftProtobuf._Me
     if !self.accessKeys.isEmpty {
       try visitor.visitRepeatedStringField(value: self.accessKeys, fieldNumber: 2)
     }
+    if !self.entities.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.entities, fieldNumber: 3)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoFindDeleted, rhs: ProtoFindDeleted) -> Bool {
     if lhs.users != rhs.users {return false}
     if lhs.accessKeys != rhs.accessKeys {return false}
+    if lhs.entities != rhs.entities {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -7720,7 +7775,7 @@ nonisolated extension ProtoFindDeleted: SwiftProtobuf.Message, SwiftProtobuf._Me
 
 nonisolated extension ProtoDeletedNames: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DeletedNames"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}users\0\u{3}access_keys\0\u{1}revision\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}users\0\u{3}access_keys\0\u{1}revision\0\u{1}entities\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -7731,6 +7786,7 @@ nonisolated extension ProtoDeletedNames: SwiftProtobuf.Message, SwiftProtobuf._M
       case 1: try { try decoder.decodeRepeatedStringField(value: &self.users) }()
       case 2: try { try decoder.decodeRepeatedStringField(value: &self.accessKeys) }()
       case 3: try { try decoder.decodeSingularUInt64Field(value: &self.revision) }()
+      case 4: try { try decoder.decodeRepeatedStringField(value: &self.entities) }()
       default: break
       }
     }
@@ -7746,6 +7802,9 @@ nonisolated extension ProtoDeletedNames: SwiftProtobuf.Message, SwiftProtobuf._M
     if self.revision != 0 {
       try visitor.visitSingularUInt64Field(value: self.revision, fieldNumber: 3)
     }
+    if !self.entities.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.entities, fieldNumber: 4)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -7753,6 +7812,7 @@ nonisolated extension ProtoDeletedNames: SwiftProtobuf.Message, SwiftProtobuf._M
     if lhs.users != rhs.users {return false}
     if lhs.accessKeys != rhs.accessKeys {return false}
     if lhs.revision != rhs.revision {return false}
+    if lhs.entities != rhs.entities {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
