@@ -82,6 +82,7 @@ package enum CatalogueLimits {
     static let entityBytesMin = 512
     package static let entitiesPerCommandMax = 1_000
     package static let entityDeletionsMax = 4_096
+    static let revocationsMax: Int64 = 100_000
     /// A page of changes ends with the entity that reaches this size.
     static let entityPageBytes = 1 << 20
     /// A lifecycle configuration may be larger than other documents, to hold 1,000 rules.

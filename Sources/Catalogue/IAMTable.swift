@@ -46,10 +46,12 @@ struct IAMTable {
         return ids
     }
 
-    /// - Returns: The revision of that deletion.
-    func pruneOldestDeletion() throws(SQLiteError) -> Int64 {
-        let oldest = try connection.integer("SELECT min(revision) FROM iam WHERE bytes = 0") ?? 0
-        try connection.statement("DELETE FROM iam WHERE revision = ?1").bind(1, oldest).run()
+    func pruneOldestDeletion() throws(SQLiteError) -> (revision: Int64, id: String) {
+        let row = try connection.statement(
+            "SELECT revision, id FROM iam WHERE bytes = 0 ORDER BY revision LIMIT 1")
+        let oldest: (Int64, String) = try row.step() ? (row.integer(0), row.text(1)) : (0, "")
+        row.reset()
+        try connection.statement("DELETE FROM iam WHERE revision = ?1").bind(1, oldest.0).run()
         return oldest
     }
 

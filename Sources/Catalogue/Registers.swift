@@ -68,6 +68,8 @@ struct Registers {
         case iamBytes = 45
         case iamDeletionCount = 46
         case iamPrunedRevision = 47
+        /// In a range of the object index: the highest ``HybridClock`` time of its events.
+        case eventClock = 49
         // Conversion, in a range of the object index.
         /// 1 once the tables of ``ConversionTables`` exist.
         case hasConversionTables = 50

@@ -63,7 +63,7 @@ extension RestoreLimits {
 
     // MARK: The system range
 
-    static func broken(by command: ProtoChangeRestore) -> String? {
+    static func broken(by command: ProtoChangeRestore, version: Int) -> String? {
         guard (1...CatalogueLimits.backupIDBytesMax).contains(command.backup.utf8.count) else {
             return "a backup's ID is empty or too long"
         }
@@ -72,15 +72,15 @@ extension RestoreLimits {
             return SystemLimits.ownership(settings.defaultObjectOwnership)
                 ?? settings.builtInLimits.problem
         case .append(let batch):
-            return batch.records.count > recordsMax
-                ? "too many records" : batch.records.lazy.compactMap { broken(by: $0) }.first
+            if batch.records.count > recordsMax { return "too many records" }
+            return batch.records.lazy.compactMap { broken(by: $0, version: version) }.first
         case .reserve(let bucket): return broken(by: bucket)
         case .publish, .finish, .cancel: return nil
         case nil: return "the step is missing"
         }
     }
 
-    private static func broken(by record: ProtoRestoredRecord) -> String? {
+    private static func broken(by record: ProtoRestoredRecord, version: Int) -> String? {
         switch record.kind {
         case .user(let user): SystemLimits.user(user.creation) ?? user.limits.problem
         case .deletedUser(let name): SystemLimits.user(.with { $0.name = name })
@@ -90,7 +90,11 @@ extension RestoreLimits {
         case .target(let target):
             SystemLimits.broken(by: .putTarget(.with { $0.target = target }), version: rules)
         case .accessKey(let key): SystemLimits.broken(by: .createAccessKey(key), version: rules)
-        case nil: "the record is empty"
+        case .deletedAccessKey(let id) where version >= FeatureVersion.integrity,
+            .deletedEntity(let id) where version >= FeatureVersion.integrity:
+            (1...CatalogueLimits.textBytesMax).contains(id.utf8.count)
+                ? nil : "an id is empty or too long"
+        case .deletedAccessKey, .deletedEntity, nil: "the record is empty"
         }
     }
 

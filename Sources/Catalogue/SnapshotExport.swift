@@ -26,10 +26,13 @@ package struct SystemExport {
         let names = try connection.prepare("SELECT name FROM users WHERE is_deleted ORDER BY name")
         while try names.step() { kinds.append(.deletedUser(names.text(0))) }
         kinds += state.buckets.filter { !$0.hasRestore }.map { .bucket($0) }
+        let revocations = try RevocationTable.open(on: connection)
+        var deletedEntities: [String] = try revocations?.all(.entity) ?? []
         var page = ProtoIAMChanges()
         repeat {
             page = try IAMTable(connection: connection).changes(since: page.next)
             kinds += page.entities.map { .entity($0) }
+            deletedEntities += page.deleted.map(\.id)
         } while page.next != 0
         kinds += try Self.ask(.listTargets(.init()), connection).targets.targets.map {
             .target($0.target)
@@ -47,6 +50,14 @@ package struct SystemExport {
             }
             kinds.append(.accessKey(command))
         }
+        var deletedKeys: [String] = try revocations?.all(.accessKey) ?? []
+        let deletions = try connection.prepare(
+            "SELECT id FROM deletions WHERE kind = ?1 ORDER BY revision"
+        ).bind(1, SystemDeletion.accessKey.rawValue)
+        while try deletions.step() { deletedKeys.append(deletions.text(0)) }
+        let existing = Set(state.accessKeys.map(\.id))
+        kinds += deletedKeys.filter { !existing.contains($0) }.map { .deletedAccessKey($0) }
+        kinds += deletedEntities.map { .deletedEntity($0) }
         return kinds.map { kind in .with { $0.kind = kind } }
     }
 
@@ -85,6 +96,7 @@ package struct RangeExport {
         )
         bucket.settings.settings = usage.settings
         bucket.settings.lastSequence = usage.lastSequence
+        bucket.settings.eventClock = try Registers.read(.eventClock, on: connection)
         if let bytes = usage.bytesMax { bucket.settings.bytesMax = bytes }
         if let objects = usage.objectsMax { bucket.settings.objectsMax = objects }
         guard try Registers.read(.changeRevision, on: connection) > 0 else { return bucket }

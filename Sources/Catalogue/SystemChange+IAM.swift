@@ -92,7 +92,9 @@ extension SystemChange {
         guard writer.registers[.iamDeletionCount] > CatalogueLimits.entityDeletionsMax else {
             return
         }
-        writer.registers[.iamPrunedRevision] = try table.pruneOldestDeletion()
+        let pruned = try table.pruneOldestDeletion()
+        try revocations?.add(.entity, pruned.id)
+        writer.registers[.iamPrunedRevision] = pruned.revision
         writer.registers[.iamDeletionCount] -= 1
     }
 }

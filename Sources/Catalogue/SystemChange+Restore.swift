@@ -118,6 +118,18 @@ extension SystemChange {
             }
             return try SystemChange(writer: writer, time: command.key.createdMs)
                 .createAccessKey(command)
+        case .deletedAccessKey(let id):
+            guard try accessKey(id) == nil else {
+                return result(
+                    .preconditionFailed,
+                    "the access key \(id) was deleted before the backup, but exists here. Delete "
+                        + "it, and run the restore again")
+            }
+            try revocations?.add(.accessKey, id)
+            return result(.none)
+        case .deletedEntity(let id):
+            try revocations?.add(.entity, id)
+            return result(.none)
         case nil: return result(.invalidCommand, "the record is empty")
         }
     }

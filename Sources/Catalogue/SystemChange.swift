@@ -150,9 +150,14 @@ struct SystemChange {
             .bind(1, nextRevision()).bind(2, kind.rawValue).bind(3, id).run()
         writer.registers[.deletionCount] += 1
         if writer.registers[.deletionCount] <= CatalogueLimits.deletionsMax { return }
-        let oldest = try connection.statement("SELECT min(revision) FROM deletions")
-        let revision = try oldest.step() ? oldest.integer(0) : 0
+        let oldest = try connection.statement(
+            "SELECT revision, kind, id FROM deletions ORDER BY revision LIMIT 1")
+        let isFound = try oldest.step()
+        let revision = isFound ? oldest.integer(0) : 0
+        let isKey = isFound && oldest.integer(1) == SystemDeletion.accessKey.rawValue
+        let key = isKey ? oldest.text(2) : nil
         oldest.reset()
+        if let key { try revocations?.add(.accessKey, key) }
         // A new timeline has moved it past all deletions of the one before.
         writer.registers[.deletionsFrom] = max(writer.registers[.deletionsFrom], revision)
         try connection.statement("DELETE FROM deletions WHERE revision = ?1")

@@ -9,7 +9,7 @@ struct SystemMachine: StoreMachine {
     let schemaVersion: Int64 = 2
     let schema = SystemSchema.tables
     var rules = CatalogueRules.current
-    let largeTables: Set<String> = ["commands", "documents", "iam"]
+    let largeTables: Set<String> = ["commands", "documents", "iam", "revocations"]
 
     /// Version 1 had no join tokens.
     func upgrade(from version: Int64, _ connection: SQLiteConnection) throws(SQLiteError) -> Bool {
@@ -110,7 +110,7 @@ enum SystemLimits {
         case .renewTarget(let command): return target(command)
         case .beginBackup(let command): return backup(command.record)
         case .changeBackup(let command): return backup(command)
-        case .changeRestore(let command): return RestoreLimits.broken(by: command)
+        case .changeRestore(let command): return RestoreLimits.broken(by: command, version: version)
         case .setHold(let command): return text(command.reason)
         case .beginTimeline(let command): return timeline(command)
         }

@@ -134,6 +134,15 @@ struct SystemReader {
         while try rows.step() {
             if wanted.contains(rows.text(0)) { names.accessKeys.append(rows.text(0)) }
         }
+        if let table = try RevocationTable.open(on: connection) {
+            for id in query.accessKeys where try table.first(.accessKey, from: id) == id {
+                names.accessKeys.append(id)
+            }
+            for prefix in query.entities
+            where try table.first(.entity, from: prefix)?.hasPrefix(prefix) == true {
+                names.entities.append(prefix)
+            }
+        }
         return bytes { $0.deleted = names }
     }
 

@@ -85,7 +85,8 @@ enum SystemSchema {
                 PRIMARY KEY (subject, kind)
             ) WITHOUT ROWID
             """,
-        ]
+        ],
+        FeatureVersion.integrity: [RevocationTable.schema],
     ]
 }
 

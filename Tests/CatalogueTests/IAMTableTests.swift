@@ -123,6 +123,31 @@ final class IAMTableTests {
         #expect(names(after) == (2..<8).map { "u\($0)" })
     }
 
+    @Test func `deletions outlast the change feeds, and are exported`() throws {
+        try upgrade(to: FeatureVersion.integrity)
+        try change("a", delete: ["AIDAGONE1"])
+        for batch in 0..<5 { try change("b", delete: (0..<900).map { "\(batch)-\($0)" }) }
+        for number in 0...CatalogueLimits.deletionsMax {
+            try run {
+                $0.createAccessKey.key = .with { ($0.id, $0.sealedSecret) = ("k", Data([1])) }
+            }
+            try run { $0.deleteAccessKey.id = "k" }
+            guard number == 0 else { continue }
+            try run {
+                $0.putAccessKey.key = .with { ($0.id, $0.sealedSecret) = ("old", Data([1])) }
+            }
+            #expect(try run { $0.deleteAccessKey.id = "old" } == .none)
+        }
+        let found = try store.ask {
+            $0.findDeleted.accessKeys = ["old", "ol", "other"]
+            $0.findDeleted.entities = ["AIDAGONE", "AIDAA"]
+        }.deleted
+        #expect(found.accessKeys == ["old"] && found.entities == ["AIDAGONE"])
+        let records = try SystemExport(path: scratch.file("system")).records()
+        #expect(records.contains { $0.deletedAccessKey == "old" })
+        #expect(records.count { !$0.deletedEntity.isEmpty } == 4501)
+    }
+
     @Test func `a restored catalogue replaces the copy`() throws {
         try upgrade()
         try change("a", put: [user("u")])

@@ -24,6 +24,7 @@ struct ProvisionSnapshot: Sendable {
             let deleted = try await Self.catchUp(spec, context)
             state.deletedUsers = Set(deleted.users)
             state.deletedKeys = Set(deleted.accessKeys)
+            state.deletedEntities = Set(deleted.entities)
         }
         let cluster = context.follower.state
         accessKeys = cluster.accessKeys
@@ -89,6 +90,7 @@ struct ProvisionSnapshot: Sendable {
         var query = ProtoFindDeleted()
         query.users = spec.users.map(\.name)
         query.accessKeys = spec.keys.map(\.id)
+        query.entities = spec.entities.map(\.idPrefix)
         let deleted = try await context.system.ask(.findDeleted(query)).deleted
         let isCurrent = await context.follower.wait(atMost: ClusterClientLimits.adminWait) {
             $0.revision >= deleted.revision

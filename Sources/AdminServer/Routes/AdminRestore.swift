@@ -30,6 +30,7 @@ struct AdminRestore: AdminRoute {
         case AdminPaths.restoreCluster:
             if request.hasChange { try await change(request.change) }
             let state = context.follower.state
+            reply.featureVersion = UInt32(state.featureVersion)
             if let restore = state.restore { reply.cluster = restore }
             if request.change.append.records.isEmpty { reply.buckets = state.restoringBuckets }
         case AdminPaths.restoreBucket: reply.state = try await step(request)

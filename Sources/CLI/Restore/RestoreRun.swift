@@ -22,10 +22,12 @@ struct RestoreRun {
 
     mutating func run() async throws {
         if let name = plan.bucket { return try await fill(try await reserve(name)) }
+        let records = try system.records()
+        try await requireSupport(for: records)
         let state = try await client.change(.begin(system.state.settings), of: source.id).cluster
         guard !state.isFinished else { return note("This backup was already restored here.") }
         hasBegun = true
-        try await sendRecords(from: Int(clamping: state.records))
+        try await send(records, from: Int(clamping: state.records))
         for bucket in system.state.buckets where bucket.hasRestore {
             try skip(partial: bucket.name)
         }
@@ -62,10 +64,20 @@ struct RestoreRun {
         return reply.buckets.filter { $0.name == new.name }
     }
 
-    private mutating func sendRecords(from start: Int) async throws {
+    /// Without the deletions, provisioning would create deleted keys and IAM users again.
+    private func requireSupport(for records: [ProtoRestoredRecord]) async throws {
+        guard records.contains(where: { !($0.deletedAccessKey + $0.deletedEntity).isEmpty }),
+            try await client.state().featureVersion < FeatureVersion.integrity
+        else { return }
+        throw CommandFailure(
+            "backup \(source.id) records deleted keys or IAM entities, which this cluster cannot "
+                + "keep before feature version \(FeatureVersion.integrity): finish the upgrade "
+                + "(`dstnode upgrade status`)")
+    }
+
+    private mutating func send(_ records: [ProtoRestoredRecord], from start: Int) async throws {
         let sealKeys = try source.reader.sealKeys()
         let keys = AccessKeys(root: nil) { sealKeys }
-        let records = try system.records()
         var batch = ProtoRestoredRecords.with { $0.first = UInt64(start) }
         var (bytes, progress) = (0, ProgressLine())
         for (index, var record) in records.enumerated() {

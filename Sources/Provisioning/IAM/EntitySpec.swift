@@ -30,12 +30,16 @@ package struct EntitySpec: Sendable, Equatable {
 
     /// The catalogue remembers only the id of a deleted entity, so part of the id is a hash of the
     /// name. The rest is random: sessions of a deleted role must not work for its successor.
-    func newEntity(now: WallTime) -> IAMEntity {
-        var entity = IAMEntity(kind, named: name, account: account, now: now)
+    package var idPrefix: String {
         let hash = Digest.of(Array("\(account)/\(name.lowercased())".utf8), .sha256)
         let digits = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZ234567")
-        let prefix = String(entity.id.prefix(4)) + String(hash.map { digits[Int($0 & 31)] })
-        entity.id = "\(prefix.prefix(Self.idPrefixCount))\(entity.id.dropFirst(Self.idPrefixCount))"
+        let id = kind.idPrefix + String(hash.map { digits[Int($0 & 31)] })
+        return String(id.prefix(Self.idPrefixCount))
+    }
+
+    func newEntity(now: WallTime) -> IAMEntity {
+        var entity = IAMEntity(kind, named: name, account: account, now: now)
+        entity.id = "\(idPrefix)\(entity.id.dropFirst(Self.idPrefixCount))"
         if kind == .role { entity.maxSessionSeconds = IAMLimits.sessionSeconds.lowerBound }
         if kind == .provider { entity.provider.url = url }
         return entity
