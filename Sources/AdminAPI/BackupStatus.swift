@@ -45,6 +45,8 @@ package struct BackupReport: Codable, Sendable, Equatable {
     package var pinnedBytes: UInt64 = 0
     /// `nil` if it holds only the catalogue.
     package var data: BackupDataReport?
+    /// Only in the response that begins it: a secret that a restore needs is stored on the node.
+    package var secretsWarning: String?
 
     package init(
         id: String, target: String, isScheduled: Bool, state: String, createdMilliseconds: Int64

@@ -29,11 +29,13 @@ package struct AdminContext: JobContext {
     package let logger: Logger
     /// The region that buckets are reported to be in.
     package let region: String
+    /// What a restore needs from this node's data directory, for whoever takes a backup.
+    let secretsWarning: String?
 
     package init(
         pool: WirePool, follower: ClusterFollower, catalogue: any CatalogueDoor,
         chunks: ChunksOverWire, objects: ObjectService, access: AccessStore, ring: KeyRing,
-        clocks: any Clocks, logger: Logger, region: String
+        clocks: any Clocks, logger: Logger, region: String, secretsWarning: String?
     ) {
         self.pool = pool
         self.follower = follower
@@ -45,6 +47,7 @@ package struct AdminContext: JobContext {
         self.clocks = clocks
         self.logger = logger
         self.region = region
+        self.secretsWarning = secretsWarning
     }
 
     package var system: AdminCatalogue { AdminCatalogue(catalogue: catalogue, clocks: clocks) }
@@ -80,6 +83,9 @@ extension AdminApplication {
                 var report = await StatusReport.ask(context.pool, follower)
                 report.problems += AdminRestore.problems(in: follower.state)
                 await jobs.backups.describe(in: &report)
+                if report.backup?.lastGood != nil, let warning = context.secretsWarning {
+                    report.notes = (report.notes ?? []) + [warning]
+                }
                 await jobs.conversion.describe(in: &report)
                 await monitor.describe(in: &report)
                 jobs.migration.describe(in: &report)

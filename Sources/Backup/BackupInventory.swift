@@ -44,6 +44,8 @@ package struct BackupInventory: Sendable {
         for found in ids where (id == nil || found == id) && !skipped.contains(found) {
             let name = "\(found)"
             let listing = try await target.list(name)
+            // A versioned bucket may still list a prefix that holds only delete markers.
+            if target is S3Target, listing.files.isEmpty { continue }
             let state = try await Self.state(of: name, listing, in: target)
             entries.append(
                 Entry(name: name, state: state, claimBytes: listing.files[BackupClaim.name]))

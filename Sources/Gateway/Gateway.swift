@@ -54,6 +54,8 @@ package final class Gateway: Service {
         /// Whether to read the backup records in the background, for ``backupStatus``.
         package var monitorsBackups = false
         package var backupSchedule: BackupSchedule?
+        /// Names the secrets that a restore needs and that only the data directory is known to hold.
+        package var secretsWarning: String?
         package var http = HTTPOptions()
         package var audit: AuditLog?
         /// `CONSOLE`.
@@ -169,7 +171,8 @@ package final class Gateway: Service {
         let context = AdminContext(
             pool: base.pool, follower: follower, catalogue: catalogue, chunks: chunks,
             objects: objects, access: access, ring: ring, clocks: base.clocks, logger: base.logger,
-            region: configuration.region ?? "us-east-1")
+            region: configuration.region ?? "us-east-1",
+            secretsWarning: configuration.secretsWarning)
         kms = configuration.vault.map { KMSService(vault: $0, clocks: base.clocks) }
         jobs = BackgroundJobs(
             context, version: configuration.node.version,

@@ -28,7 +28,7 @@ struct AdminBackups: AdminRoute {
         case ("POST", AdminPaths.startBackup):
             let withData = body.isEmpty ? nil : (try Self.decode(body) as BackupStart).withData
             if withData == true { try await requireData() }
-            var reply = try AdminApplication.json(try await starter.start(withData: withData))
+            var reply = try self.reply(beginning: try await starter.start(withData: withData))
             reply.status = 202
             return reply
         case ("POST", AdminPaths.backups): return try await begin(try Self.decode(body))
@@ -76,7 +76,13 @@ struct AdminBackups: AdminRoute {
         let producer = try await backups.begin(
             target: request.target, pinMilliseconds: request.pinSeconds * 1000,
             withData: request.withData == true, schedule: nil)
-        return try AdminApplication.json(producer.report)
+        return try reply(beginning: producer.report)
+    }
+
+    private func reply(beginning backup: BackupReport) throws -> Reply {
+        var backup = backup
+        backup.secretsWarning = context.secretsWarning
+        return try AdminApplication.json(backup)
     }
 
     private func requireData() async throws {

@@ -47,6 +47,12 @@ struct BackupCommand: AsyncParsableCommand {
         }
     }
 
+    private static func warn(ofSecrets backup: BackupReport) {
+        if let warning = backup.secretsWarning {
+            Terminal.complain("warning: \(warning.printable)")
+        }
+    }
+
     static func time(_ milliseconds: Int64) -> String {
         Timestamp.iso8601(WallTime(milliseconds: milliseconds))
     }
@@ -135,6 +141,7 @@ struct BackupCommand: AsyncParsableCommand {
                 pinExpiresMilliseconds: source.record.pinExpiresMilliseconds,
                 data: withData ? phase.progress : nil)
             if json { try Terminal.sayJSON(created) } else { Terminal.say(Self.text(created)) }
+            warn(ofSecrets: source.record)
             if let problem = created.data?.omission(in: "\(created.id)") {
                 throw CommandFailure(problem)
             }
@@ -207,6 +214,7 @@ struct BackupCommand: AsyncParsableCommand {
             if withData == true, record.data == nil {
                 throw CommandFailure("backup \(record.id) started without data; \(olderGateway)")
             }
+            warn(ofSecrets: record)
             if json { return try Terminal.sayJSON(record) }
             Terminal.say("backup \(record.id) started; `dstnode backup list` shows its state")
         }

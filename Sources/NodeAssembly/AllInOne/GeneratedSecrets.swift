@@ -49,6 +49,15 @@ enum GeneratedSecrets {
         return complete
     }
 
+    /// `nil` if both secrets come from the settings.
+    static func backupWarning(_ configuration: NodeConfiguration) -> String? {
+        let names: [String] = configuration.storedSecrets.keys.map(\.name).sorted()
+        guard !names.isEmpty else { return nil }
+        return "backups do not contain the generated \(names.joined(separator: " and ")), which a "
+            + "restore needs and only this node's disks hold: keep a copy of secrets/ in its data "
+            + "directory on another machine"
+    }
+
     private static func generate(
         _ setting: Setting, in layout: AllInOneLayout, logger: Logger
     ) throws -> Redacted<[UInt8]> {

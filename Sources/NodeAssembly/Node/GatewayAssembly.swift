@@ -28,6 +28,7 @@ enum GatewayAssembly {
         settings.sealKeys = base.sealKeys
         settings.provisioning = configuration.provisioning.value
         settings.monitorsBackups = true
+        settings.secretsWarning = GeneratedSecrets.backupWarning(configuration)
         settings.http = base.host.httpOptions
         let backup = configuration.backup
         settings.backupSchedule = try backup.target.map {
