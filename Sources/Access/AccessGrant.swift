@@ -65,6 +65,9 @@ package final class AccessGrant: Sendable {
 
     package var authorizer: Authorizer { state.withLock { $0.authorizer } }
 
+    /// The bucket of the first permission, with its settings as of the last ``check()``.
+    package var currentBucket: BucketAccess? { state.withLock { $0.allowed.first?.bucket } }
+
     package func changeContext(_ change: (inout PolicyContext) -> Void) {
         state.withLock { change(&$0.authorizer.context) }
     }

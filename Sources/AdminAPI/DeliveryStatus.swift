@@ -70,6 +70,8 @@ package struct QueueStatus: Codable, Sendable, Equatable {
     package var lastDropMilliseconds: Int64?
     package var lastResyncMilliseconds: Int64?
     package var isBucketDeleted = false
+    /// Its rules were put without a check of their author's rights; otherwise `nil`.
+    package var needsReview: Bool?
 
     package init(bucket: String, target: String) {
         self.bucket = bucket

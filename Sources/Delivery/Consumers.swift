@@ -40,6 +40,12 @@ extension ProtoTarget {
     /// Binds the encrypted secrets to the name and URL. No access key's id has a space.
     package var secretsContext: String { "target \(name) \(url)" }
 
+    /// - Parameter bucket: At a target of type `s3`.
+    package func arn(bucket: String = "BUCKET") -> String {
+        type == .s3
+            ? "arn:dstorage:replication::\(name):\(bucket)" : "arn:dstorage:sqs::\(name):\(type)"
+    }
+
     /// Whether the account's buckets may use this target.
     package func allows(account: String) -> Bool {
         account == UserName.builtIn || accounts.contains("*") || accounts.contains(account)

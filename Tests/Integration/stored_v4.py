@@ -189,6 +189,9 @@ class Check:
         """Resumes a target at a new address, with its stored secrets."""
         queued = wait_until("the queue's status", lambda: delivery_status(self.cluster, kind, target=target))
         self.test.assertEqual(queued["total"]["backlog"], len(self.stored["events"]))
+        self.test.assertEqual([queue["needsReview"] for queue in queued["queues"]], [True])
+        notes = wait_until("the status", lambda: json.loads(run(self.cluster, "status", "--json", code=None).stdout)["notes"])
+        self.test.assertIn(f"review the {kind} rules of bucket {QUEUED} for target {target}", " ".join(notes))
         run(self.cluster, "target", "update", target, "--url", url, "--keep-secrets", gateway=self.gateway)
         run(self.cluster, "target", "resume", target, gateway=self.gateway)
         total = wait_drained(self.cluster, kind, target=target)

@@ -32,6 +32,18 @@ extension AdminPolicy {
         if name == "sts:assumerole" {
             return try await explain(assuming: resource, by: caller, facts)
         }
+        if name == RuleAuthor.useTarget.lowercased() {
+            guard resource.hasPrefix("arn:dstorage:") else {
+                throw S3Error(.invalidRequest, "\(RuleAuthor.useTarget) takes a target's ARN.")
+            }
+            let decision = authorizer(of: caller, facts).decide(usingTarget: resource)
+            let request = ServiceRequest(RuleAuthor.useTarget, on: resource, caller: nil)
+            var explanation = caller.explanation(of: RuleAuthor.useTarget, on: resource, decision) {
+                $0.explain(request, in: facts)
+            }
+            explanation.notes = ["Whether the target is open to the account is not checked."]
+            return explanation
+        }
         guard
             let action = ["kms:Decrypt", "kms:GenerateDataKey"].first(where: {
                 $0.lowercased() == name

@@ -26,7 +26,9 @@ package struct DeliveryMonitor: Sendable {
             report.ranges.allSatisfy({ $0.leader != nil })
         else { return }
         do {
-            let status = try await survey(within: AdminLimits.statusDeadline).status
+            let survey = try await survey(within: AdminLimits.statusDeadline)
+            let (status, notes) = (survey.status, survey.reviewNotes)
+            if !notes.isEmpty { report.notes = (report.notes ?? []) + notes }
             report.targets = status.targets.isEmpty ? nil : status.targets
             report.problems += status.problems
         } catch {

@@ -10,6 +10,7 @@ struct DeliverySurvey {
     private static let lagMillisecondsMax: Int64 = 15 * 60_000
     /// A long queue drops events from 87.5 %.
     private static let queuePercentMax: UInt64 = 70
+    private static let reviewNotesMax: Int = 20
 
     var targets: [ProtoTargetState]
     /// Without watches.
@@ -35,6 +36,23 @@ struct DeliverySurvey {
         }
         status.total = DeliveryCounts(of: status.queues)
         return status
+    }
+
+    /// A line for each queue whose rules release 0.3.0 has stored.
+    var reviewNotes: [String] {
+        let notes: [String] = consumers.filter(\.needsReview).map { consumer in
+            let spec = consumer.spec
+            let place = spec.destination.isEmpty ? "" : ", bucket \(spec.destination)"
+            return "review the \(consumer.deliveryKind.rawValue) rules of bucket "
+                + "\(spec.bucketName) for target \(spec.target)\(place): their author's rights "
+                + "were not checked. Put them again to confirm them, or remove them"
+        }.sorted()
+        let more = notes.count - Self.reviewNotesMax
+        guard more > 0 else { return notes }
+        return notes.prefix(Self.reviewNotesMax) + [
+            "\(more) more rules need a review: see needsReview in `dstnode replication status "
+                + "--json` and `dstnode notification status --json`"
+        ]
     }
 
     /// The first few, for a message.
@@ -65,6 +83,7 @@ struct DeliverySurvey {
         queue.lastDropMilliseconds = progress.droppedMs == 0 ? nil : progress.droppedMs
         queue.lastResyncMilliseconds = progress.resyncedMs == 0 ? nil : progress.resyncedMs
         queue.isBucketDeleted = progress.isClosed
+        queue.needsReview = consumer.needsReview ? true : nil
         return queue
     }
 
@@ -149,6 +168,7 @@ extension ProtoTarget {
 
 extension ProtoConsumer {
     var deliveryKind: DeliveryKind { spec.kind == .replication ? .replication : .notification }
+    var needsReview: Bool { !spec.isAuthorized && !progress.isClosed }
 }
 
 extension ProtoConsumerProgress {

@@ -30,6 +30,7 @@ extension S3Application {
         let lifecycle = try LifecycleConfiguration(document: sent) { _ in
             UUID().uuidString.lowercased()
         }
+        try request.authorize(lifecycle)
         let version = FeatureVersion.interoperability
         if lifecycle.hasRuleWithoutFilter {
             try await access.require("A lifecycle rule without a Filter", version: version)

@@ -31,7 +31,7 @@ extension S3Application {
                 "Versioning must be 'Enabled' on the bucket to apply a replication configuration")
         }
         let consumers = try await consumers(
-            for: wanted, of: bucket, needsLock: settings.isLockEnabled)
+            for: wanted, of: bucket, needsLock: settings.isLockEnabled, by: request)
         try await request.grant.checkBeforeCommit()
         try await objects.setConsumers(
             consumers, kind: .replication, document: wanted.document, of: bucket.id)
@@ -54,7 +54,8 @@ extension S3Application {
 
     /// Contacts only new destinations, so that rules can be changed while a site is down.
     private func consumers(
-        for wanted: ReplicationConfiguration, of bucket: BucketInfo, needsLock: Bool
+        for wanted: ReplicationConfiguration, of bucket: BucketInfo, needsLock: Bool,
+        by request: S3Request
     ) async throws -> [ProtoConsumerSpec] {
         guard let delivery = configuration.delivery else {
             throw S3Error.notImplemented("replication")
@@ -70,7 +71,17 @@ extension S3Application {
                     "No target of type s3 with this name is available to the bucket's owner. An "
                         + "administrator adds one with `dstnode target add`.")
             }
-            let spec = try wanted.consumer(for: destination, at: target, of: bucket)
+            var spec = try wanted.consumer(for: destination, at: target, of: bucket)
+            try await request.authorize(
+                replicating: &spec, to: target, hasLock: needsLock,
+                sendsKMS: wanted.sendsKMSObjects(to: destination)
+            ) {
+                let sources = try await delivery.log.allConsumers().map(\.spec).filter {
+                    ($0.target, $0.destination) == (destination.target, destination.bucket)
+                }
+                return Set(sources.map(\.bucketName)).subtracting([bucket.name])
+                    .union([destination.bucket])
+            }
             consumers.append(spec)
             if existing.contains(where: { $0.id == spec.id && $0.options == spec.options }) {
                 continue

@@ -54,6 +54,10 @@ package struct ReplicationConfiguration: Sendable {
         (document, self.rules, self.destinations) = (xml.bytes, rules, destinations)
     }
 
+    package func sendsKMSObjects(to destination: DestinationName) -> Bool {
+        rules.contains { $0.destination == destination && $0.options.kmsKeyID != nil }
+    }
+
     /// - Parameter target: The one that `destination` names.
     package func consumer(
         for destination: DestinationName, at target: ProtoTarget, of bucket: BucketInfo

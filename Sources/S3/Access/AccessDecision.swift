@@ -11,7 +11,7 @@ package enum AccessDecision: Equatable, Sendable, CustomStringConvertible {
 
     case rootRepair, administratorRepair
     /// An action of another service, for a key that needs no policy for it.
-    case rootKey, accountKey
+    case rootKey, accountKey, administrator
     /// With the policy's source, as in ``IdentityPolicies``.
     case allowedByIdentity(String, StatementLabel)
     case allowedByTrust(StatementLabel)
@@ -47,7 +47,7 @@ package enum AccessDecision: Equatable, Sendable, CustomStringConvertible {
         switch self {
         case .rootRepair, .anyUser, .bucketOwner, .objectOwner, .uploadInitiator, .allowedByPolicy,
             .allowedByBucketACL, .allowedByObjectACL, .administratorRepair, .rootKey, .accountKey,
-            .allowedByIdentity, .allowedByTrust:
+            .allowedByIdentity, .allowedByTrust, .administrator:
             true
         case .denied, .notAllowed, .anonymousAccessBlocked, .publicPolicyIgnored,
             .publicGrantIgnored, .ownedByAnother, .initiatedByAnother, .notAWriter,
@@ -63,6 +63,7 @@ package enum AccessDecision: Equatable, Sendable, CustomStringConvertible {
         case .administratorRepair:
             "allowed: an administrator may repair the access settings of any bucket"
         case .rootKey: "allowed for the root key"
+        case .administrator: "allowed for an administrator"
         case .accountKey: "allowed for a key of the account"
         case .allowedByIdentity(let source, let statement): "allowed by \(statement) of \(source)"
         case .allowedByTrust(let statement): "allowed by \(statement) of the role's trust policy"

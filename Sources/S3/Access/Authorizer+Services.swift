@@ -47,6 +47,21 @@ extension Authorizer {
         return decide(.admin(action), in: context(with: [:], owner: UserName.builtIn))
     }
 
+    /// ``RuleAuthor/useTarget``, by the caller's own policies.
+    package func decide(usingTarget arn: String) -> AccessDecision {
+        guard requester.user != nil else { return .noGrant }
+        if isAdministrator { return requester.isRoot ? .rootKey : .administrator }
+        // The fifth field of these ARNs is no account.
+        let request = ServiceRequest(RuleAuthor.useTarget, on: arn, caller: nil)
+        return decide(request, in: context(with: [:]))
+    }
+
+    /// Those of the caller's identity, key and session.
+    var ownPolicies: [Policy] {
+        (identityPolicies?.entries.map(\.policy) ?? [])
+            + [requester.keyPolicy, requester.sessionPolicy].compactMap { $0 }
+    }
+
     /// The root key, or a principal that is allowed every admin action in this request.
     package var isAdministrator: Bool { AdminAction.allCases.allSatisfy { decide($0).isAllowed } }
 

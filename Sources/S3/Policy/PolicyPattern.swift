@@ -134,16 +134,25 @@ struct PolicyPattern: Sendable {
             asAccount.principal = .user(name: caller.account, accessKeyID: key)
             if matches(text, for: action, in: asAccount, budget: &budget) == true { return true }
         }
+        return resolved(for: action, in: context, budget: &budget)?.matches(text, budget: &budget)
+    }
+
+    /// With the values of its variables; `nil` if one has none.
+    func resolved(
+        for action: PolicyAction?, in context: PolicyContext, budget: inout MatchBudget
+    ) -> Wildcard? {
         var wildcard = start
         for variable in variables {
             let found = context.value(
                 of: variable.key, tag: variable.name, for: action,
                 inResourcePolicy: isInResourcePolicy)
             guard let value = found ?? variable.defaultValue else { return nil }
-            guard budget.spend(value.utf8.count + variable.following.count) else { return false }
+            guard budget.spend(value.utf8.count + variable.following.count) else {
+                return Wildcard()
+            }
             wildcard.append(literal: folded(value).utf8)
             wildcard.append(variable.following)
         }
-        return wildcard.matches(text, budget: &budget)
+        return wildcard
     }
 }

@@ -106,6 +106,30 @@ struct Wildcard: Sendable {
         return tokens.count >= prefix.count
     }
 
+    /// A text that it matches and that starts with `prefix`; `nil` if there is none.
+    ///
+    /// - Parameter suffix: Ends the text, if the pattern ends with `*`.
+    func example(startingWith prefix: [UInt8], endingWith suffix: [UInt8]) -> [UInt8]? {
+        var (token, position) = (0, 0)
+        while position < prefix.count {
+            guard token < tokens.count else { return nil }
+            if tokens[token] == Self.anyText { break }
+            if tokens[token] == Self.anyScalar {
+                position = Self.scalarEnd(in: prefix, from: position)
+            } else if tokens[token] == UInt16(prefix[position]) {
+                position += 1
+            } else {
+                return nil
+            }
+            token += 1
+        }
+        let rest: [UInt8] = tokens[token...].map { $0 < Self.anyText ? UInt8($0) : Self.filler }
+        return prefix + rest + (tokens.last == Self.anyText ? suffix : [])
+    }
+
+    /// Stands for any character in an example, which messages quote.
+    static let filler: UInt8 = UInt8(ascii: "*")
+
     private static func scalarEnd(in text: [UInt8], from start: Int) -> Int {
         var end = start + 1
         while end < min(text.count, start + 4), UTF8.isContinuation(text[end]) { end += 1 }
