@@ -51,6 +51,8 @@ extension RangeChange {
         (usage.settings.migration, usage.settings.hasConsumers_p) = (0, false)
         try usageTable?.save(usage)
         state.settings = restored
+        guard writer.rules >= FeatureVersion.integrity else { return }
+        writer.registers[.eventClock] = max(writer.registers[.eventClock], restored.eventClock &+ 1)
     }
 
     private func finishRestore(

@@ -67,8 +67,33 @@ struct EventEncoder: Sendable {
         if record.isVersioned, let version = VersionID(bytes: record.version) {
             fields += #","versionId":\#(json: version.description)"#
         }
-        let sequencer = Self.hex(timeline) + Self.hex(record.originalSequence)
-        return fields + #","sequencer":"\#(sequencer)""#
+        if record.hasMetadata { fields += Self.fields(of: record.metadata) }
+        return fields + #","sequencer":"\#(sequencer(of: record))""#
+    }
+
+    /// A catalogue restore repeats sequences, and also clocks that were ahead. Its timeline is a
+    /// later time in milliseconds, which makes up for 2,048 changes in each.
+    private func sequencer(of record: ProtoChangeRecord) -> String {
+        record.clock == 0
+            ? Self.hex(timeline) + Self.hex(record.originalSequence)
+            : Self.hex(record.clock) + Self.hex(timeline << 11 &+ record.originalSequence)
+    }
+
+    /// As in MinIO, `userMetadata` also has the standard headers, in lower case.
+    private static func fields(of metadata: ProtoEventMetadata) -> String {
+        let type: String =
+            metadata.headers.first { $0.name == "content-type" }?.value ?? "binary/octet-stream"
+        var members: [String] = [#""content-type":\#(json: type)"#]
+        for header in metadata.headers where header.name != "content-type" {
+            members.append("\(json: header.name):\(json: header.value)")
+        }
+        for item in metadata.userMetadata {
+            let name: String = item.name.split(separator: "-", omittingEmptySubsequences: false)
+                .map { "\($0.prefix(1).uppercased())\($0.dropFirst())" }.joined(separator: "-")
+            members.append("\(json: "X-Amz-Meta-" + name):\(json: item.value)")
+        }
+        let list: String = members.joined(separator: ",")
+        return #","contentType":\#(json: type),"userMetadata":{\#(list)}"#
     }
 
     private func encoded(key: Data) -> String {

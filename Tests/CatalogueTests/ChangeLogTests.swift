@@ -35,6 +35,28 @@ struct ChangeLogTests {
         #expect(try read(2).map(\.kind) == [.put, .expire])
     }
 
+    @Test func `events get a clock from version 5, and metadata if their rule is authorized`()
+        throws
+    {
+        var authorized = spec(1)
+        authorized.isAuthorized = true
+        try set([authorized, spec(2)])
+        let item = ProtoNameValue.with { ($0.name, $0.value) = ("a", "b") }
+        try bucket.put { $0.head.userMetadata = [item] }
+        try bucket.apply(bucket.make.raiseRules(to: FeatureVersion.integrity))
+        var ahead = bucket.make.put("k", size: 1)
+        ahead.putObject.head.userMetadata = [item]
+        ahead.timeMs += 60_000
+        ahead.leaderTimeMs = ahead.timeMs
+        try bucket.apply(ahead)
+        try bucket.delete()
+        let records = try read(1)
+        #expect(records.map(\.metadata.userMetadata) == [[], [item], []])
+        #expect(records[0].clock == 0 && records[1].clock > 0)
+        #expect(records[2].clock >= records[1].clock)
+        #expect(try read(2).allSatisfy { !$0.hasMetadata })
+    }
+
     @Test func `an acknowledgement from another timeline removes nothing`() throws {
         try set([spec(1)])
         try bucket.put()

@@ -22,7 +22,8 @@ from erasure_case import CUSTOMER_KEY
 from event_receivers import Webhook
 from fragments import inspect, wait_for_coded_writes
 from iam_case import aws_client, create_user
-from targets import add_target, delivery_status, run, wait_drained
+from source_stores import MinIO, needs_sources
+from targets import add_target, delivery_status, run, subscribe, wait_drained
 from vault_server import VaultServer, needs_vault
 
 pytestmark = pytest.mark.extended
@@ -392,6 +393,71 @@ class Batches(RestoreCase):
         self.restore(new)
         self.assertEqual(after.list_users(MaxItems=200)["Users"], before.list_users(MaxItems=200)["Users"])
         self.assert_bucket(new.s3(), "data", record(s3, "data"))
+
+
+class Continuity(RestoreCase):
+    def provision_file(self, name, **declared):
+        (self.target / name).write_text(json.dumps(declared))
+        return str(self.target / name)
+
+    @pytest.mark.ci
+    def test_revocations_and_sequencers_outlast_two_restores(self):
+        file = self.provision_file(
+            "all.json", keys=[{"access_key": name, "secret": "a-provisioned-secret"} for name in ("leaked", "kept")],
+            iam={"users": [{"name": "former"}]})
+        site, hook = self.single(PROVISION_FILE=file), self.enterContext(Webhook())
+        self.key = {"ENCRYPTION_KEY": site.secrets()["ENCRYPTION_KEY"]}
+        run(site, "key", "delete", "leaked")
+        run(site, "iam", "user", "delete", "former")
+        site.s3().create_bucket(Bucket="data")
+        subscribe(site.s3(), "data", add_target(site, "hook", hook.type, hook.url)["arn"])
+        self.assertIn("ENCRYPTION_KEY", run(site, "backup", "create", "--to", self.target).stderr)
+        self.assertIn("keep a copy of secrets/", run(site, "status", code=None).stdout)
+        for _ in range(2):
+            backup = self.back_up(site)
+            for _ in range(5):
+                site.s3().put_object(Bucket="data", Key="k")
+            wait_drained(site, "notification")
+            site.kill_all()
+            site = self.single(**self.key)
+            self.restore(site, "--id", backup)
+            run(site, "target", "resume", "hook")
+        site.nodes[0].terminate()
+        site.nodes[0].environment["PROVISION_FILE"] = file
+        site.start()
+        site.s3().put_object(Bucket="data", Key="k")
+        wait_drained(site, "notification")
+        sequencers = [event["Records"][0]["s3"]["object"]["sequencer"] for event in hook.events()]
+        self.assertEqual((len(sequencers), sequencers), (11, sorted(set(sequencers))))
+        s3_client(site.endpoint, "kept", "a-provisioned-secret").list_buckets()
+        with self.assertRaisesRegex(ClientError, "InvalidAccessKeyId"):
+            s3_client(site.endpoint, "leaked", "a-provisioned-secret").list_buckets()
+        self.assertEqual(aws_client("iam", site.endpoint, (site.access_key, site.secret_key)).list_users()["Users"], [])
+
+    def test_a_deleted_key_that_the_new_cluster_has_stops_the_restore(self):
+        file = self.provision_file("keys.json", keys=[{"access_key": "leaked", "secret": "a-provisioned-secret"}])
+        old, new = self.single(PROVISION_FILE=file, **self.key), self.single(PROVISION_FILE=file)
+        run(old, "key", "delete", "leaked")
+        self.assertNotIn("ENCRYPTION_KEY", run(old, "backup", "create", "--with-data", "--to", self.target).stderr)
+        self.assertIn("leaked was deleted before the backup", self.restore(new, code=1))
+        run(new, "key", "delete", "leaked")
+        self.restore(new)
+
+    @needs_sources
+    def test_a_deleted_backup_is_not_listed_in_a_versioned_bucket(self):
+        site, store = self.single(), MinIO().start()
+        self.addCleanup(store.close)
+        store.client().create_bucket(Bucket="backups", ObjectLockEnabledForBucket=True)
+        environment = {
+            **site.client_environment(), "BACKUP_S3_ENDPOINT": store.url,
+            "BACKUP_S3_ACCESS_KEY": store.access_key, "BACKUP_S3_SECRET_KEY": store.secret_key}
+
+        def backup(*arguments):
+            return json.loads(subprocess.check_output([DSTNODE, "backup", *arguments, "--json"], env=environment))
+
+        first, second = (backup("create", "--to", "s3://backups/main")["id"] for _ in range(2))
+        backup("delete", first)
+        self.assertEqual([one["id"] for one in backup("list", "s3://backups/main")["backups"]], [second])
 
 
 class Targets(RestoreCase):

@@ -81,6 +81,15 @@ class Listen(ListenCase):
         self.put("bob/b")
         self.assert_ends(stream, "AccessDenied")
 
+    def test_metadata_is_shown_only_to_a_listener_that_may_read_it(self):
+        self.keys["reader"] = self.new_key("alice", policy(
+            statement("Allow", "s3:*", [self.name, f"{self.name}/*"]),
+            statement("Deny", "s3:GetObject", [f"{self.name}/secret"])))
+        stream = self.listen(user="reader")
+        self.put("open", "secret")
+        objects = [record["s3"]["object"] for record in self.records(stream, 2)]
+        self.assertEqual([("contentType" in one, "userMetadata" in one) for one in objects], [(True, True), (False, False)])
+
     def test_a_stream_ends_with_its_bucket(self):
         stream = self.listen()
         self.put("a")

@@ -79,9 +79,21 @@ class Notifications(NotificationCase):
                 "bucket": {"name": self.name, "ownerIdentity": {"principalId": "alice"}, "arn": f"arn:aws:s3:::{self.name}"},
                 "object": {
                     "key": quote_plus(key, safe="/"), "size": 4, "eTag": hashlib.md5(b"data").hexdigest(),
+                    "contentType": "binary/octet-stream", "userMetadata": {"content-type": "binary/octet-stream"},
                     "sequencer": sequencer},
             },
         }]}])
+
+    def test_events_carry_metadata_as_in_minio(self):
+        self.configure(rule("ObjectCreated:* ObjectRemoved:*", MINIO_ARN))
+        where = {"Bucket": self.name, "Key": "a"}
+        self.alice.put_object(**where, ContentType="text/plain", CacheControl="no-cache", Metadata={"my-key": 'a "b"'})
+        self.alice.put_object_tagging(**where, Tagging=TAGS)
+        self.alice.delete_object(**where)
+        expected = "text/plain", {"content-type": "text/plain", "cache-control": "no-cache", "X-Amz-Meta-My-Key": 'a "b"'}
+        objects = [record["s3"]["object"] for record in self.records()]
+        self.assertEqual(
+            [(one.get("contentType"), one.get("userMetadata")) for one in objects], [expected, expected, (None, None)])
 
     def test_every_change_sends_one_event(self):
         s3, where = self.alice, {"Bucket": self.name, "Key": "a"}

@@ -30,7 +30,7 @@ extension BucketChange {
         record.isFromPeer = isFromPeer
         for queue in try consumers {
             if !queue.isReplication {
-                try notify(queue, of: record)
+                try notify(queue, of: record, head: record.isMarker ? nil : head)
             } else if !isFromPeer,
                 let rule = queue.spec.replicationRule(
                     for: kind, key: key, tags: tags.tags, state: head.replication)
@@ -75,14 +75,31 @@ extension BucketChange {
         return record
     }
 
-    private func notify(_ queue: ConsumerQueue, of record: ProtoChangeRecord) throws(SQLiteError) {
+    /// - Parameter head: Of the version, unless the change removes it or adds a delete marker.
+    private func notify(
+        _ queue: ConsumerQueue, of record: ProtoChangeRecord, head: ProtoObjectHead? = nil
+    ) throws(SQLiteError) {
         guard let rule = queue.spec.notificationRule(for: record.kind, key: record.key) else {
             return
         }
         var record = record
         record.rule = rule.id
         if let requester = range.requester { record.requester = requester }
+        if range.writer.rules >= FeatureVersion.integrity {
+            record.clock = tickEventClock()
+            if let head, queue.spec.isAuthorized {
+                record.metadata.headers = head.headers
+                record.metadata.userMetadata = head.userMetadata
+            }
+        }
         try appendOrCountGap(record, to: queue)
+    }
+
+    /// It never falls, and is not behind any version that the bucket has received from a peer.
+    private func tickEventClock() -> UInt64 {
+        let time = max(range.writer.registers[.eventClock], HybridClock.now(at: range.clocks))
+        range.writer.registers[.eventClock] = time
+        return UInt64(max(time, usage?.lastSequence ?? 0))
     }
 
     private func appendOrCountGap(

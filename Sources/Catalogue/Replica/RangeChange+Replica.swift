@@ -101,10 +101,10 @@ extension BucketChange {
         }
         let kind: ProtoChangeKind =
             body == nil ? .deleteMarker : head.partCount > 0 ? .completeUpload : .put
+        noteReplica(sequence: place.sequence + UInt64(place.displaced.count))
         try log(kind, key: key, head: &head, tags: tags, isFromPeer: true)
         for id in place.displaced.reversed() { try displace(id, of: key) }
         try insert(head, key: key, tags: tags, body: body, sequence: place.sequence)
-        noteReplica(sequence: place.sequence + UInt64(place.displaced.count))
     }
 
     private mutating func displace(_ id: Data, of key: Data) throws(SQLiteError) {

@@ -12,9 +12,12 @@ enum HybridClock {
 
     /// The random step makes a tie between two sites rare.
     static func next(after last: Int64, at clocks: CommandClocks, random: UInt64) -> Int64 {
+        max(last, now(at: clocks)) + 1 + Int64(random & 0x1FF)
+    }
+
+    static func now(at clocks: CommandClocks) -> Int64 {
         let time = min(clocks.leader > 0 ? clocks.earlier : clocks.proposer, timeMax)
-        let now = Int64(VersionID.importedSequenceEnd) + time << timeShift
-        return max(last, now) + 1 + Int64(random & 0x1FF)
+        return Int64(VersionID.importedSequenceEnd) + time << timeShift
     }
 }
 

@@ -32,8 +32,13 @@ extension S3Application {
         if !wanted.isEmpty {
             try await access.require(
                 "A notification configuration", version: FeatureVersion.interoperability)
-            let targets = try await configuration.delivery?.targets.states().map(\.target)
-            consumers = try wanted.consumers(of: bucket.info, targets: targets ?? [])
+            let targets = try await configuration.delivery?.targets.states().map(\.target) ?? []
+            consumers = try wanted.consumers(of: bucket.info, targets: targets)
+            for target in targets {
+                guard let index = consumers.firstIndex(where: { $0.target == target.name })
+                else { continue }
+                try request.authorize(notifying: &consumers[index], target)
+            }
             try await nameRequesters(request)
         } else if !mayHaveNotifications(bucket) {
             return Reply(200)
@@ -85,6 +90,7 @@ extension S3Application {
             do {
                 try await stream.run(
                     authorize: { try await grant.checkBeforeCommit() },
+                    mayRead: grant.mayRead,
                     write: { try await write([ByteBuffer(bytes: $0)]) })
             } catch {
                 await stream.close()

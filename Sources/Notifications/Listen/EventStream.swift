@@ -27,6 +27,8 @@ package struct EventStream: Sendable {
         (spec.bucketName, spec.bucketOwner) = (bucket.name, bucket.user)
         spec.options = Data([EventFormat.listen.rawValue])
         spec.queueBytesMax = ChangeLogLimits.watchQueueBytes
+        // `run` decides for each event whether the listener sees its metadata.
+        spec.isAuthorized = true
         slot = try listeners.admit(account)
         self.request = request
         timeline = listeners.timeline()
@@ -44,12 +46,15 @@ package struct EventStream: Sendable {
     /// Ends only by an error, which the caller passes on by closing the connection: after a
     /// complete response, MinIO's clients reconnect without reporting the gap.
     ///
-    /// - Parameter authorize: Throws once the listener has lost its permission.
+    /// - Parameters:
+    ///   - authorize: Throws once the listener has lost its permission.
+    ///   - mayRead: Whether the listener may read the changed version, and so its metadata.
     package func run(
-        authorize: () async throws -> Void, write: ([UInt8]) async throws -> Void
+        authorize: () async throws -> Void, mayRead: (ProtoChangeRecord) throws -> Bool,
+        write: ([UInt8]) async throws -> Void
     ) async throws {
         do {
-            try await send(authorize, write)
+            try await send(authorize, mayRead, write)
         } catch let error as S3Error {
             let line = """
                 {"Records":null,\
@@ -63,7 +68,8 @@ package struct EventStream: Sendable {
     package func close() async { await watch.drop() }
 
     private func send(
-        _ authorize: () async throws -> Void, _ write: ([UInt8]) async throws -> Void
+        _ authorize: () async throws -> Void, _ mayRead: (ProtoChangeRecord) throws -> Bool,
+        _ write: ([UInt8]) async throws -> Void
     ) async throws {
         let (listeners, keepAlive) = (slot.listeners, request.keepAlive)
         var watch = watch
@@ -83,6 +89,7 @@ package struct EventStream: Sendable {
                     lines.removeAll()
                 }
                 if !showsRequesters { record.clearRequester() }
+                if record.hasMetadata, try !mayRead(record) { record.clearMetadata() }
                 guard let message = encoder.message(record) else { throw S3Error(.internalError) }
                 lines += message.body
                 lines.append(UInt8(ascii: "\n"))
