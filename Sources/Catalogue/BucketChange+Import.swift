@@ -7,22 +7,73 @@ import SQLite
 extension BucketChange {
     var isMigrating: Bool { settings.migration != 0 }
 
-    /// Keeps a migration from undoing what a client does in this command.
-    func recordLocalChange(_ key: Data, overriding scope: ImportTables.Scope) throws(SQLiteError) {
-        if isMigrating { try range.imports.record(bucket, key, overriding: scope) }
-    }
+    /// Also after a migration was interrupted, so that another can take it up again.
+    var recordsChanges: Bool { isMigrating || settings.pastMigration.changesLeft > 0 }
 
     /// A new version or delete marker replaces the null version, unless it gets an id.
-    func recordLocalWrite(_ key: Data) throws(SQLiteError) {
+    mutating func recordLocalWrite(_ key: Data) throws(SQLiteError) {
         try recordLocalChange(
             key, overriding: settings.versioning == .enabled ? .nothing : .version(Data()))
+    }
+
+    /// An imported version stops following the source. The caller stores `head`.
+    func detach(_ version: StoredVersion, head: inout ProtoObjectHead) throws(SQLiteError) {
+        head.origin.isEdited = true
+        try range.imports.record(bucket, version.key, overriding: .version(version.id))
+    }
+
+    func detach(_ version: StoredVersion?) throws(SQLiteError) {
+        guard let version, version.isImported, !version.state.origin.isEdited else { return }
+        var head = try decode(ProtoObjectHead.self, version.head)
+        try detach(version, head: &head)
+        try updateRow(version, head: head, modified: version.modifiedMs)
+    }
+
+    /// After a delete by version id, the version that has become current must outlive its expiry
+    /// at the source, where it is still noncurrent.
+    func keepUncovered(by target: ProtoDeleteTarget, deleted: StoredVersion?) throws(SQLiteError) {
+        guard recordsChanges, range.writer.rules >= FeatureVersion.integrity else { return }
+        if target.hasUncovered {
+            try detach(find(target.key, version: target.uncovered))
+        } else if !isMigrating, deleted?.isCurrent == true {
+            try detach(find(target.key))
+        }
+    }
+
+    /// Logs the deletion of a version that only the source has. Call it before that is recorded.
+    func logUncopied(_ target: ProtoDeleteTarget) throws(SQLiteError) {
+        guard isMigrating, target.hasUncopied, range.writer.rules >= FeatureVersion.integrity,
+            try !range.imports.isOverridden(bucket, target.key, id: target.uncopied.version)
+        else { return }
+        var head = ProtoObjectHead()
+        (head.version, head.etag) = (target.uncopied.version, target.uncopied.etag)
+        let version = StoredVersion(
+            bucket: bucket, key: target.key, position: 0, noncurrentMs: 0,
+            size: Int64(clamping: target.uncopied.size), modifiedMs: target.uncopied.modifiedMs,
+            etag: head.etag, kind: target.uncopied.isMarker ? .marker : .inline, bodyRow: nil,
+            head: encode(head), body: nil, state: .with { $0.version = head.version })
+        try logRemoval(.delete, of: version)
+    }
+
+    /// Records a version as if a client had just written, edited or deleted it.
+    mutating func adopt(_ name: ProtoVersionName) throws(SQLiteError) {
+        guard let found = try table.find(bucket, name.key, version: name.version) else {
+            return try recordLocalChange(name.key, overriding: .version(name.version))
+        }
+        if found.isImported { return try detach(found) }
+        try recordLocalChange(name.key, overriding: found.id.isEmpty ? .version(Data()) : .nothing)
+        guard found.isInHeads, found.sequence == 0 else { return }
+        // Without a sequence, this null version would be older than every import.
+        var head = try decode(ProtoObjectHead.self, found.head)
+        head.nullSequence = VersionID.importedSequenceEnd
+        try updateRow(found, head: head, modified: found.modifiedMs)
     }
 
     func refusal(
         of command: ProtoImportVersion, over old: StoredVersion?
     ) throws(SQLiteError) -> RangeResult? {
         let head = command.head
-        guard settings.migration == command.migration else {
+        guard settings.migration == command.migration, !settings.pastMigration.needsAdoption else {
             return RangeResult(.invalidBucketState, "the bucket is not part of this migration")
         }
         let isOverridden = try range.imports.isOverridden(bucket, command.key, id: head.version)

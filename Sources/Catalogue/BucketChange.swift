@@ -75,7 +75,7 @@ struct BucketChange {
             head.clearOrigin()
             head.clearReplication()
         }
-        guard settings.versioning != .never || isMigrating, let last = usage?.lastSequence
+        guard settings.versioning != .never || recordsChanges, let last = usage?.lastSequence
         else { return }
         let next =
             settings.isReplicated
@@ -86,6 +86,17 @@ struct BucketChange {
         } else {
             head.nullSequence = UInt64(next)
         }
+    }
+
+    /// Keeps a migration from undoing what a client does in this command.
+    mutating func recordLocalChange(
+        _ key: Data, overriding scope: ImportTables.Scope
+    ) throws(SQLiteError) {
+        guard recordsChanges else { return }
+        try range.imports.record(bucket, key, overriding: scope)
+        guard let left = usage?.settings.pastMigration.changesLeft, left > 0 else { return }
+        usage?.settings.pastMigration.changesLeft = left - 1
+        isChanged = true
     }
 
     /// Orders later local versions after a replica.
@@ -203,10 +214,7 @@ struct BucketChange {
         let needsTags = settings.hasConsumers_p && head.tagCount > 0
         let tags = needsTags ? try table.tags(bucket, version.key, id: version.id) : ProtoTagSet()
         try log(kind, key: version.key, head: &head, tags: tags)
-        if isMigrating, version.isImported {
-            head.origin.isEdited = true
-            try recordLocalChange(version.key, overriding: .version(version.id))
-        }
+        if recordsChanges, version.isImported { try detach(version, head: &head) }
         try updateRow(version, head: head, modified: modified)
     }
 

@@ -44,6 +44,7 @@ enum CommandVersions {
         case .setConversionPolicy, .swapChunk, .advanceConversion: FeatureVersion.interoperability
         case .beginImport, .endImport, .importVersion, .storeReplica:
             FeatureVersion.interoperability
+        case .adoptVersions: FeatureVersion.integrity
         }
     }
 }

@@ -4,7 +4,8 @@ import Messages
 import SQLite
 
 /// The rows of one bucket in a snapshot: each key's versions from the newest to the oldest, then
-/// the open uploads. A restore resumes by a row's number, so the order must stay the same. Blocks.
+/// the open uploads, then a migration's record of local changes. A restore resumes by a row's
+/// number, so the order must stay the same. Blocks.
 package final class ExportedRows {
     /// The parts of an upload, and the version that follows them.
     private struct Parts {
@@ -18,12 +19,14 @@ package final class ExportedRows {
     private let destination: UInt64
     private var versions: SQLiteStatement?
     private var uploads: SQLiteStatement?
+    private var changes: SQLiteStatement?
     private var parts: Parts?
     /// Of the object or upload that the last row belongs to.
     package private(set) var head = ProtoObjectHead()
 
     init(
-        _ connection: SQLiteConnection, _ bucket: UInt64, destination: UInt64, withUploads: Bool
+        _ connection: SQLiteConnection, _ bucket: UInt64, destination: UInt64, withUploads: Bool,
+        withChanges: Bool
     ) throws {
         (self.connection, self.bucket, self.destination) = (connection, bucket, destination)
         versions = try connection.prepare(
@@ -36,6 +39,14 @@ package final class ExportedRows {
             ORDER BY 10, 1
             """
         ).bind(1, RangeSchema.column(bucket))
+        if withChanges, try ImportTables(connection: connection).exist() {
+            changes = try connection.prepare(
+                """
+                SELECT key, scope, id FROM changed_keys LEFT JOIN overrides USING (bucket, key)
+                WHERE bucket = ?1 ORDER BY key, id
+                """
+            ).bind(1, RangeSchema.column(bucket))
+        }
         guard withUploads else { return }
         uploads = try connection.prepare(
             "SELECT value FROM uploads WHERE bucket = ?1 ORDER BY key, upload"
@@ -57,7 +68,16 @@ package final class ExportedRows {
             return try begin(upload, withPartsOf: upload.id, then: nil)
         }
         uploads = nil
+        if let changes, try changes.step() { return Self.change(in: changes) }
+        changes = nil
         return nil
+    }
+
+    private static func change(in found: SQLiteStatement) -> ProtoRestoredRow {
+        var change = ProtoRestoredChange()
+        change.overridesAll = found.integer(1) == ImportTables.Scope.all.column
+        if !found.isNothing(2) { change.overridden = found.data(2) }
+        return .with { ($0.key, $0.change) = (found.data(0), change) }
     }
 
     private func row(of stored: StoredVersion) throws -> ProtoRestoredRow {

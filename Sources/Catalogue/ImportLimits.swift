@@ -5,6 +5,8 @@ import Messages
 /// What an import command may not be, whatever the state.
 enum ImportLimits {
     static let overridesPerQueryMax = 500
+    /// Changes that are still recorded after a migration was interrupted.
+    static let laterChangesMax: UInt32 = 1_000_000
     static var rowsPerEndMax: Int { ProcessDoors.limit(5_000, tight: 2) }
 
     static func migration(_ id: UInt64) -> String? { id == 0 ? "a migration's id is not 0" : nil }
@@ -19,6 +21,23 @@ enum ImportLimits {
         case .put: return metadata(of: command) ?? body(of: command)
         case .unknown, .UNRECOGNIZED: return "the import action is unknown"
         }
+    }
+
+    static func broken(by command: ProtoAdoptVersions) -> String? {
+        if command.versions.count > overridesPerQueryMax { return "too many versions" }
+        return migration(command.migration)
+            ?? command.versions.lazy.compactMap {
+                RangeLimits.key($0.key) ?? RangeLimits.version($0.version)
+            }.first
+    }
+
+    /// Release 0.3.0 takes such a row for an empty one.
+    static func restoredChange(in kind: ProtoRangeCommand.OneOf_Kind) -> String? {
+        guard case .restoreBucket(let command) = kind else { return nil }
+        for row in command.append.rows {
+            if case .change = row.kind { return "the row is empty" }
+        }
+        return nil
     }
 
     static func broken(by command: ProtoStoreReplica) -> String? {

@@ -16,7 +16,7 @@ struct ImportTables {
             PRIMARY KEY (bucket, key, id)
         ) WITHOUT ROWID
         """,
-        // The other two last until EndImport. scope: the widest Scope of the key's changes.
+        // The other two last until a migration finishes. scope: the widest of the key's changes.
         """
         CREATE TABLE changed_keys (
             bucket INTEGER NOT NULL, key BLOB NOT NULL, scope INTEGER NOT NULL,

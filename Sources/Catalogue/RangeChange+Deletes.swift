@@ -75,12 +75,17 @@ extension BucketChange {
                 return ProtoDeleteOutcome(target.ifMatch.isEmpty ? .none : .noSuchKey)
             }
         }
+        if found == nil, target.hasVersion || settings.versioning == .never {
+            try logUncopied(target)
+        }
         guard target.hasVersion else { return try delete(target.key, current: found, owner: owner) }
         var outcome = ProtoDeleteOutcome.with { $0.version = target.version }
         if let found { outcome = try delete(version: found, bypassing: target.bypassesGovernance) }
-        if outcome.failure == .none, found?.isImported != false {
+        guard outcome.failure == .none else { return outcome }
+        if found?.isImported != false {
             try recordLocalChange(target.key, overriding: .version(target.version))
         }
+        try keepUncovered(by: target, deleted: found)
         return outcome
     }
 
@@ -135,7 +140,11 @@ extension BucketChange {
         else { return ProtoDeleteOutcome(.versionChanged) }
         if try awaitsReplication(found) { return ProtoDeleteOutcome(.versionChanged) }
         if isCurrent { return try delete(expiry.key, current: found, isExpiry: true) }
-        return try delete(version: found, bypassing: false, isExpiry: true)
+        let outcome = try delete(version: found, bypassing: false, isExpiry: true)
+        if outcome.isRemoved, found.isImported {
+            try recordLocalChange(found.key, overriding: .version(found.id))
+        }
+        return outcome
     }
 
     private func isAsJudged(

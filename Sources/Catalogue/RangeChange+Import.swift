@@ -13,14 +13,22 @@ extension RangeChange {
         }
         var usage = try table.usage(of: command.bucket)
         if usage.settings.migration == command.migration { return .done }
-        guard usage.settings.migration == 0, try !imports.hasChanges(command.bucket) else {
+        let resumes = command.resumes && writer.rules >= FeatureVersion.integrity
+        let hasChanges = try imports.hasChanges(command.bucket)
+        guard usage.settings.migration == 0, resumes || !hasChanges else {
             return RangeResult(.invalidBucketState, "another migration has the bucket")
         }
-        if try holdsAnything(command.bucket) { return RangeResult(.bucketNotEmpty) }
+        if !resumes, try holdsAnything(command.bucket) { return RangeResult(.bucketNotEmpty) }
         if try hasReplication(command.bucket) {
             return RangeResult(.invalidBucketState, "the bucket has a replication configuration")
         }
         try imports.create()
+        let (past, needsAdoption) = (usage.settings.pastMigration, !usage.settings.knowsChanges)
+        usage.settings.clearPastMigration()
+        if resumes, needsAdoption {
+            usage.settings.pastMigration.needsAdoption = true
+            usage.settings.pastMigration.finishedMs = past.finishedMs
+        }
         usage.settings.migration = command.migration
         usage.lastSequence = max(usage.lastSequence, Int64(VersionID.importedSequenceEnd))
         try table.save(usage)
@@ -28,15 +36,38 @@ extension RangeChange {
     }
 
     func endImport(_ command: ProtoEndImport) throws(SQLiteError) -> RangeResult {
-        if var usage = try usageTable?.usage(of: command.bucket), usage.settings.migration != 0 {
-            guard usage.settings.migration == command.migration else {
+        let outcome = writer.rules >= FeatureVersion.integrity ? command.outcome : .unknown
+        if var usage = try usageTable?.usage(of: command.bucket) {
+            let before = usage.settings
+            guard [0, command.migration].contains(before.migration) else {
                 return RangeResult(.invalidBucketState, "another migration has the bucket")
             }
             usage.settings.migration = 0
-            try usageTable?.save(usage)
+            if outcome == .interrupted {
+                if let past = before.interrupted { usage.settings.pastMigration = past }
+            } else if outcome == .complete, before.migration != 0 {
+                usage.settings.pastMigration = .with { $0.finishedMs = time }
+            } else if before.migration != 0 || before.pastMigration.changesLeft > 0 {
+                usage.settings.clearPastMigration()
+            }
+            if usage.settings != before { try usageTable?.save(usage) }
         }
+        if outcome == .interrupted { return .done }
         let count = try imports.dropChanges(command.bucket, limit: ImportLimits.rowsPerEndMax)
         return RangeResult(.with { $0.deletedCount = UInt32(count) })
+    }
+
+    func adopt(_ command: ProtoAdoptVersions) throws(SQLiteError) -> RangeResult {
+        var change = try BucketChange(self, bucket: command.bucket)
+        guard change.settings.migration == command.migration, var usage = change.usage else {
+            return RangeResult(.invalidBucketState, "the bucket is not part of this migration")
+        }
+        for name in command.versions { try change.adopt(name) }
+        if command.isLast {
+            usage.settings.clearPastMigration()
+            try usageTable?.save(usage)
+        }
+        return .done
     }
 
     func importVersion(_ command: ProtoImportVersion) throws(SQLiteError) -> RangeResult {
@@ -116,5 +147,16 @@ extension RangeChange {
                 bucket: upload.bucket, key: upload.key, upload: upload.upload),
             to: command.head.version)
         return nil
+    }
+}
+
+extension ProtoBucketSettings {
+    /// ``pastMigration`` once a running migration is cancelled, or left behind by a restore.
+    var interrupted: ProtoPastMigration? {
+        guard migration != 0 else { return hasPastMigration ? pastMigration : nil }
+        var past = ProtoPastMigration()
+        past.finishedMs = pastMigration.finishedMs
+        if !pastMigration.needsAdoption { past.changesLeft = ImportLimits.laterChangesMax }
+        return past
     }
 }

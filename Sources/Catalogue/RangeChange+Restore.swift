@@ -49,6 +49,11 @@ extension RangeChange {
         guard var usage = try usageTable?.usage(of: bucket) else { return }
         (usage.settings, usage.lastSequence) = (restored.settings, restored.lastSequence)
         (usage.settings.migration, usage.settings.hasConsumers_p) = (0, false)
+        if writer.rules >= FeatureVersion.integrity, restored.hasPastMigration {
+            usage.settings.pastMigration = restored.pastMigration
+            state.takesChanges = true
+            try imports.create()
+        }
         try usageTable?.save(usage)
         state.settings = restored
         guard writer.rules >= FeatureVersion.integrity else { return }
@@ -94,6 +99,13 @@ extension RangeChange {
             }
             result = try createUpload(.with { ($0.bucket, $0.upload) = (bucket, upload) })
         case .part: result = try putPart(row.putPart(in: bucket))
+        case .change(let change):
+            try imports.create()
+            let scope: ImportTables.Scope =
+                change.overridesAll
+                ? .all : change.hasOverridden ? .version(change.overridden) : .nothing
+            try imports.record(bucket, row.key, overriding: scope)
+            return nil
         case .version, nil: return try insert(row.version, key: row.key, into: bucket)
         }
         return result.isDone ? nil : result
@@ -149,6 +161,7 @@ extension RangeChange {
         for _ in 0..<RestoreLimits.rowsMax {
             if try discardUploadRow(in: bucket) { continue }
             if try discardVersion(in: bucket) { continue }
+            if try imports.dropChanges(bucket, limit: 1) > 0 { continue }
             return try fence(.with { $0.bucket = bucket }).isDone
         }
         return false

@@ -9,6 +9,7 @@ enum RangeLimits {
         // Release 0.1.0 knows no owners, grants, tags or locks, so no replica may check them before
         // feature version 3.
         broken(by: kind)
+            ?? (rules >= FeatureVersion.integrity ? nil : ImportLimits.restoredChange(in: kind))
             ?? (rules >= FeatureVersion.recovery ? access(in: kind) ?? versions(in: kind) : nil)
             ?? (rules >= FeatureVersion.interoperability
                 ? kms(in: kind) : ImportLimits.foreignVersion(in: kind))
@@ -73,6 +74,7 @@ enum RangeLimits {
         case .beginImport(let command): return ImportLimits.migration(command.migration)
         case .endImport(let command): return ImportLimits.migration(command.migration)
         case .importVersion(let command): return ImportLimits.broken(by: command)
+        case .adoptVersions(let command): return ImportLimits.broken(by: command)
         case .storeReplica(let command): return ImportLimits.broken(by: command)
         case .setConsumers(let command): return ChangeLogLimits.broken(by: command)
         case .putWatch(let command): return ChangeLogLimits.broken(by: command)

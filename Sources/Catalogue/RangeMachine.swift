@@ -100,6 +100,7 @@ struct RangeMachine: StoreMachine {
         case .beginImport(let command): return try change.beginImport(command)
         case .endImport(let command): return try change.endImport(command)
         case .importVersion(let command): return try change.importVersion(command)
+        case .adoptVersions(let command): return try change.adopt(command)
         case .storeReplica(let command): return try change.storeReplica(command)
         case .setConsumers(let command): return try change.setConsumers(command)
         case .putWatch(let command): return try change.putWatch(command)

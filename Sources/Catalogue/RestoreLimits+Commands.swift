@@ -38,6 +38,7 @@ extension RestoreLimits {
             RangeLimits.broken(by: .createUpload(.with { $0.upload = upload }), rules: rules)
         case .part: RangeLimits.broken(by: .putPart(row.putPart(in: 0)), rules: rules)
         case .version(let version): place(of: version) ?? content(of: version)
+        case .change(let change): RangeLimits.version(change.overridden)
         case nil: "the row is empty"
         }
     }

@@ -95,6 +95,8 @@ package struct RangeExport {
             usage: usage.proto, isPartial: try RestoreTable(connection: connection).isUnfinished(id)
         )
         bucket.settings.settings = usage.settings
+        bucket.settings.settings.clearPastMigration()
+        if let past = usage.settings.interrupted { bucket.settings.pastMigration = past }
         bucket.settings.lastSequence = usage.lastSequence
         bucket.settings.eventClock = try Registers.read(.eventClock, on: connection)
         if let bytes = usage.bytesMax { bucket.settings.bytesMax = bytes }
@@ -118,10 +120,14 @@ package struct RangeExport {
         return bucket
     }
 
-    /// - Parameter destination: The id of the new bucket.
+    /// - Parameters:
+    ///   - destination: The id of the new bucket.
+    ///   - withChanges: Whether a migration's record of local changes is included.
     package func rows(
-        of bucket: UInt64, for destination: UInt64, withUploads: Bool
+        of bucket: UInt64, for destination: UInt64, withUploads: Bool, withChanges: Bool = false
     ) throws -> ExportedRows {
-        try ExportedRows(connection, bucket, destination: destination, withUploads: withUploads)
+        try ExportedRows(
+            connection, bucket, destination: destination, withUploads: withUploads,
+            withChanges: withChanges)
     }
 }

@@ -100,6 +100,9 @@ extension SystemChange {
         guard try migrationTables?.state().lease.token == command.token else { return leaseIsLost }
         if var bucket = try StoredBuckets.read(id: command.bucket.id, on: connection) {
             bucket.migration = command.mark
+            if command.hasOrigin, writer.rules >= FeatureVersion.integrity {
+                bucket.migrationOrigin = command.origin
+            }
             try write(bucket, revision: nextRevision())
             return result(.none, bucket: bucket)
         }
@@ -145,6 +148,9 @@ extension SystemLimits {
     static func migration(_ command: ProtoMarkMigrationBucket, version: Int) -> String? {
         if command.token == 0 { return "the lease's token is missing" }
         guard command.mark == .active || command.mark == .ended else { return "an unknown mark" }
+        if version >= FeatureVersion.integrity, encode(command.origin).count > Bounds.rowBytesMax {
+            return "the origin is too large"
+        }
         guard (0...CatalogueLimits.timeMillisecondsMax).contains(command.createdMs) else {
             return "the creation time is out of range"
         }

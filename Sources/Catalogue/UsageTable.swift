@@ -61,7 +61,7 @@ struct UsageTable {
             .bind(11, usage.amount.noncurrentBytes).bind(12, usage.amount.markers)
             .bind(13, usage.lastSequence)
         if usage.settings.versioning == .never, usage.settings.migration == 0,
-            !usage.settings.hasConsumers_p
+            !usage.settings.hasConsumers_p, !usage.settings.hasPastMigration
         {
             row.bindNothing(14)
         } else {

@@ -190,6 +190,50 @@ struct ImportTests {
         #expect(try expire() && begin(migration: 8) == .none)
     }
 
+    @Test func `before feature version 5, a cancellation drops the record of changes`() throws {
+        try bucket.put()
+        #expect(try end(.interrupted).deletedCount == 2)
+        #expect(try resume() == .bucketNotEmpty)
+    }
+
+    @Test func `changes before and after a cancellation bind the next migration`() throws {
+        try bucket.apply(bucket.make.raiseRules(to: FeatureVersion.integrity))
+        for key in ["before", "after"] { try send(.put, "null", 1, key: key) }
+        try bucket.delete("before")
+        #expect(try end(.interrupted).deletedCount == 0)
+        try bucket.delete("after")
+        #expect(try resume() == .none)
+        let results = try ["before", "after", "other"].map { try send(.put, "null", 1, key: $0) }
+        #expect(results == [.overridden, .overridden, .none])
+    }
+
+    @Test func `without a record of changes, imports wait for the adoption`() throws {
+        try bucket.apply(bucket.make.raiseRules(to: FeatureVersion.integrity))
+        try send(.put, "null", 1)
+        try end(.complete)
+        #expect(try resume() == .none && send(.put, "null", 1, key: "new") == .invalidBucketState)
+        var command = ProtoAdoptVersions()
+        (command.bucket, command.migration, command.isLast) = (1, Self.migration, true)
+        command.versions = ["k", "deleted"].map { key in .with { $0.key = Data(key.utf8) } }
+        #expect(try bucket.send { $0.adoptVersions = command }.failure == .none)
+        #expect(try send(.remove, "null", 1) == .overridden)
+        #expect(try send(.put, "null", 1, key: "deleted") == .overridden)
+        #expect(try send(.put, "null", 1, key: "new") == .none)
+    }
+
+    @discardableResult
+    private func end(_ outcome: ProtoEndImport.Outcome) throws -> ProtoRangeResult {
+        var command = ProtoEndImport()
+        (command.bucket, command.migration, command.outcome) = (1, Self.migration, outcome)
+        return try bucket.send { $0.endImport = command }
+    }
+
+    private func resume() throws -> ProtoCatalogueFailure {
+        var command = ProtoBeginImport()
+        (command.bucket, command.migration, command.resumes) = (1, Self.migration, true)
+        return try bucket.send { $0.beginImport = command }.failure
+    }
+
     private func begin(migration: UInt64 = migration) throws -> ProtoCatalogueFailure {
         try bucket.send { ($0.beginImport.bucket, $0.beginImport.migration) = (1, migration) }
             .failure

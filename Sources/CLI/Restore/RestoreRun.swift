@@ -158,7 +158,9 @@ struct RestoreRun {
             title: "restoring \(new.name) (\(report.buckets.count + 1) of \(bucketCount))",
             totals: RestoreReport(backup: source.id))
         let rows = try await fill.run(
-            try snapshot.rows(of: old.id, for: new.id, withUploads: plan.isWhole),
+            try snapshot.rows(
+                of: old.id, for: new.id, withUploads: plan.isWhole,
+                withChanges: state.takesChanges),
             skipping: state.rows)
         try await client.step(
             .finish(rows), in: new, documents: documents,
@@ -183,7 +185,9 @@ struct RestoreRun {
             note("\(new.name) uses the cluster's erasure setting: \(profile) does not fit here.")
         }
         if old.migration == .active {
-            note("\(new.name) was being migrated, and has only the objects copied until then.")
+            note(
+                "\(new.name) was being migrated, and has only the objects copied until then. "
+                    + "`dstnode migrate start` from the same source continues the migration.")
         }
         if plan.isWhole, content.undelivered > 0 {
             note(

@@ -37,7 +37,8 @@ extension RangeRepair {
             let (bucket, key): (UInt64, Data) = (RangeSchema.bucket(rows.integer(9)), rows.data(10))
             let version = try StoredVersion(row: rows, bucket: bucket, key: key, decodesState: true)
             if !version.isImported {
-                try BucketChange(change, bucket: bucket).recordLocalWrite(key)
+                var written = try BucketChange(change, bucket: bucket)
+                try written.recordLocalWrite(key)
             } else if try change.imports.position(bucket, key, id: version.id) == nil {
                 let below: Int64 =
                     try table.next(bucket, key, after: 0).map { $0.position - 1 } ?? .max

@@ -70,7 +70,7 @@ enum CatalogueAccess {
             .abortUpload, .fenceBucket, .confirmFence, .pinGarbage, .recordFindings,
             .setObjectAccess, .setQuota, .setVersioning, .setObjectLock, .deleteVersions,
             .updateVersion, .setConversionPolicy, .swapChunk, .advanceConversion, .beginImport,
-            .endImport, .importVersion, .storeReplica:
+            .endImport, .importVersion, .adoptVersions, .storeReplica:
             [.gateway]
         case .setConsumers, .putWatch, .setQueueLimit, .ackChanges, .controlConsumer: [.gateway]
         // The system leader raises the data ranges before its own.

@@ -42,6 +42,10 @@ package nonisolated struct ProtoBeginImport: Sendable {
   /// not 0
   package var migration: UInt64 = 0
 
+  /// Since feature version 5: the bucket may hold data, and keeps its record of local changes. If
+  /// that is incomplete, imports are refused until AdoptVersions has completed it.
+  package var resumes: Bool = false
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -57,6 +61,73 @@ package nonisolated struct ProtoEndImport: Sendable {
   package var bucket: UInt64 = 0
 
   package var migration: UInt64 = 0
+
+  /// since feature version 5
+  package var outcome: ProtoEndImport.Outcome = .unknown
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package nonisolated enum Outcome: SwiftProtobuf.Enum, Swift.CaseIterable {
+    package typealias RawValue = Int
+    case unknown // = 0
+
+    /// every version of the source has been copied
+    case complete // = 1
+
+    /// the record of local changes stays, and grows
+    case interrupted // = 2
+    case UNRECOGNIZED(Int)
+
+    package init() {
+      self = .unknown
+    }
+
+    package init?(rawValue: Int) {
+      switch rawValue {
+      case 0: self = .unknown
+      case 1: self = .complete
+      case 2: self = .interrupted
+      default: self = .UNRECOGNIZED(rawValue)
+      }
+    }
+
+    package var rawValue: Int {
+      switch self {
+      case .unknown: return 0
+      case .complete: return 1
+      case .interrupted: return 2
+      case .UNRECOGNIZED(let i): return i
+      }
+    }
+
+    // The compiler won't synthesize support with the UNRECOGNIZED case.
+    package static let allCases: [ProtoEndImport.Outcome] = [
+      .unknown,
+      .complete,
+      .interrupted,
+    ]
+
+  }
+
+  package init() {}
+}
+
+/// Records these versions as clients' changes, whether they are stored or not. INVALID_BUCKET_STATE
+/// unless this migration has the bucket. Since feature version 5.
+package nonisolated struct ProtoAdoptVersions: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var bucket: UInt64 = 0
+
+  package var migration: UInt64 = 0
+
+  /// at most 500
+  package var versions: [ProtoVersionName] = []
+
+  /// the record is now complete
+  package var isLast: Bool = false
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -190,7 +261,7 @@ fileprivate nonisolated let _protobuf_package = "dst.v1"
 
 nonisolated extension ProtoBeginImport: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".BeginImport"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}migration\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}migration\0\u{1}resumes\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -200,6 +271,7 @@ nonisolated extension ProtoBeginImport: SwiftProtobuf.Message, SwiftProtobuf._Me
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularFixed64Field(value: &self.bucket) }()
       case 2: try { try decoder.decodeSingularFixed64Field(value: &self.migration) }()
+      case 3: try { try decoder.decodeSingularBoolField(value: &self.resumes) }()
       default: break
       }
     }
@@ -211,6 +283,9 @@ nonisolated extension ProtoBeginImport: SwiftProtobuf.Message, SwiftProtobuf._Me
     }
     if self.migration != 0 {
       try visitor.visitSingularFixed64Field(value: self.migration, fieldNumber: 2)
+    }
+    if self.resumes != false {
+      try visitor.visitSingularBoolField(value: self.resumes, fieldNumber: 3)
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -218,6 +293,7 @@ nonisolated extension ProtoBeginImport: SwiftProtobuf.Message, SwiftProtobuf._Me
   package static func ==(lhs: ProtoBeginImport, rhs: ProtoBeginImport) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.migration != rhs.migration {return false}
+    if lhs.resumes != rhs.resumes {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -225,7 +301,7 @@ nonisolated extension ProtoBeginImport: SwiftProtobuf.Message, SwiftProtobuf._Me
 
 nonisolated extension ProtoEndImport: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".EndImport"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}migration\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}migration\0\u{1}outcome\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -235,6 +311,7 @@ nonisolated extension ProtoEndImport: SwiftProtobuf.Message, SwiftProtobuf._Mess
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularFixed64Field(value: &self.bucket) }()
       case 2: try { try decoder.decodeSingularFixed64Field(value: &self.migration) }()
+      case 3: try { try decoder.decodeSingularEnumField(value: &self.outcome) }()
       default: break
       }
     }
@@ -247,12 +324,65 @@ nonisolated extension ProtoEndImport: SwiftProtobuf.Message, SwiftProtobuf._Mess
     if self.migration != 0 {
       try visitor.visitSingularFixed64Field(value: self.migration, fieldNumber: 2)
     }
+    if self.outcome != .unknown {
+      try visitor.visitSingularEnumField(value: self.outcome, fieldNumber: 3)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoEndImport, rhs: ProtoEndImport) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.migration != rhs.migration {return false}
+    if lhs.outcome != rhs.outcome {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoEndImport.Outcome: SwiftProtobuf._ProtoNameProviding {
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0OUTCOME_UNKNOWN\0\u{1}OUTCOME_COMPLETE\0\u{1}OUTCOME_INTERRUPTED\0")
+}
+
+nonisolated extension ProtoAdoptVersions: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".AdoptVersions"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}migration\0\u{1}versions\0\u{3}is_last\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularFixed64Field(value: &self.bucket) }()
+      case 2: try { try decoder.decodeSingularFixed64Field(value: &self.migration) }()
+      case 3: try { try decoder.decodeRepeatedMessageField(value: &self.versions) }()
+      case 4: try { try decoder.decodeSingularBoolField(value: &self.isLast) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.bucket != 0 {
+      try visitor.visitSingularFixed64Field(value: self.bucket, fieldNumber: 1)
+    }
+    if self.migration != 0 {
+      try visitor.visitSingularFixed64Field(value: self.migration, fieldNumber: 2)
+    }
+    if !self.versions.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.versions, fieldNumber: 3)
+    }
+    if self.isLast != false {
+      try visitor.visitSingularBoolField(value: self.isLast, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoAdoptVersions, rhs: ProtoAdoptVersions) -> Bool {
+    if lhs.bucket != rhs.bucket {return false}
+    if lhs.migration != rhs.migration {return false}
+    if lhs.versions != rhs.versions {return false}
+    if lhs.isLast != rhs.isLast {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

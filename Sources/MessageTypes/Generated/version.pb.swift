@@ -174,11 +174,43 @@ package nonisolated struct ProtoBucketSettings: Sendable {
   /// It has had replication rules or replicas, so the sequences of new versions follow the clock.
   package var isReplicated: Bool = false
 
+  /// since feature version 5
+  package var pastMigration: ProtoPastMigration {
+    get {_pastMigration ?? ProtoPastMigration()}
+    set {_pastMigration = newValue}
+  }
+  /// Returns true if `pastMigration` has been explicitly set.
+  package var hasPastMigration: Bool {self._pastMigration != nil}
+  /// Clears the value of `pastMigration`. Subsequent reads from it will return its default value.
+  package mutating func clearPastMigration() {self._pastMigration = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
   fileprivate var _defaultRetention: ProtoDefaultRetention? = nil
+  fileprivate var _pastMigration: ProtoPastMigration? = nil
+}
+
+/// What a range knows of clients' changes outside a running migration, for one that takes it up again.
+package nonisolated struct ProtoPastMigration: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// After a cancellation or a restore: the record of local changes is complete, and takes so many
+  /// more. At 0 it is incomplete.
+  package var changesLeft: UInt32 = 0
+
+  /// when it finished with every version copied; else 0
+  package var finishedMs: Int64 = 0
+
+  /// the running migration began with an incomplete record
+  package var needsAdoption: Bool = false
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
 }
 
 /// INVALID_BUCKET_STATE: a bucket with object lock cannot be suspended.
@@ -274,63 +306,90 @@ package nonisolated struct ProtoExpectedVersion: Sendable {
 /// Conditions apply to the named version, else the current one; a delete marker fails them all. Where
 /// there is nothing, a delete with a condition changes nothing and succeeds, except that `if_match`
 /// without a version gets NO_SUCH_KEY.
-package nonisolated struct ProtoDeleteTarget: Sendable {
+package nonisolated struct ProtoDeleteTarget: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var key: Data = Data()
+  package var key: Data {
+    get {_storage._key}
+    set {_uniqueStorage()._key = newValue}
+  }
 
   package var version: Data {
-    get {_version ?? Data()}
-    set {_version = newValue}
+    get {_storage._version ?? Data()}
+    set {_uniqueStorage()._version = newValue}
   }
   /// Returns true if `version` has been explicitly set.
-  package var hasVersion: Bool {self._version != nil}
+  package var hasVersion: Bool {_storage._version != nil}
   /// Clears the value of `version`. Subsequent reads from it will return its default value.
-  package mutating func clearVersion() {self._version = nil}
+  package mutating func clearVersion() {_uniqueStorage()._version = nil}
 
   /// ETag without quotes, or *; empty: no condition
-  package var ifMatch: String = String()
+  package var ifMatch: String {
+    get {_storage._ifMatch}
+    set {_uniqueStorage()._ifMatch = newValue}
+  }
 
   package var ifSize: UInt64 {
-    get {_ifSize ?? 0}
-    set {_ifSize = newValue}
+    get {_storage._ifSize ?? 0}
+    set {_uniqueStorage()._ifSize = newValue}
   }
   /// Returns true if `ifSize` has been explicitly set.
-  package var hasIfSize: Bool {self._ifSize != nil}
+  package var hasIfSize: Bool {_storage._ifSize != nil}
   /// Clears the value of `ifSize`. Subsequent reads from it will return its default value.
-  package mutating func clearIfSize() {self._ifSize = nil}
+  package mutating func clearIfSize() {_uniqueStorage()._ifSize = nil}
 
   /// Last-Modified, rounded down to seconds
   package var ifModifiedS: Int64 {
-    get {_ifModifiedS ?? 0}
-    set {_ifModifiedS = newValue}
+    get {_storage._ifModifiedS ?? 0}
+    set {_uniqueStorage()._ifModifiedS = newValue}
   }
   /// Returns true if `ifModifiedS` has been explicitly set.
-  package var hasIfModifiedS: Bool {self._ifModifiedS != nil}
+  package var hasIfModifiedS: Bool {_storage._ifModifiedS != nil}
   /// Clears the value of `ifModifiedS`. Subsequent reads from it will return its default value.
-  package mutating func clearIfModifiedS() {self._ifModifiedS = nil}
+  package mutating func clearIfModifiedS() {_uniqueStorage()._ifModifiedS = nil}
 
   package var expected: ProtoExpectedVersion {
-    get {_expected ?? ProtoExpectedVersion()}
-    set {_expected = newValue}
+    get {_storage._expected ?? ProtoExpectedVersion()}
+    set {_uniqueStorage()._expected = newValue}
   }
   /// Returns true if `expected` has been explicitly set.
-  package var hasExpected: Bool {self._expected != nil}
+  package var hasExpected: Bool {_storage._expected != nil}
   /// Clears the value of `expected`. Subsequent reads from it will return its default value.
-  package mutating func clearExpected() {self._expected = nil}
+  package mutating func clearExpected() {_uniqueStorage()._expected = nil}
 
-  package var bypassesGovernance: Bool = false
+  package var bypassesGovernance: Bool {
+    get {_storage._bypassesGovernance}
+    set {_uniqueStorage()._bypassesGovernance = newValue}
+  }
+
+  /// Both for a bucket that is being migrated, since feature version 5.
+  /// The imported version that this delete makes current. It stops following the source.
+  package var uncovered: Data {
+    get {_storage._uncovered ?? Data()}
+    set {_uniqueStorage()._uncovered = newValue}
+  }
+  /// Returns true if `uncovered` has been explicitly set.
+  package var hasUncovered: Bool {_storage._uncovered != nil}
+  /// Clears the value of `uncovered`. Subsequent reads from it will return its default value.
+  package mutating func clearUncovered() {_uniqueStorage()._uncovered = nil}
+
+  /// What the source has under this name, for the notification if the range has no copy.
+  package var uncopied: ProtoListedVersion {
+    get {_storage._uncopied ?? ProtoListedVersion()}
+    set {_uniqueStorage()._uncopied = newValue}
+  }
+  /// Returns true if `uncopied` has been explicitly set.
+  package var hasUncopied: Bool {_storage._uncopied != nil}
+  /// Clears the value of `uncopied`. Subsequent reads from it will return its default value.
+  package mutating func clearUncopied() {_uniqueStorage()._uncopied = nil}
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _version: Data? = nil
-  fileprivate var _ifSize: UInt64? = nil
-  fileprivate var _ifModifiedS: Int64? = nil
-  fileprivate var _expected: ProtoExpectedVersion? = nil
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 /// Targets are applied in order, and each has its own outcome.
@@ -708,7 +767,7 @@ nonisolated extension ProtoGetBucketSettings: SwiftProtobuf.Message, SwiftProtob
 
 nonisolated extension ProtoBucketSettings: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".BucketSettings"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}versioning\0\u{3}is_lock_enabled\0\u{3}default_retention\0\u{1}migration\0\u{3}has_consumers\0\u{3}is_replicated\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}versioning\0\u{3}is_lock_enabled\0\u{3}default_retention\0\u{1}migration\0\u{3}has_consumers\0\u{3}is_replicated\0\u{3}past_migration\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -722,6 +781,7 @@ nonisolated extension ProtoBucketSettings: SwiftProtobuf.Message, SwiftProtobuf.
       case 4: try { try decoder.decodeSingularFixed64Field(value: &self.migration) }()
       case 5: try { try decoder.decodeSingularBoolField(value: &self.hasConsumers_p) }()
       case 6: try { try decoder.decodeSingularBoolField(value: &self.isReplicated) }()
+      case 7: try { try decoder.decodeSingularMessageField(value: &self._pastMigration) }()
       default: break
       }
     }
@@ -750,6 +810,9 @@ nonisolated extension ProtoBucketSettings: SwiftProtobuf.Message, SwiftProtobuf.
     if self.isReplicated != false {
       try visitor.visitSingularBoolField(value: self.isReplicated, fieldNumber: 6)
     }
+    try { if let v = self._pastMigration {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -760,6 +823,47 @@ nonisolated extension ProtoBucketSettings: SwiftProtobuf.Message, SwiftProtobuf.
     if lhs.migration != rhs.migration {return false}
     if lhs.hasConsumers_p != rhs.hasConsumers_p {return false}
     if lhs.isReplicated != rhs.isReplicated {return false}
+    if lhs._pastMigration != rhs._pastMigration {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoPastMigration: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".PastMigration"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}changes_left\0\u{3}finished_ms\0\u{3}needs_adoption\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt32Field(value: &self.changesLeft) }()
+      case 2: try { try decoder.decodeSingularInt64Field(value: &self.finishedMs) }()
+      case 3: try { try decoder.decodeSingularBoolField(value: &self.needsAdoption) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.changesLeft != 0 {
+      try visitor.visitSingularUInt32Field(value: self.changesLeft, fieldNumber: 1)
+    }
+    if self.finishedMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.finishedMs, fieldNumber: 2)
+    }
+    if self.needsAdoption != false {
+      try visitor.visitSingularBoolField(value: self.needsAdoption, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoPastMigration, rhs: ProtoPastMigration) -> Bool {
+    if lhs.changesLeft != rhs.changesLeft {return false}
+    if lhs.finishedMs != rhs.finishedMs {return false}
+    if lhs.needsAdoption != rhs.needsAdoption {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -910,63 +1014,125 @@ nonisolated extension ProtoExpectedVersion: SwiftProtobuf.Message, SwiftProtobuf
 
 nonisolated extension ProtoDeleteTarget: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DeleteTarget"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}version\0\u{3}if_match\0\u{3}if_size\0\u{3}if_modified_s\0\u{1}expected\0\u{3}bypasses_governance\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}version\0\u{3}if_match\0\u{3}if_size\0\u{3}if_modified_s\0\u{1}expected\0\u{3}bypasses_governance\0\u{1}uncovered\0\u{1}uncopied\0")
+
+  fileprivate class _StorageClass {
+    var _key: Data = Data()
+    var _version: Data? = nil
+    var _ifMatch: String = String()
+    var _ifSize: UInt64? = nil
+    var _ifModifiedS: Int64? = nil
+    var _expected: ProtoExpectedVersion? = nil
+    var _bypassesGovernance: Bool = false
+    var _uncovered: Data? = nil
+    var _uncopied: ProtoListedVersion? = nil
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _key = source._key
+      _version = source._version
+      _ifMatch = source._ifMatch
+      _ifSize = source._ifSize
+      _ifModifiedS = source._ifModifiedS
+      _expected = source._expected
+      _bypassesGovernance = source._bypassesGovernance
+      _uncovered = source._uncovered
+      _uncopied = source._uncopied
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularBytesField(value: &self.key) }()
-      case 2: try { try decoder.decodeSingularBytesField(value: &self._version) }()
-      case 3: try { try decoder.decodeSingularStringField(value: &self.ifMatch) }()
-      case 4: try { try decoder.decodeSingularUInt64Field(value: &self._ifSize) }()
-      case 5: try { try decoder.decodeSingularInt64Field(value: &self._ifModifiedS) }()
-      case 6: try { try decoder.decodeSingularMessageField(value: &self._expected) }()
-      case 7: try { try decoder.decodeSingularBoolField(value: &self.bypassesGovernance) }()
-      default: break
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularBytesField(value: &_storage._key) }()
+        case 2: try { try decoder.decodeSingularBytesField(value: &_storage._version) }()
+        case 3: try { try decoder.decodeSingularStringField(value: &_storage._ifMatch) }()
+        case 4: try { try decoder.decodeSingularUInt64Field(value: &_storage._ifSize) }()
+        case 5: try { try decoder.decodeSingularInt64Field(value: &_storage._ifModifiedS) }()
+        case 6: try { try decoder.decodeSingularMessageField(value: &_storage._expected) }()
+        case 7: try { try decoder.decodeSingularBoolField(value: &_storage._bypassesGovernance) }()
+        case 8: try { try decoder.decodeSingularBytesField(value: &_storage._uncovered) }()
+        case 9: try { try decoder.decodeSingularMessageField(value: &_storage._uncopied) }()
+        default: break
+        }
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if !self.key.isEmpty {
-      try visitor.visitSingularBytesField(value: self.key, fieldNumber: 1)
-    }
-    try { if let v = self._version {
-      try visitor.visitSingularBytesField(value: v, fieldNumber: 2)
-    } }()
-    if !self.ifMatch.isEmpty {
-      try visitor.visitSingularStringField(value: self.ifMatch, fieldNumber: 3)
-    }
-    try { if let v = self._ifSize {
-      try visitor.visitSingularUInt64Field(value: v, fieldNumber: 4)
-    } }()
-    try { if let v = self._ifModifiedS {
-      try visitor.visitSingularInt64Field(value: v, fieldNumber: 5)
-    } }()
-    try { if let v = self._expected {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
-    } }()
-    if self.bypassesGovernance != false {
-      try visitor.visitSingularBoolField(value: self.bypassesGovernance, fieldNumber: 7)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      if !_storage._key.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._key, fieldNumber: 1)
+      }
+      try { if let v = _storage._version {
+        try visitor.visitSingularBytesField(value: v, fieldNumber: 2)
+      } }()
+      if !_storage._ifMatch.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._ifMatch, fieldNumber: 3)
+      }
+      try { if let v = _storage._ifSize {
+        try visitor.visitSingularUInt64Field(value: v, fieldNumber: 4)
+      } }()
+      try { if let v = _storage._ifModifiedS {
+        try visitor.visitSingularInt64Field(value: v, fieldNumber: 5)
+      } }()
+      try { if let v = _storage._expected {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
+      } }()
+      if _storage._bypassesGovernance != false {
+        try visitor.visitSingularBoolField(value: _storage._bypassesGovernance, fieldNumber: 7)
+      }
+      try { if let v = _storage._uncovered {
+        try visitor.visitSingularBytesField(value: v, fieldNumber: 8)
+      } }()
+      try { if let v = _storage._uncopied {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 9)
+      } }()
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoDeleteTarget, rhs: ProtoDeleteTarget) -> Bool {
-    if lhs.key != rhs.key {return false}
-    if lhs._version != rhs._version {return false}
-    if lhs.ifMatch != rhs.ifMatch {return false}
-    if lhs._ifSize != rhs._ifSize {return false}
-    if lhs._ifModifiedS != rhs._ifModifiedS {return false}
-    if lhs._expected != rhs._expected {return false}
-    if lhs.bypassesGovernance != rhs.bypassesGovernance {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._key != rhs_storage._key {return false}
+        if _storage._version != rhs_storage._version {return false}
+        if _storage._ifMatch != rhs_storage._ifMatch {return false}
+        if _storage._ifSize != rhs_storage._ifSize {return false}
+        if _storage._ifModifiedS != rhs_storage._ifModifiedS {return false}
+        if _storage._expected != rhs_storage._expected {return false}
+        if _storage._bypassesGovernance != rhs_storage._bypassesGovernance {return false}
+        if _storage._uncovered != rhs_storage._uncovered {return false}
+        if _storage._uncopied != rhs_storage._uncopied {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -203,11 +203,65 @@ package nonisolated struct ProtoMigration: @unchecked Sendable {
     set {_uniqueStorage()._detachedBuckets = newValue}
   }
 
+  /// The rest is opaque to the catalogue.
+  package var acceptsHiddenKeys: Bool {
+    get {_storage._acceptsHiddenKeys}
+    set {_uniqueStorage()._acceptsHiddenKeys = newValue}
+  }
+
+  package var hiddenNames: [ProtoHiddenName] {
+    get {_storage._hiddenNames}
+    set {_uniqueStorage()._hiddenNames = newValue}
+  }
+
+  /// the list was full
+  package var hasMoreHiddenNames_p: Bool {
+    get {_storage._hasMoreHiddenNames_p}
+    set {_uniqueStorage()._hasMoreHiddenNames_p = newValue}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
   fileprivate var _storage = _StorageClass.defaultInstance
+}
+
+/// Something that a client has read through, and that the source leaves out of the bucket's listing.
+package nonisolated struct ProtoHiddenName: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var bucket: String = String()
+
+  /// with a final slash: a folder that can be listed. Otherwise a key.
+  package var name: Data = Data()
+
+  /// of a key, if the client named one
+  package var version: Data = Data()
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+/// Lets a later migration recognize a bucket's source, and continue to merge its settings.
+package nonisolated struct ProtoMigrationOrigin: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var url: String = String()
+
+  package var sourceCreatedMs: Int64 = 0
+
+  /// as in MigrationSettings
+  package var applied: Data = Data()
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
 }
 
 /// Delete markers count as versions.
@@ -518,6 +572,12 @@ package nonisolated struct ProtoMigrationBucket: @unchecked Sendable {
   package var problem: String {
     get {_storage._problem}
     set {_uniqueStorage()._problem = newValue}
+  }
+
+  /// what an earlier migration of the bucket means for this one
+  package var notice: String {
+    get {_storage._notice}
+    set {_uniqueStorage()._notice = newValue}
   }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -860,7 +920,7 @@ nonisolated extension ProtoMigrationSource: SwiftProtobuf.Message, SwiftProtobuf
 
 nonisolated extension ProtoMigration: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Migration"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}revision\0\u{1}phase\0\u{1}source\0\u{1}account\0\u{3}takes_all_buckets\0\u{3}bytes_per_second\0\u{1}concurrency\0\u{3}interval_seconds\0\u{3}is_paused\0\u{3}accepts_failures\0\u{1}request\0\u{3}started_ms\0\u{3}ended_ms\0\u{3}detached_buckets\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}revision\0\u{1}phase\0\u{1}source\0\u{1}account\0\u{3}takes_all_buckets\0\u{3}bytes_per_second\0\u{1}concurrency\0\u{3}interval_seconds\0\u{3}is_paused\0\u{3}accepts_failures\0\u{1}request\0\u{3}started_ms\0\u{3}ended_ms\0\u{3}detached_buckets\0\u{3}accepts_hidden_keys\0\u{3}hidden_names\0\u{3}has_more_hidden_names\0")
 
   fileprivate class _StorageClass {
     var _id: UInt64 = 0
@@ -878,6 +938,9 @@ nonisolated extension ProtoMigration: SwiftProtobuf.Message, SwiftProtobuf._Mess
     var _startedMs: Int64 = 0
     var _endedMs: Int64 = 0
     var _detachedBuckets: [UInt64] = []
+    var _acceptsHiddenKeys: Bool = false
+    var _hiddenNames: [ProtoHiddenName] = []
+    var _hasMoreHiddenNames_p: Bool = false
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -903,6 +966,9 @@ nonisolated extension ProtoMigration: SwiftProtobuf.Message, SwiftProtobuf._Mess
       _startedMs = source._startedMs
       _endedMs = source._endedMs
       _detachedBuckets = source._detachedBuckets
+      _acceptsHiddenKeys = source._acceptsHiddenKeys
+      _hiddenNames = source._hiddenNames
+      _hasMoreHiddenNames_p = source._hasMoreHiddenNames_p
     }
   }
 
@@ -936,6 +1002,9 @@ nonisolated extension ProtoMigration: SwiftProtobuf.Message, SwiftProtobuf._Mess
         case 13: try { try decoder.decodeSingularInt64Field(value: &_storage._startedMs) }()
         case 14: try { try decoder.decodeSingularInt64Field(value: &_storage._endedMs) }()
         case 15: try { try decoder.decodeRepeatedFixed64Field(value: &_storage._detachedBuckets) }()
+        case 16: try { try decoder.decodeSingularBoolField(value: &_storage._acceptsHiddenKeys) }()
+        case 17: try { try decoder.decodeRepeatedMessageField(value: &_storage._hiddenNames) }()
+        case 18: try { try decoder.decodeSingularBoolField(value: &_storage._hasMoreHiddenNames_p) }()
         default: break
         }
       }
@@ -993,6 +1062,15 @@ nonisolated extension ProtoMigration: SwiftProtobuf.Message, SwiftProtobuf._Mess
       if !_storage._detachedBuckets.isEmpty {
         try visitor.visitPackedFixed64Field(value: _storage._detachedBuckets, fieldNumber: 15)
       }
+      if _storage._acceptsHiddenKeys != false {
+        try visitor.visitSingularBoolField(value: _storage._acceptsHiddenKeys, fieldNumber: 16)
+      }
+      if !_storage._hiddenNames.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._hiddenNames, fieldNumber: 17)
+      }
+      if _storage._hasMoreHiddenNames_p != false {
+        try visitor.visitSingularBoolField(value: _storage._hasMoreHiddenNames_p, fieldNumber: 18)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1017,10 +1095,93 @@ nonisolated extension ProtoMigration: SwiftProtobuf.Message, SwiftProtobuf._Mess
         if _storage._startedMs != rhs_storage._startedMs {return false}
         if _storage._endedMs != rhs_storage._endedMs {return false}
         if _storage._detachedBuckets != rhs_storage._detachedBuckets {return false}
+        if _storage._acceptsHiddenKeys != rhs_storage._acceptsHiddenKeys {return false}
+        if _storage._hiddenNames != rhs_storage._hiddenNames {return false}
+        if _storage._hasMoreHiddenNames_p != rhs_storage._hasMoreHiddenNames_p {return false}
         return true
       }
       if !storagesAreEqual {return false}
     }
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoHiddenName: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".HiddenName"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}name\0\u{1}version\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.bucket) }()
+      case 2: try { try decoder.decodeSingularBytesField(value: &self.name) }()
+      case 3: try { try decoder.decodeSingularBytesField(value: &self.version) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.bucket.isEmpty {
+      try visitor.visitSingularStringField(value: self.bucket, fieldNumber: 1)
+    }
+    if !self.name.isEmpty {
+      try visitor.visitSingularBytesField(value: self.name, fieldNumber: 2)
+    }
+    if !self.version.isEmpty {
+      try visitor.visitSingularBytesField(value: self.version, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoHiddenName, rhs: ProtoHiddenName) -> Bool {
+    if lhs.bucket != rhs.bucket {return false}
+    if lhs.name != rhs.name {return false}
+    if lhs.version != rhs.version {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoMigrationOrigin: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".MigrationOrigin"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}url\0\u{3}source_created_ms\0\u{1}applied\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.url) }()
+      case 2: try { try decoder.decodeSingularInt64Field(value: &self.sourceCreatedMs) }()
+      case 3: try { try decoder.decodeSingularBytesField(value: &self.applied) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.url.isEmpty {
+      try visitor.visitSingularStringField(value: self.url, fieldNumber: 1)
+    }
+    if self.sourceCreatedMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.sourceCreatedMs, fieldNumber: 2)
+    }
+    if !self.applied.isEmpty {
+      try visitor.visitSingularBytesField(value: self.applied, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoMigrationOrigin, rhs: ProtoMigrationOrigin) -> Bool {
+    if lhs.url != rhs.url {return false}
+    if lhs.sourceCreatedMs != rhs.sourceCreatedMs {return false}
+    if lhs.applied != rhs.applied {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1418,7 +1579,7 @@ nonisolated extension ProtoMigrationState: SwiftProtobuf.Message, SwiftProtobuf.
 
 nonisolated extension ProtoMigrationBucket: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".MigrationBucket"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}id\0\u{1}stage\0\u{3}source_created_ms\0\u{1}pass\0\u{1}cursor\0\u{1}counts\0\u{3}is_pass_over\0\u{1}total\0\u{1}copied\0\u{3}last_failed\0\u{1}problem\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}id\0\u{1}stage\0\u{3}source_created_ms\0\u{1}pass\0\u{1}cursor\0\u{1}counts\0\u{3}is_pass_over\0\u{1}total\0\u{1}copied\0\u{3}last_failed\0\u{1}problem\0\u{1}notice\0")
 
   fileprivate class _StorageClass {
     var _name: String = String()
@@ -1433,6 +1594,7 @@ nonisolated extension ProtoMigrationBucket: SwiftProtobuf.Message, SwiftProtobuf
     var _copied: ProtoMigrationSize? = nil
     var _lastFailed: UInt64 = 0
     var _problem: String = String()
+    var _notice: String = String()
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -1455,6 +1617,7 @@ nonisolated extension ProtoMigrationBucket: SwiftProtobuf.Message, SwiftProtobuf
       _copied = source._copied
       _lastFailed = source._lastFailed
       _problem = source._problem
+      _notice = source._notice
     }
   }
 
@@ -1485,6 +1648,7 @@ nonisolated extension ProtoMigrationBucket: SwiftProtobuf.Message, SwiftProtobuf
         case 10: try { try decoder.decodeSingularMessageField(value: &_storage._copied) }()
         case 11: try { try decoder.decodeSingularUInt64Field(value: &_storage._lastFailed) }()
         case 12: try { try decoder.decodeSingularStringField(value: &_storage._problem) }()
+        case 13: try { try decoder.decodeSingularStringField(value: &_storage._notice) }()
         default: break
         }
       }
@@ -1533,6 +1697,9 @@ nonisolated extension ProtoMigrationBucket: SwiftProtobuf.Message, SwiftProtobuf
       if !_storage._problem.isEmpty {
         try visitor.visitSingularStringField(value: _storage._problem, fieldNumber: 12)
       }
+      if !_storage._notice.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._notice, fieldNumber: 13)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1554,6 +1721,7 @@ nonisolated extension ProtoMigrationBucket: SwiftProtobuf.Message, SwiftProtobuf
         if _storage._copied != rhs_storage._copied {return false}
         if _storage._lastFailed != rhs_storage._lastFailed {return false}
         if _storage._problem != rhs_storage._problem {return false}
+        if _storage._notice != rhs_storage._notice {return false}
         return true
       }
       if !storagesAreEqual {return false}
