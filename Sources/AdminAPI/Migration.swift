@@ -51,8 +51,13 @@ package struct MigrationResume: Codable, Sendable, Equatable {
 
 package struct MigrationFinish: Codable, Sendable, Equatable {
     package var acceptFailures: Bool?
+    /// Folders whose keys the source may hide are then no failures.
+    package var acceptHiddenKeys: Bool?
 
-    package init(acceptFailures: Bool? = nil) { self.acceptFailures = acceptFailures }
+    package init(acceptFailures: Bool? = nil, acceptHiddenKeys: Bool? = nil) {
+        self.acceptFailures = acceptFailures
+        self.acceptHiddenKeys = acceptHiddenKeys
+    }
 }
 
 /// The running or last migration. Delete markers count as versions.

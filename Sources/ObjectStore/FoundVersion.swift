@@ -11,6 +11,8 @@ struct FoundVersion: Sendable {
     private(set) var encryption = BodyEncryption.standard
     /// In place of ``body``, if a migration has not copied the version yet.
     var remote: RemoteVersion?
+    /// As in ``SourceObject``.
+    var headETag: String?
     private(set) var remoteParts: [ProtoPart] = []
 
     /// - Throws: Why the response has no version.
@@ -46,6 +48,9 @@ struct FoundVersion: Sendable {
     func unlocked(by keys: RequestKeys, at address: ObjectAddress) async throws(ObjectStoreError)
         -> FoundVersion
     {
+        if let name = remote?.object.kmsKey, let kms = keys.kms {
+            do { try kms.authorizeRead(ofKeyNamed: name, at: address) } catch { throw .kms(error) }
+        }
         if !info.head.hasCustomerKey, keys.customer == nil { return self }
         var found = self
         found.encryption = try await keys.encryption(of: info.head, at: address)

@@ -13,6 +13,18 @@ package protocol KMSKeySource: Sendable {
     func decrypt(
         _ stored: KMSInfo, of address: ObjectAddress, isWrite: Bool
     ) async throws(S3Error) -> KMSDataKey
+
+    /// For an object that a migration has yet to copy: refuses a request that could not decrypt
+    /// the copy.
+    ///
+    /// - Parameter name: The source's key id; empty for the default key.
+    func authorizeRead(ofKeyNamed name: String, at address: ObjectAddress) throws(S3Error)
+}
+
+extension KMSKeySource {
+    /// For keys that no policy restricts.
+    package func authorizeRead(ofKeyNamed name: String, at address: ObjectAddress) throws(S3Error) {
+    }
 }
 
 /// A key that Vault has generated, with the form in which it is stored.

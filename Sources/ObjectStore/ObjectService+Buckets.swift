@@ -117,6 +117,10 @@ extension ObjectService {
         let bucket =
             try await Mutation.isOn(.deletesRememberedBucket) ? resolve(name) : lookUp(name)
         try await fence(bucket)
+        if bucket.migration == .ended {
+            // An interrupted migration has left its record of local changes.
+            try await endImport(bucket.id, migration: .max)
+        }
         createdBuckets.withLock { $0.removeAll { $0 == bucket.id } }
         var removal = ProtoDeleteBucket()
         removal.id = bucket.id.rawValue

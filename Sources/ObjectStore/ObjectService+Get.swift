@@ -53,7 +53,8 @@ extension ObjectService {
             ).unlocked(
                 by: RequestKeys(customer: request.customerKey, kms: request.kmsKeys),
                 at: request.address)
-            let info = found.info
+            var info = found.info
+            if let etag = found.headETag { info.head.etag = etag }
             try request.conditions.check(info)
             let (range, partChecksum) = try await self.range(
                 found, bucket, request.conditions.allow(request.range, of: info),
@@ -78,9 +79,10 @@ extension ObjectService {
         question.withTags = withTags
         let answer: ProtoRangeAnswer
         var remote: RemoteVersion?
+        var headETag: String?
         if bucket.readsThrough {
             let visible = try await visibleVersion(question, in: bucket, allowsStale: true)
-            (answer, remote) = (visible.answer, visible.remote)
+            (answer, remote, headETag) = (visible.answer, visible.remote, visible.headETag)
         } else {
             answer = try await query(.getObject(question), bucket: bucket.id)
         }
@@ -95,7 +97,7 @@ extension ObjectService {
         }
         if let authorize, !authorize(found.info) { throw .accessDenied }
         if lacksLock { throw .objectLockNotEnabled }
-        found.remote = remote
+        (found.remote, found.headETag) = (remote, headETag)
         if withParts { try await found.loadRemoteParts() }
         return found
     }

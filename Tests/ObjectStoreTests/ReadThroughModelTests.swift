@@ -142,11 +142,23 @@ private struct Run {
                 changes[key, default: Changes()].write(Version(id: try #require(result.version)))
             } else {
                 #expect(result.isDeleteMarker == (found?.bytes == nil) || found == nil)
-                changes[key, default: Changes()].remove(id ?? .null)
+                noteDeletion(key, id ?? .null)
             }
         } catch let error as ObjectStoreError where !holds {
             #expect(error == (found == nil ? .noSuchKey : conditions.failure))
         }
+    }
+
+    /// The source's version that becomes current no longer follows the source.
+    mutating func noteDeletion(_ key: String, _ id: VersionID) {
+        let wasCurrent = visible(key, nil)?.id == id
+        var local = changes[key] ?? Changes()
+        local.remove(id)
+        changes[key] = local
+        guard wasCurrent, local.written.isEmpty, let next = visible(key, nil) else { return }
+        local.remove(next.id)
+        local.edited.append(next)
+        changes[key] = local
     }
 
     mutating func tag(_ key: String, _ id: VersionID?) async throws {
@@ -219,7 +231,7 @@ private struct Run {
             for entry in page.versions where deletes && pagesLeft >= 0 {
                 let key = entry.object.key.description
                 try await fixture.service.delete(fixture.address(key, entry.version))
-                changes[key, default: Changes()].remove(entry.version)
+                noteDeletion(key, entry.version)
             }
             if pagesLeft == 0 {
                 try await fixture.finish(Self.keys)

@@ -25,8 +25,8 @@ struct AdminMigration: AdminRoute {
                     MigrationResume.self, from: body, fields: ["bytesPerSecond", "concurrency"]))
         case ("POST", AdminPaths.finishMigration):
             let request = try AdminBody.decode(
-                MigrationFinish.self, from: body, fields: ["acceptFailures"])
-            try await enabled().finish(acceptingFailures: request.acceptFailures ?? false)
+                MigrationFinish.self, from: body, fields: ["acceptFailures", "acceptHiddenKeys"])
+            try await enabled().finish(request)
         case ("POST", AdminPaths.cancelMigration): try await enabled().cancel()
         default: return nil
         }

@@ -77,12 +77,22 @@ struct AdminMigrationChecks: AdminRoute {
     private func survey(_ request: MigrationSliceRequest) async throws -> MigrationSurveyPage {
         guard BucketName.isValid(request.bucket) else { throw S3Error(.invalidBucketName) }
         let state = context.follower.state
-        let survey = BucketSurvey(
-            store: try await store(request.source), target: migration.settingsTarget,
-            objects: context.objects, clocks: context.clocks)
-        return try await survey.page(
-            request, of: try await bucket(request.bucket),
+        let (store, bucket) = (
+            try await self.store(request.source), try await self.bucket(request.bucket)
+        )
+        var survey = BucketSurvey(
+            store: store, target: migration.settingsTarget, objects: context.objects,
+            clocks: context.clocks)
+        survey.hidden = try await migration.current().hidden(in: request.bucket)
+        var page = try await survey.page(
+            request, of: bucket,
             profile: state.erasureProfile(of: state.bucketsByName[request.bucket] ?? ProtoBucket()))
+        if request.cursor == nil, let bucket,
+            let notice = try await migration.notice(of: bucket, at: store)
+        {
+            page.omissions.append(notice)
+        }
+        return page
     }
 
     private func space(_ request: MigrationSpaceRequest) async throws -> MigrationSpace {
@@ -152,7 +162,8 @@ struct AdminMigrationChecks: AdminRoute {
         let needsRecord = request.cursor == nil && (bucket?.migration ?? .none) != .none
         return try await verifier.page(
             request, of: bucket,
-            applied: needsRecord ? try await migration.appliedSettings(of: request.bucket) : Data())
+            applied: needsRecord ? try await migration.appliedSettings(of: request.bucket) : Data(),
+            migration: try await migration.current())
     }
 }
 

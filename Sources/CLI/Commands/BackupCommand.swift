@@ -122,7 +122,7 @@ struct BackupCommand: AsyncParsableCommand {
                 try await source.cancel()
                 throw CommandFailure(olderGateway)
             }
-            if withData { await Self.warnOfMigration(client) }
+            await warnOfMigration(client)
             let progress = BackupProgress("writing")
             let phase = BackupDataPhase(source: source, packsAtOnce: Self.packsAtOnce) {
                 if $0.newBytes > 0 {
@@ -147,7 +147,7 @@ struct BackupCommand: AsyncParsableCommand {
             }
         }
 
-        private static func warnOfMigration(_ client: SignedClient) async {
+        private func warnOfMigration(_ client: SignedClient) async {
             do {
                 let status: MigrationStatus = try await client.json(
                     "GET", AdminPaths.migration, as: MigrationStatus.self)
@@ -156,6 +156,8 @@ struct BackupCommand: AsyncParsableCommand {
                     "warning: a migration is running, so this backup lacks the objects that are "
                         + "only at its source: create another after `dstnode migrate finish`")
             } catch {
+                // A gateway that is too old for a backup with data has no migrations.
+                guard withData else { return }
                 Terminal.complain("warning: cannot tell whether a migration is running: \(error)")
             }
         }

@@ -88,12 +88,17 @@ extension MigrateCommand {
 
         @Flag(help: "Finish without the versions and buckets that cannot be copied.")
         var acceptFailures = false
+        @Flag(help: "Finish although MinIO may hide keys behind objects that have a folder's name.")
+        var acceptHiddenKeys = false
         @OptionGroup var waiting: MigrationWait.Options
         @OptionGroup var options: Options
 
         func run() async throws {
+            // A gateway of release 0.3.0 refuses the second field.
+            let request = MigrationFinish(
+                acceptFailures: acceptFailures, acceptHiddenKeys: acceptHiddenKeys ? true : nil)
             try await options.post(
-                AdminPaths.finishMigration, MigrationFinish(acceptFailures: acceptFailures),
+                AdminPaths.finishMigration, request,
                 until: [.finished(acceptsFailures: acceptFailures)], waiting)
         }
     }
@@ -101,12 +106,12 @@ extension MigrateCommand {
     struct Cancel: AsyncParsableCommand {
         private static let consequence = """
             Copied objects and clients' writes stay. Objects that are not yet copied can no longer \
-            be read here, and imported lifecycle rules are disabled. To migrate a bucket again, \
-            you must first empty it.
+            be read here, and imported lifecycle rules are disabled. `dstnode migrate start` from \
+            the same source takes the migration up again.
             """
         static let configuration = CommandConfiguration(
             commandName: "cancel",
-            abstract: "End the migration without a last pass. This cannot be undone.",
+            abstract: "End the migration without a last pass.",
             discussion: consequence)
 
         @Flag(help: "Do not ask for confirmation.")

@@ -11,7 +11,8 @@ extension MigrateCommand {
                 \(SourceOptions.keyHelp)
 
                 Returns once clients can switch. Run it again to replace the source's URL or \
-                key, change options or add buckets.
+                key, change options or add buckets. After `cancel` or a restore, it takes the \
+                migration up again, and keeps what clients have changed here.
 
                 With --wait, exits with code 0 after a whole pass, \(MigrationWait.exitCodeHelp).
 

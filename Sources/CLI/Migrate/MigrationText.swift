@@ -101,11 +101,13 @@ enum MigrationText {
             "`dstnode migrate start --from URL --dry-run` shows what one would copy"
         case .cancelled:
             "keep the source: the buckets here may be incomplete, and their imported lifecycle "
-                + "rules are disabled"
+                + "rules are disabled. `dstnode migrate start` takes the migration up again"
         case .finished where status.failures > 0:
-            "keep the source until you have saved what `dstnode migrate failures` lists"
+            "keep the source until you have saved what `dstnode migrate failures` lists, and run "
+                + "`dstnode backup create --with-data --to LOCATION`"
         case .finished:
-            "the source is no longer read; run `dstnode backup create` before you retire it"
+            "the source is no longer read; run `dstnode backup create --with-data --to LOCATION` "
+                + "before you retire it"
         case .cancelling:
             "wait with `dstnode migrate status --wait`"
         case _ where status.isPaused:

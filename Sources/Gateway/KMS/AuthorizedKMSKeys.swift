@@ -37,6 +37,13 @@ struct AuthorizedKMSKeys: KMSKeySource {
         return try await service.cache.key(.decrypt(name: key.name, ciphertext: key.ciphertext))
     }
 
+    func authorizeRead(ofKeyNamed name: String, at address: ObjectAddress) throws(S3Error) {
+        // Without Vault, the copy gets SSE-S3.
+        guard let service else { return }
+        let key = try service.rules.name(of: name.isEmpty ? nil : try KMSKeyID(name))
+        try authorize([Self.decryptAction], key: key, KMSOptions(keyID: nil), address)
+    }
+
     private func authorize(
         _ actions: [String], key name: String, _ options: KMSOptions, _ address: ObjectAddress
     ) throws(S3Error) {

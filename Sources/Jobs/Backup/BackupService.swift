@@ -63,6 +63,12 @@ package final class BackupService: Sendable {
             $0.previous = schedule?.previous ?? ""
         }
         try await records.propose(.beginBackup(command))
+        if context.follower.state.bucketsByName.values.contains(where: { $0.migration == .active })
+        {
+            context.logger.warning(
+                "the backup lacks the objects that the running migration has not copied",
+                metadata: ["backup": "\(id)"])
+        }
         return producer(id, command.record)
     }
 

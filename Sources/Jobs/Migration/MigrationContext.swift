@@ -3,6 +3,7 @@ import ClusterClient
 import ClusterView
 import Core
 import Logging
+import Messages
 import Migration
 import ObjectStore
 import S3
@@ -31,6 +32,14 @@ struct MigrationContext: Sendable {
     /// Passes delete versions, which no background work may do during a hold.
     var holdReason: String? {
         follower.state.hold.isSet ? "the cluster is on hold: see `dstnode hold status`" : nil
+    }
+
+    /// Whether the catalogue keeps what a later migration needs to take a bucket up again.
+    var canResume: Bool { follower.state.featureVersion >= FeatureVersion.integrity }
+
+    func origin(of bucket: String) async throws -> ProtoMigrationOrigin {
+        try await catalogue.system.ask(.getBucket(.with { $0.name = bucket })).bucket
+            .migrationOrigin
     }
 
     var settingsTarget: SettingsTarget {

@@ -38,15 +38,19 @@ extension MigrationJob {
         let id = try await claim(name, existing: existing)
         let isPlanned = journal.ledger[name].stage == .planned
         // An open bucket lacks this after the restore of a backup that ran while it was opened.
-        let hasBegun = try await beginImport(id, named: name)
+        let hasBegun = try await beginImport(id, named: name, existing, settings, source)
         if existing == nil || hasBegun && !isPlanned {
             try await objects.presetBucket(
                 id, versioning: settings.versioning, isLockEnabled: settings.isLockEnabled,
                 defaultRetention: settings.defaultRetention)
         }
         var bucket = if let existing { existing } else { try await create(name, settings) }
-        try await apply(settings, to: bucket)
-        if bucket.migration != .active { try await mark(id, .active) }
+        if existing != nil { try await adoptIfNeeded(bucket, source) }
+        let origin = self.origin(of: name, applied: try await apply(settings, to: bucket))
+        let known = context.follower.state.bucketsByName[name]?.migrationOrigin
+        if bucket.migration != .active || context.canResume && origin != known {
+            try await mark(id, .active, origin)
+        }
         bucket.migration = .active
         if isPlanned { journal.update { ($0[name].stage, $0[name].problem) = (.open, "") } }
         return bucket
@@ -67,23 +71,64 @@ extension MigrationJob {
     }
 
     /// - Returns: `false` if it had begun before.
-    private func beginImport(_ id: BucketID, named name: String) async throws -> Bool {
+    private func beginImport(
+        _ id: BucketID, named name: String, _ existing: BucketInfo?, _ settings: SourceSettings,
+        _ source: SourceBuckets
+    ) async throws -> Bool {
         let current = try await objects.importingMigration(of: id)
         if current == migration.id { return false }
         // The range does not know the lease, so confirm it before and after.
         try await journal.save()
-        if current != 0 { try await objects.endImport(id, migration: current) }
+        if current != 0 {
+            try await objects.endImport(id, migration: current, outcome: .interrupted)
+        }
+        var resumes = false
+        if let existing { resumes = try await takeUp(existing, settings, source) }
         do {
-            try await objects.beginImport(id, migration: migration.id)
+            try await objects.beginImport(id, migration: migration.id, resumes: resumes)
         } catch .bucketNotEmpty {
             throw MigrationPreflight.holdsData(name)
         }
         let now = try await context.catalogue.state().migration
         guard now.id == migration.id, now.isCopying else {
-            try await objects.endImport(id, migration: migration.id)
+            try await objects.endImport(id, migration: migration.id, outcome: .interrupted)
             throw MigrationFault(.cluster, "the migration has ended")
         }
         return true
+    }
+
+    /// Carries over what an earlier migration has left.
+    ///
+    /// - Returns: Whether the bucket holds data.
+    private func takeUp(
+        _ bucket: BucketInfo, _ settings: SourceSettings, _ source: SourceBuckets
+    ) async throws -> Bool {
+        let earlier = try await EarlierMigration(of: bucket, source, context)
+        guard bucket.migration != .none else { return false }
+        if !earlier.resumes { try await objects.endImport(bucket.id, migration: migration.id) }
+        var record = try await context.catalogue.settings(of: bucket.name)
+        record.bucket = bucket.name
+        if record.applied.isEmpty { record.applied = earlier.appliedSettings }
+        if record.applied.isEmpty, earlier.resumes { record.applied = settings.appliedDocuments }
+        journal.update { $0[bucket.name].notice = earlier.notice }
+        try await journal.save { [record] in $0.settings = record }
+        return earlier.resumes
+    }
+
+    private func adoptIfNeeded(_ bucket: BucketInfo, _ source: SourceBuckets) async throws {
+        let past = try await objects.importSettings(of: bucket.id).pastMigration
+        guard past.needsAdoption else { return }
+        let target = BucketImport(
+            bucket: bucket, migration: migration.id, source: source.store.bucket(bucket.name),
+            hidden: migration.hidden(in: bucket.name))
+        try await BucketAdoption(objects: objects, target, finishedMs: past.finishedMs).run()
+    }
+
+    private func origin(of name: String, applied: Data) -> ProtoMigrationOrigin {
+        var origin = ProtoMigrationOrigin()
+        (origin.url, origin.applied) = (migration.source.url, applied)
+        origin.sourceCreatedMs = journal.ledger[name].sourceCreatedMs
+        return origin
     }
 
     private func create(_ name: String, _ settings: SourceSettings) async throws -> BucketInfo {
@@ -102,7 +147,8 @@ extension MigrationJob {
         }
     }
 
-    private func apply(_ settings: SourceSettings, to bucket: BucketInfo) async throws {
+    /// - Returns: What has been applied.
+    private func apply(_ settings: SourceSettings, to bucket: BucketInfo) async throws -> Data {
         let stored = try await context.catalogue.settings(of: bucket.name)
         var record = ProtoMigrationSettings()
         record.bucket = bucket.name
@@ -111,10 +157,14 @@ extension MigrationJob {
             .with { ($0.subject, $0.reason) = (omission.subject, omission.reason) }
         }
         if record != stored { try await journal.save { [record] in $0.settings = record } }
+        return record.applied
     }
 
-    private func mark(_ id: BucketID, _ mark: ProtoBucketMigration) async throws {
+    private func mark(
+        _ id: BucketID, _ mark: ProtoBucketMigration, _ origin: ProtoMigrationOrigin
+    ) async throws {
         var command = ProtoMarkMigrationBucket()
+        if context.canResume { command.origin = origin }
         (command.token, command.mark, command.bucket.id) = (journal.token, mark, id.rawValue)
         _ = try await journal.propose(.markMigrationBucket(command), tolerating: [.noSuchBucket])
     }
@@ -146,14 +196,19 @@ extension MigrationJob {
         let bucket = try await context.bucket(named: name).flatMap { $0.id == id ? $0 : nil }
         let current = try await objects.importingMigration(of: id)
         let isMarked = bucket?.migration == .active
+        var applied = try await context.catalogue.settings(of: name).applied
         if let bucket, migration.phase == .cancelling, isMarked || current == migration.id {
-            let applied = try await context.catalogue.settings(of: name).applied
-            try await sync.disableLifecycle(of: bucket, applied: applied)
+            applied = try await sync.disableLifecycle(of: bucket, applied: applied)
         }
         if current == 0 || current == migration.id {
-            try await objects.endImport(id, migration: migration.id)
+            let row = journal.ledger[name]
+            var outcome = ProtoEndImport.Outcome.interrupted
+            if migration.phase != .cancelling, isMarked {
+                outcome = row.failures == 0 && row.problem.isEmpty ? .complete : .unknown
+            }
+            try await objects.endImport(id, migration: migration.id, outcome: outcome)
         }
-        if isMarked { try await mark(id, .ended) }
+        if isMarked { try await mark(id, .ended, origin(of: name, applied: applied)) }
         journal.update { $0[name].stage = .closed }
     }
 }

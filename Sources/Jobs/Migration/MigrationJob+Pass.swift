@@ -27,6 +27,11 @@ extension MigrationJob {
     /// A pass that ends sooner needs no count of its own.
     private static let countDelay = Duration.milliseconds(500)
 
+    private static let tooManyHiddenNames =
+        "clients have read more keys that MinIO hides from its listings than could be recorded. "
+        + "Rename the objects that have a folder's name at the source, and run "
+        + "`dstnode migrate finish --accept-hidden-keys`"
+
     /// Begins or continues it. Throws if some bucket must be tried again.
     func pass(_ source: SourceBuckets, _ attempts: inout BucketAttempts) async throws {
         journal.update { $0.beginPass(request: migration.request, at: context.clocks.wall) }
@@ -80,14 +85,19 @@ extension MigrationJob {
         let checked = CheckedSource(base: source.store.bucket(name)) {
             try await checkIdentity(of: name, source)
         }
-        try await BucketPass(
-            objects: context.objects,
-            BucketImport(bucket: bucket, migration: migration.id, source: checked),
-            options: .init(
-                concurrency: migration.effectiveConcurrency,
-                isThorough: migration.phase == .lastPass),
-            observer: JournalObserver(journal: journal, start: start)
-        ).run(after: Array(start.cursor))
+        let record = try await context.sources.migration()
+        let target = BucketImport(
+            bucket: bucket, migration: migration.id, source: checked,
+            hidden: record.hidden(in: name))
+        var options = BucketPass.Options(
+            concurrency: migration.effectiveConcurrency, isThorough: migration.phase == .lastPass)
+        options.failsSuspects = migration.phase == .lastPass && !migration.acceptsHiddenKeys
+        let observer = JournalObserver(journal: journal, start: start)
+        try await BucketPass(objects: context.objects, target, options: options, observer: observer)
+            .run(after: Array(start.cursor))
+        if options.failsSuspects, record.hasMoreHiddenNames_p, checked.hidesKeys {
+            throw MigrationFault(.permanent, Self.tooManyHiddenNames)
+        }
     }
 
     /// Adds the buckets that have appeared, and drops those that went before they were opened.

@@ -35,10 +35,11 @@ struct MigrationPreflight: Sendable {
                     "a migration takes up to \(MigrationRecordLimits.bucketsMax) buckets, not "
                         + "\(count). Name some of them with --bucket")
             }
+            let source = SourceBuckets(context, store: store, isListNeeded: false)
             let found = try await context.each(of: names.sorted()) {
                 (
                     name: $0,
-                    text: try await refusal(of: $0, at: store, hasJoined: joined.contains($0))
+                    text: try await refusal(of: $0, at: source, hasJoined: joined.contains($0))
                 )
             }
             // The problem of one bucket that has joined must not keep a key from being replaced.
@@ -109,8 +110,9 @@ struct MigrationPreflight: Sendable {
     }
 
     private func refusal(
-        of name: String, at store: SourceStore, hasJoined: Bool
+        of name: String, at source: SourceBuckets, hasJoined: Bool
     ) async throws -> String? {
+        let store = source.store
         do {
             try Self.check(name: name)
             try await store.check(bucket: name)
@@ -119,9 +121,7 @@ struct MigrationPreflight: Sendable {
             _ = try await SourceSettings.read(store, bucket: name, for: target)
             if let bucket = try await context.bucket(named: name) {
                 try Self.check(bucket, belongsTo: request.owner)
-                guard try await context.objects.isEmpty(bucket.id) else {
-                    throw Self.holdsData(name)
-                }
+                _ = try await EarlierMigration(of: bucket, source, context)
             }
             return nil
         } catch {
@@ -147,10 +147,11 @@ struct MigrationPreflight: Sendable {
                 + "migrate it with --account \(bucket.user)")
     }
 
-    static func holdsData(_ name: String) -> MigrationFault {
-        MigrationFault(
+    static func holdsData(_ name: String, from origin: String? = nil) -> MigrationFault {
+        let detail = origin.map { ", from \($0)" } ?? ""
+        return MigrationFault(
             .permanent,
-            "bucket \(name) already holds data here. Delete its objects, versions and multipart "
-                + "uploads, or name the other buckets with --bucket")
+            "bucket \(name) already holds data here\(detail). Delete its objects, versions and "
+                + "multipart uploads, or name the other buckets with --bucket")
     }
 }

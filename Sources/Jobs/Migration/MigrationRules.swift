@@ -44,7 +44,9 @@ extension ProtoMigration {
     ) throws(S3Error) {
         if let text = conflict(with: request) { throw S3Error(.invalidRequest, text) }
         if !isActive {
+            let hidden = self.source.url == source.url ? hiddenNames : []
             self = .with { [revision] in
+                $0.hiddenNames = hidden
                 ($0.id, $0.revision, $0.startedMs) = (newID, revision, now.milliseconds)
                 $0.account = request.owner
                 $0.takesAllBuckets = request.buckets?.isEmpty ?? true
@@ -53,7 +55,7 @@ extension ProtoMigration {
             }
         }
         self.source = source
-        (phase, acceptsFailures) = (.copying, false)
+        (phase, acceptsFailures, acceptsHiddenKeys) = (.copying, false, false)
         self.request += 1
         if let seconds = request.intervalSeconds { intervalSeconds = UInt32(clamping: seconds) }
         try resume(request.limits)
@@ -72,11 +74,30 @@ extension ProtoMigration {
         if let count = limits.concurrency { concurrency = UInt32(count) }
     }
 
-    mutating func finish(acceptingFailures: Bool) throws(S3Error) {
+    mutating func finish(acceptingFailures: Bool, hiddenKeys: Bool = false) throws(S3Error) {
         if phase == .closing || phase == .finished { return }
         try requireCopying()
         (phase, isPaused, acceptsFailures) = (.lastPass, false, acceptingFailures)
+        acceptsHiddenKeys = hiddenKeys
         request += 1
+    }
+
+    /// A last pass begins again, since it may be past the new names.
+    mutating func remember(_ names: [ProtoHiddenName]) throws(S3Error) {
+        let before = self
+        var known = Set(hiddenNames)
+        var bytes = hiddenNames.reduce(0) { $0 + $1.recordBytes }
+        for name in names where known.insert(name).inserted {
+            bytes += name.recordBytes
+            if bytes <= MigrationRecordLimits.hiddenBytesMax {
+                hiddenNames.append(name)
+            } else {
+                hasMoreHiddenNames_p = true
+            }
+        }
+        guard self != before else { return }
+        try requireCopying()
+        if phase == .lastPass { request += 1 }
     }
 
     mutating func cancel() throws(S3Error) {
@@ -100,6 +121,10 @@ extension ProtoMigration {
     }
 
     private static let isEnding = "The migration is ending. See `dstnode migrate status`."
+}
+
+extension ProtoHiddenName {
+    fileprivate var recordBytes: Int { bucket.utf8.count + name.count + version.count + 16 }
 }
 
 extension ProtoMigrationPass {

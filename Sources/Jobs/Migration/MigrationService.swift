@@ -85,6 +85,23 @@ package struct MigrationService: Sendable {
         try await context.catalogue.settings(of: bucket).applied
     }
 
+    /// What `start` would report about an earlier migration of the bucket.
+    package func notice(of bucket: BucketInfo, at store: SourceStore) async throws
+        -> MigrationOmission?
+    {
+        guard bucket.migration == .ended else { return nil }
+        let source = SourceBuckets(context, store: store, isListNeeded: false)
+        do {
+            let notice = try await EarlierMigration(of: bucket, source, context).notice
+            return MigrationOmission(
+                bucket: bucket.name, subject: MigrationStatus.noticeSubject, reason: notice)
+        } catch {
+            // The checks of `start` report it as a refusal.
+            guard MigrationFault(error).kind == .permanent else { throw error }
+            return nil
+        }
+    }
+
     package var settingsTarget: SettingsTarget {
         context.settingsTarget
     }
@@ -154,8 +171,12 @@ package struct MigrationService: Sendable {
         try await change("resume") { try $0.resume(limits) }
     }
 
-    package func finish(acceptingFailures: Bool) async throws {
-        try await change("finish") { try $0.finish(acceptingFailures: acceptingFailures) }
+    package func finish(_ request: MigrationFinish) async throws {
+        try await change("finish") {
+            try $0.finish(
+                acceptingFailures: request.acceptFailures == true,
+                hiddenKeys: request.acceptHiddenKeys == true)
+        }
     }
 
     package func cancel() async throws {

@@ -66,6 +66,23 @@ final class MigrationSources: ImportDirectory {
         }
     }
 
+    func remember(
+        hidden names: [ProtoVersionName], in bucket: BucketInfo, migration id: UInt64
+    ) async throws(ObjectStoreError) {
+        let hidden: [ProtoHiddenName] = names.map { name in
+            .with { ($0.bucket, $0.name, $0.version) = (bucket.name, name.key, name.version) }
+        }
+        do {
+            let known = try await migration()
+            var wanted = known
+            try wanted.remember(hidden)
+            if wanted == known { return }
+            note(try await catalogue.change { if $0.id == id { try $0.remember(hidden) } })
+        } catch {
+            throw .slowDown(MigrationFault(error).text)
+        }
+    }
+
     func store(of migration: ProtoMigration) throws -> SourceStore {
         let source = migration.source
         return try shared.withLock {

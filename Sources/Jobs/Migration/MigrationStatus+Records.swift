@@ -6,6 +6,7 @@ import Messages
 extension MigrationStatus {
     /// A shorter wait is no problem of the cluster.
     private static let waitMillisecondsMax: Int64 = 300_000
+    static let noticeSubject = "earlier migration"
 
     init(_ record: ProtoMigrationState, now: WallTime) {
         let (migration, progress) = (record.migration, record.progress)
@@ -66,6 +67,9 @@ extension MigrationStatus {
             (bucket.failures, bucket.problem) = (row.failures, row.problem.nonEmpty)
             bucket.omissions = omissions[row.name, default: []].map {
                 Omission(subject: $0.subject, reason: $0.reason)
+            }
+            if !row.notice.isEmpty {
+                bucket.omissions.append(Omission(subject: Self.noticeSubject, reason: row.notice))
             }
             return bucket
         }

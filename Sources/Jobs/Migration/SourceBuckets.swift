@@ -98,6 +98,10 @@ struct CheckedSource: ObjectSource {
     let base: any ObjectSource
     let check: @Sendable () async throws -> Void
 
+    var hidesKeys: Bool { base.hidesKeys }
+
+    func hasKey(_ key: [UInt8]) async throws(SourceError) -> Bool { try await base.hasKey(key) }
+
     func list(_ request: SourceListRequest) async throws(SourceError) -> SourcePage {
         let page = try await base.list(request)
         do {

@@ -9,6 +9,8 @@ package struct BucketPass: Sendable {
         package var concurrency: Int
         /// Read the metadata of each version whose listing has no fingerprint.
         package var isThorough: Bool
+        /// Count each folder whose keys the source may hide as a failure.
+        package var failsSuspects = false
 
         package init(concurrency: Int = 32, isThorough: Bool = false) {
             (self.concurrency, self.isThorough) = (concurrency, isThorough)
@@ -73,8 +75,9 @@ package struct BucketPass: Sendable {
                 }
                 try Task.checkCancellation()
                 ledger.begin(history.key, versions: history.source.count + history.local.count)
+                let suspects = try await report(history.suspect)
                 if isUpToDate {
-                    try await record((history.key, countListed(history)), in: &ledger)
+                    try await record((history.key, countListed(history) + suspects), in: &ledger)
                     continue
                 }
                 group.addTask {
@@ -82,7 +85,7 @@ package struct BucketPass: Sendable {
                         ended.value.withLock { $0 += 1 }
                         lanes.release()
                     }
-                    return (history.key, try await copy(history, context))
+                    return (history.key, try await copy(history, context) + suspects)
                 }
             }
             for try await finished in group { try await record(finished, in: &ledger) }
@@ -92,6 +95,15 @@ package struct BucketPass: Sendable {
     private func record(_ finished: Finished, in ledger: inout PassLedger) async throws {
         guard ledger.finish(finished.key, finished.counts) else { return }
         try await observer.reached(cursor: ledger.cursor, counts: ledger.counts)
+    }
+
+    private func report(_ suspect: SuspectFolder?) async throws -> PassCounts {
+        guard let suspect, options.failsSuspects else { return PassCounts() }
+        try await observer.failed(
+            ObjectFailure(key: suspect.prefix, version: nil, reason: suspect.reason))
+        let counts = PassCounts(.failed(version: nil, reason: suspect.reason))
+        observer.count(counts)
+        return counts
     }
 
     private func countListed(_ history: KeyHistory) -> PassCounts {

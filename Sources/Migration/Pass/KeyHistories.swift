@@ -5,15 +5,14 @@ import ObjectStore
 package struct KeyHistories: Sendable {
     private let objects: ObjectService
     private let target: BucketImport
-    private var source: VersionStream
+    private var source: SourceKeys
     private var local: VersionStream
-    private var last: [UInt8]
     private var batch: ArraySlice<KeyHistory> = []
 
     /// - Parameter after: Empty: from the beginning.
     package init(_ objects: ObjectService, _ target: BucketImport, after: [UInt8]) {
-        (self.objects, self.target, last) = (objects, target, after)
-        source = VersionStream(target.source, after: after)
+        (self.objects, self.target) = (objects, target)
+        source = SourceKeys(objects, target, after: after)
         local = VersionStream(objects, bucket: target.bucket.id, after: after)
     }
 
@@ -25,7 +24,7 @@ package struct KeyHistories: Sendable {
             var count = 0
             while count < ImportBounds.overridesPerQueryMax, let history = try await merge() {
                 histories.append(history)
-                count += max(history.source.count, history.local.count)
+                count += max(1, history.source.count, history.local.count)
             }
             batch = try await objects.withOverrides(histories, in: target.bucket.id)[...]
         }
@@ -33,16 +32,9 @@ package struct KeyHistories: Sendable {
     }
 
     private mutating func merge() async throws -> KeyHistory? {
-        let keys = [try await local.peek(), try await source.peek()].compactMap { $0 }
-        guard let key = keys.min(by: { $0.lexicographicallyPrecedes($1) }) else { return nil }
-        // A cursor in such a listing would skip keys.
-        guard last.isEmpty || last.lexicographicallyPrecedes(key) else {
-            let names = [key, last].map { String(decoding: $0, as: UTF8.self).debugDescription }
-            throw SourceError.unavailable(
-                "the source's listing is out of order: \(names[0]) follows \(names[1])")
-        }
-        last = key
+        let next = try await local.peek()
+        guard let key = try await source.peek(stored: next) else { return nil }
         let stored = try await local.take(key)
-        return KeyHistory(key: key, source: try await source.take(key), local: stored)
+        return try await source.take(key, stored: stored)
     }
 }

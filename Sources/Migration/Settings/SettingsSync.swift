@@ -54,8 +54,10 @@ package struct SettingsSync: Sendable {
 
     /// Disables the imported rules, which must not run on an incomplete history. A configuration
     /// that a client has put stays as it is.
-    package func disableLifecycle(of bucket: BucketInfo, applied: Data) async throws {
-        _ = try await change(try await current(bucket)) { bucket in
+    ///
+    /// - Returns: `applied`, by which a later migration enables them again.
+    package func disableLifecycle(of bucket: BucketInfo, applied: Data) async throws -> Data {
+        let change = try await change(try await current(bucket)) { bucket in
             // Without a record, the rules may be the source's.
             guard let document = bucket.content(of: .lifecycle),
                 applied.isEmpty
@@ -68,6 +70,12 @@ package struct SettingsSync: Sendable {
             return disabled.count <= LifecycleConfiguration.bytesMax
                 ? .put(.lifecycle, disabled) : .delete(.lifecycle)
         }
+        guard change.put[.lifecycle] != nil || change.delete.contains(.lifecycle) else {
+            return applied
+        }
+        var digests = SettingsDigests(stored: applied)
+        digests[.lifecycle] = SettingsDigests.digest(change.put[.lifecycle])
+        return digests.stored
     }
 
     func digests(of bucket: BucketInfo) async throws -> SettingsDigests {

@@ -1,6 +1,7 @@
 import Access
 import AdminAPI
 import Core
+import Foundation
 import Messages
 import ObjectStore
 import S3
@@ -37,6 +38,17 @@ package struct SourceSettings: Sendable {
     private(set) var unknown: Set<SourceSetting> = []
     /// Whether objects at the source can have grants that are in effect.
     private(set) var hasObjectACLs = false
+    /// Whether its policy grants something without a signature.
+    private(set) var allowsAnonymous = false
+
+    /// A base for ``SettingsSync`` by which each document that differs here is a local change.
+    package var appliedDocuments: Data {
+        var digests = SettingsDigests(self)
+        for setting in SettingsDigests.settings where setting.kind == nil {
+            digests[setting] = SettingsDigests.digest(nil)
+        }
+        return digests.stored
+    }
 
     package var documents: [ProtoDocument] { DocumentChange(put: contents).documents }
 
@@ -66,12 +78,21 @@ package struct SourceSettings: Sendable {
             "MinIO has one setting for all buckets, cors_allow_origin, which allows every origin "
             + "by default. Put a CORS configuration on each bucket that browsers use."
         let unlisted =
-            "MinIO lists no key a/b while the key a has a version or delete marker, so such keys "
-            + "cannot be found or copied. If applications write both, rename a before finishing."
+            "MinIO hides the keys under a/ while the key a has a version or delete marker. They are "
+            + "copied if clients read or list them here. If applications write both, rename a "
+            + "before finishing."
         return [
             MigrationOmission(bucket: "", subject: "CORS", reason: reason),
             MigrationOmission(bucket: "", subject: "unlisted keys", reason: unlisted),
         ]
+    }
+
+    static func anonymousKMS(in bucket: String) -> MigrationOmission {
+        let reason =
+            "The bucket is public, but anonymous requests cannot use SSE-KMS here, so their "
+            + "downloads of such objects get 403. Rewrite them with SSE-S3 at the source and make "
+            + "that the bucket's default, or use presigned URLs."
+        return MigrationOmission(bucket: bucket, subject: "anonymous access", reason: reason)
     }
 
     init(
@@ -95,6 +116,14 @@ package struct SourceSettings: Sendable {
             }
         }
         if isLockEnabled { versioning = .enabled }
+        if let policy = contents[.policy] {
+            allowsAnonymous = (try? Policy(policy, kind: .bucket(bucket)))?.allowsAnonymous == true
+        }
+        if allowsAnonymous, let encryption = contents[.encryption],
+            (try? BucketEncryption(document: encryption))?.kms != nil
+        {
+            omissions.append(Self.anonymousKMS(in: bucket))
+        }
         let ownership = contents[.ownershipControls]
         hasObjectACLs =
             !isMinIO && found[.acl] != .unsupported

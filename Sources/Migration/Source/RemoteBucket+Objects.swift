@@ -9,6 +9,9 @@ import S3Client
 import Synchronization
 
 extension RemoteBucket {
+    /// MinIO's HEAD of an encrypted folder object has the encrypted ETag, unlike its GET and listing.
+    private static let encryptedETagLength = 96
+
     func head(_ key: ObjectKey, version: VersionID?) async throws(SourceError) -> SourceObject {
         if key.bytes.mayBeAlias, try await listed(key, version: nil) == nil { throw .notFound }
         for _ in 0...SourceLimits.retryPauses.count {
@@ -102,7 +105,21 @@ extension RemoteBucket {
         var request = try await objectRequest(key, version: version)
         request.method = .head
         switch try await connection.send(request, receive: { $0.headers }) {
-        case .success(let headers): return try await object(key, version: version, headers: headers)
+        case .success(let headers):
+            var object = try await self.object(key, version: version, headers: headers)
+            if connection.product == .minIO, key.bytes.last == .slash,
+                object.head.etag.utf8.count == Self.encryptedETagLength
+            {
+                object.headETag = object.head.etag
+                guard
+                    let entry = try await listed(
+                        key, version: VersionID(bytes: object.head.version))
+                else {
+                    throw .changed
+                }
+                object.head.etag = entry.etag
+            }
+            return object
         case .fault(let fault) where fault.isMissingObject || fault.isDeleteMarker:
             throw try await error(of: fault, key, version: version)
         case .fault:
@@ -160,7 +177,11 @@ extension RemoteBucket {
             return .deleteMarker(id, modified: modified)
         }
         // MinIO gives a marker's time only in listings.
-        guard let entry = try await listed(key, version: id) else { return .notFound }
+        guard let entry = try await listed(key, version: id) else {
+            guard try await isHidden(key.bytes) else { return .notFound }
+            let now = fault.headers["date"].flatMap(HTTPDate.parse)
+            return .deleteMarker(id, modified: now ?? WallTime(milliseconds: 0))
+        }
         guard entry.isMarker else { return .changed }
         return .deleteMarker(id, modified: WallTime(milliseconds: entry.modifiedMs))
     }

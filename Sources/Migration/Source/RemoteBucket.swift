@@ -19,6 +19,7 @@ final class RemoteBucket: ObjectSource {
         var isIdentified = false
         var settings: Settings?
         var unsupported: Set<Operation> = []
+        var folders: [[UInt8]: (isKey: Bool, expires: ContinuousClock.Instant)] = [:]
     }
 
     let name: String
@@ -36,6 +37,35 @@ final class RemoteBucket: ObjectSource {
 
     func noteLack(of operation: Operation) {
         state.withLock { _ = $0.unsupported.insert(operation) }
+    }
+
+    var hidesKeys: Bool { connection.product == .minIO }
+
+    func hasKey(_ key: [UInt8]) async throws(SourceError) -> Bool {
+        let path = key.last == .slash ? Array(key.dropLast()) : key
+        guard !path.isEmpty, !path.mayBeAlias, (try? ObjectKey(key)) != nil else { return false }
+        if let known = state.withLock({ $0.folders[key] }), known.expires > .now {
+            return known.isKey
+        }
+        var isKey = true
+        let request = SourceRequest(method: .head, bucket: name, key: key)
+        if case .fault(let fault) = try await connection.send(request, receive: { _ in }) {
+            // An object with SSE-C gives 400.
+            isKey = fault.isDeleteMarker || fault.status == 400 && !fault.isInvalidName
+        }
+        state.withLock { [isKey] in
+            if $0.folders.count >= SourceLimits.folders { $0.folders = [:] }
+            $0.folders[key] = (isKey, .now + SourceLimits.folderAge)
+        }
+        return isKey
+    }
+
+    /// Whether a key has the name of one of its folders.
+    func isHidden(_ key: [UInt8]) async throws(SourceError) -> Bool {
+        for end in key.indices where hidesKeys && key[end] == .slash {
+            if try await hasKey(Array(key[..<end])) { return true }
+        }
+        return false
     }
 
     func check() async throws(SourceError) {

@@ -7,6 +7,9 @@ enum SourceLimits {
     static let retryPauses: [Duration] = [.zero, .milliseconds(100)]
     /// How long a bucket's versioning and object lock state is cached.
     static let settingsAge = Duration.seconds(10)
+    /// How long, and for how many folders, it is cached whether a key has the folder's name.
+    static let folderAge = Duration.seconds(2)
+    static let folders = 1_000
 
     static let errorBytes = 64 << 10
     static let documentBytes = 4 << 20

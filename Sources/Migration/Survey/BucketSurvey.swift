@@ -12,6 +12,8 @@ package struct BucketSurvey: Sendable {
     private let target: SettingsTarget
     private let objects: ObjectService
     private let clocks: any Clocks
+    /// As in `BucketImport`.
+    package var hidden: [ProtoVersionName] = []
 
     package init(
         store: SourceStore, target: SettingsTarget, objects: ObjectService, clocks: any Clocks
@@ -34,6 +36,7 @@ package struct BucketSurvey: Sendable {
                 page.omissions = SourceSettings.omissions(of: store) + settings.omissions
                 page.omissions += try await openUploads(in: request.bucket)
                 cursor.readsACLs = settings.hasObjectACLs
+                cursor.allowsAnonymous = settings.allowsAnonymous
             }
             let (parts, next) = try await versions(request, from: cursor, bucket, profile)
             for part in parts {
@@ -64,28 +67,30 @@ package struct BucketSurvey: Sendable {
             bucket: name, source: source, slice: slice,
             layout: StorageLayout(inlineBytesMax: objects.inlineBytesMax, profile: profile),
             kms: target.kms)
+        survey.allowsAnonymous = cursor.allowsAnonymous == true
         if cursor.readsACLs {
             survey.readACL = { try await store.document("acl", of: name, key: $0, version: $1) }
         }
-        var listing = VersionStream(source, after: after)
-        // What a running migration has copied needs no more space.
-        var merged = bucket.flatMap { $0.migration == .active ? $0 : nil }.map {
-            KeyHistories(
-                objects, BucketImport(bucket: $0, migration: 0, source: source), after: after)
-        }
-        var last = after
+        let here = bucket ?? BucketInfo(ProtoBucket())
+        let from = BucketImport(bucket: here, migration: 0, source: source, hidden: hidden)
+        var listing = SourceKeys(objects, from, after: after)
+        // What a migration has copied needs no more space.
+        var merged = here.migration == .none ? nil : KeyHistories(objects, from, after: after)
+        var suspects = MigrationSurveyPage()
         func nextKey() async throws -> KeyHistory? {
-            if merged != nil { return try await merged?.next() }
-            guard let key = try await listing.peek() else { return nil }
-            guard last.isEmpty || last.lexicographicallyPrecedes(key) else {
-                throw SourceError.unavailable("the source's listing is out of order")
+            var history = try await merged?.next()
+            if merged == nil, let key = try await listing.peek(stored: nil) {
+                history = try await listing.take(key, stored: nil)
             }
-            last = key
-            return KeyHistory(key: key, source: try await listing.take(key), local: nil)
+            if let suspect = history?.suspect {
+                suspects.omissions.append(suspect.omission(in: name))
+            }
+            return history
         }
-        return try await slice.run(
+        let (parts, next) = try await slice.run(
             from: cursor, keys: nextKey,
             step: { [survey] pair, _ in try await survey.page(of: pair) })
+        return (parts + [suspects], next)
     }
 
     /// - Returns: `nil` if they cannot be listed.

@@ -11,6 +11,7 @@ struct VersionSurvey: Sendable {
     let slice: BucketSlice
     let layout: StorageLayout
     let kms: KMSKeyRules?
+    var allowsAnonymous = false
     /// `nil` if objects have no ACLs.
     var readACL: (@Sendable (ObjectKey, VersionID) async throws -> SourceDocument)?
 
@@ -55,6 +56,9 @@ struct VersionSurvey: Sendable {
         if let reason = ImportBounds.refusal(of: object) { throw SourceError.unreadable(reason) }
         page.demand = layout.demand(of: listed, object)
         if let name = object.kmsKey { page.omissions = [omission("SSE-KMS", try kmsNote(name))] }
+        if object.kmsKey != nil, kms != nil, allowsAnonymous {
+            page.omissions.append(SourceSettings.anonymousKMS(in: bucket))
+        }
         if let name = object.storageClass, !["", "STANDARD"].contains(name) {
             let reason =
                 "\(name.excerpt(ifOver: 200)) objects become STANDARD, the only class here. Choose "

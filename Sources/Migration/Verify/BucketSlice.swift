@@ -14,6 +14,7 @@ struct SliceCursor: Codable, Equatable, Sendable {
     var offset = 0
     /// What a survey's first slice has learnt from the bucket's settings.
     var readsACLs = false
+    var allowsAnonymous: Bool?
 
     init() {}
 

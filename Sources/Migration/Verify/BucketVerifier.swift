@@ -24,8 +24,10 @@ package struct BucketVerifier: Sendable {
     /// - Parameters:
     ///   - bucket: The one of that name here.
     ///   - applied: From ``SettingsSync``. If it is empty, no setting counts as a local change.
+    ///   - migration: The running or last one.
     package func page(
-        _ request: MigrationSliceRequest, of bucket: BucketInfo?, applied: Data
+        _ request: MigrationSliceRequest, of bucket: BucketInfo?, applied: Data,
+        migration: ProtoMigration
     ) async throws -> MigrationVerifyPage {
         let cursor = try SliceCursor(request.cursor)
         var page = MigrationVerifyPage()
@@ -51,9 +53,11 @@ package struct BucketVerifier: Sendable {
                 let base = applied.isEmpty ? local : SettingsDigests(stored: applied)
                 Self.compare(settings, local, applied: base, into: &page)
             }
-            let verifier = VersionVerifier(
+            var verifier = VersionVerifier(
                 objects, bucket, source: store.bucket(bucket.name),
                 slice: BucketSlice(clocks: clocks))
+            verifier.hidden = migration.hidden(in: bucket.name)
+            verifier.acceptsHiddenKeys = migration.acceptsHiddenKeys && !migration.isCopying
             try await verifier.run(from: cursor, isDeep: request.deep == true, into: &page)
         } catch SourceError.refused(let reason), SourceError.unreadable(let reason) {
             page.differences.append(finding(.notCompared, "cannot be compared: \(reason)"))

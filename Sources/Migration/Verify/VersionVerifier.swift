@@ -19,6 +19,10 @@ struct VersionVerifier: Sendable {
     private let source: any ObjectSource
     private let bucket: BucketInfo
     private let slice: BucketSlice
+    /// As in `BucketImport`.
+    var hidden: [ProtoVersionName] = []
+    /// Otherwise a folder of which only some keys may have been found is a difference.
+    var acceptsHiddenKeys = false
 
     init(
         _ objects: ObjectService, _ bucket: BucketInfo, source: any ObjectSource, slice: BucketSlice
@@ -31,10 +35,16 @@ struct VersionVerifier: Sendable {
     func run(from start: SliceCursor, isDeep: Bool, into page: inout MigrationVerifyPage)
         async throws
     {
-        let target = BucketImport(bucket: bucket, migration: 0, source: source)
+        let target = BucketImport(bucket: bucket, migration: 0, source: source, hidden: hidden)
         var histories = KeyHistories(objects, target, after: Array(start.after))
+        var suspects: [SuspectFolder] = []
+        func nextKey() async throws -> KeyHistory? {
+            let history = try await histories.next()
+            if let suspect = history?.suspect { suspects.append(suspect) }
+            return history
+        }
         var (outcomes, next) = try await slice.run(
-            from: start, keys: { try await histories.next() },
+            from: start, keys: nextKey,
             length: { isDeep ? Self.comparableBytes(of: $0) : 0 },
             step: { try await outcome(of: $0, $1) })
         // Once a version differs, its later ranges are neither reported nor read.
@@ -50,8 +60,19 @@ struct VersionVerifier: Sendable {
             page.comparedBytes += UInt64(outcome.comparedBytes)
             page.differences += differences.map { outcome.pair.finding($0, $1, in: bucket.name) }
         }
+        for suspect in suspects { add(suspect, to: &page) }
         if isSettled, next?.offset != 0 { next?.offset = Limits.objectBytesMax }
         page.next = try next?.text()
+    }
+
+    private func add(_ suspect: SuspectFolder, to page: inout MigrationVerifyPage) {
+        guard suspect.hasKeys, !acceptsHiddenKeys else {
+            return page.omissions.append(suspect.omission(in: bucket.name))
+        }
+        var finding = MigrationFinding(
+            bucket: bucket.name, kind: .notCompared, detail: suspect.reason)
+        finding.key = suspect.name
+        page.differences.append(finding)
     }
 
     private static func comparableBytes(of pair: VersionPair) -> Int {

@@ -23,6 +23,32 @@ extension ImportContext {
         return listed
     }
 
+    /// What a listing would show of a hidden key: the current version, and those whose ids are known.
+    /// A version that cannot be read is left out.
+    package func lookUpHidden(
+        _ name: [UInt8], versions: [Data], stored: [ProtoListedVersion]
+    ) async throws -> [ProtoListedVersion] {
+        guard let key = try? ObjectKey(name) else { return [] }
+        let imported = stored.filter(\.hasOrigin)
+        let ids = (versions + imported.map(\.version)).compactMap { VersionID(bytes: $0) }
+        var (found, seen) = ([ProtoListedVersion](), Set<Data>())
+        for id in [VersionID?.none] + ids.map(Optional.some) {
+            if let id, seen.contains(id.data) { continue }
+            do {
+                guard var entry = try await lookUp(key, version: id),
+                    seen.insert(entry.version).inserted
+                else { continue }
+                if let old = imported.first(where: { $0.version == entry.version }) {
+                    entry = entry.withPreciseTime(of: old)
+                }
+                found.append(entry)
+            } catch {
+                if ImportFault.of(error) == nil { throw error }
+            }
+        }
+        return found.prefix(1) + found.dropFirst().sorted { $0.modifiedMs > $1.modifiedMs }
+    }
+
     /// Those of `known` that the source has, but that `history` lacks on the source's side.
     func unlisted(
         _ known: [ProtoListedVersion], in history: KeyHistory
@@ -36,12 +62,18 @@ extension ImportContext {
             guard let found = try await lookUp(ObjectKey(stored: old.key), version: version) else {
                 return nil
             }
-            // The known time is more precise, and a delete marker's response may have none.
-            var precise = found
-            if found.isMarker || found.modifiedMs / 1_000 == old.modifiedMs / 1_000 {
-                precise.modifiedMs = old.modifiedMs
-            }
-            return precise.isSameWrite(as: old) ? precise : found
+            return found.withPreciseTime(of: old)
         }.compactMap { $0 }
+    }
+}
+
+extension ProtoListedVersion {
+    /// The known time is more precise than a HEAD's, and a delete marker's response may have none.
+    fileprivate func withPreciseTime(of old: Self) -> Self {
+        var precise = self
+        if isMarker || modifiedMs / 1_000 == old.modifiedMs / 1_000 {
+            precise.modifiedMs = old.modifiedMs
+        }
+        return precise.isSameWrite(as: old) ? precise : self
     }
 }

@@ -2,6 +2,16 @@ import Core
 import Foundation
 import Messages
 
+/// A folder whose keys the source may hide from every listing, because an object has its name.
+package struct SuspectFolder: Equatable, Sendable {
+    /// With the final slash.
+    package let prefix: [UInt8]
+    /// Whether some keys are known to be in it.
+    package let hasKeys: Bool
+
+    package init(prefix: [UInt8], hasKeys: Bool) { (self.prefix, self.hasKeys) = (prefix, hasKeys) }
+}
+
 /// The versions and delete markers of one key, at the source and here, newest first.
 package struct KeyHistory: Equatable, Sendable {
     /// It may be invalid as an ``ObjectKey``.
@@ -13,6 +23,8 @@ package struct KeyHistory: Equatable, Sendable {
     package var overridden: Set<Data>
     /// A side has more than ``ImportBounds/versionsPerKeyMax``, and its oldest are left out.
     package var isTruncated = false
+    /// Set at the first key that gives cause for it.
+    package var suspect: SuspectFolder?
 
     package init(key: [UInt8], source: [ProtoListedVersion], local: [ProtoListedVersion]) {
         (self.key, self.source, self.local) = (key, source, local)

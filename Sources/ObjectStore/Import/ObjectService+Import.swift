@@ -19,18 +19,34 @@ extension ObjectService {
     /// The encrypted size up to which a new body is stored in the catalogue.
     package var inlineBytesMax: Int { load?.inlineBytesMax ?? Limits.inlineBytesMax }
 
-    /// Opens an empty bucket for a migration. It can be repeated.
-    package func beginImport(_ bucket: BucketID, migration: UInt64) async throws(ObjectStoreError) {
+    /// Opens a bucket for a migration. It can be repeated.
+    ///
+    /// - Parameter resumes: Otherwise the bucket must be empty.
+    package func beginImport(
+        _ bucket: BucketID, migration: UInt64, resumes: Bool = false
+    ) async throws(ObjectStoreError) {
         var command = ProtoBeginImport()
-        (command.bucket, command.migration) = (bucket.rawValue, migration)
+        (command.bucket, command.migration, command.resumes) = (bucket.rawValue, migration, resumes)
         _ = try await commit(.beginImport(command), bucket: bucket)
     }
 
-    /// Closes the bucket for imports, drops its record of local changes, and aborts unfinished
-    /// copies. It can be repeated.
-    package func endImport(_ bucket: BucketID, migration: UInt64) async throws(ObjectStoreError) {
+    /// Records the versions as clients' changes, so that the migration leaves them as they are.
+    package func adopt(
+        _ names: [ProtoVersionName], in target: BucketImport, isLast: Bool
+    ) async throws(ObjectStoreError) {
+        var command = ProtoAdoptVersions()
+        (command.bucket, command.migration) = (target.bucket.id.rawValue, target.migration)
+        (command.versions, command.isLast) = (names, isLast)
+        _ = try await commit(.adoptVersions(command), bucket: target.bucket.id)
+    }
+
+    /// Closes the bucket for imports, and aborts unfinished copies. Unless the migration is
+    /// interrupted, it drops the record of local changes. It can be repeated.
+    package func endImport(
+        _ bucket: BucketID, migration: UInt64, outcome: ProtoEndImport.Outcome = .unknown
+    ) async throws(ObjectStoreError) {
         var command = ProtoEndImport()
-        (command.bucket, command.migration) = (bucket.rawValue, migration)
+        (command.bucket, command.migration, command.outcome) = (bucket.rawValue, migration, outcome)
         while try await commit(.endImport(command), bucket: bucket).deletedCount > 0 {
             if Task.isCancelled { throw .slowDown("cancelled") }
         }

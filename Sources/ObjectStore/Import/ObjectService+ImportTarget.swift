@@ -19,11 +19,18 @@ extension ObjectService {
 
     /// - Returns: 0 unless the bucket is open for imports.
     package func importingMigration(of bucket: BucketID) async throws(ObjectStoreError) -> UInt64 {
+        try await importSettings(of: bucket).migration
+    }
+
+    /// Empty for a deleted bucket.
+    package func importSettings(
+        of bucket: BucketID
+    ) async throws(ObjectStoreError) -> ProtoBucketSettings {
         let query = ProtoGetBucketSettings.with { $0.bucket = bucket.rawValue }
         do {
-            return try await ask(.getBucketSettings(query), bucket: bucket).settings.migration
+            return try await ask(.getBucketSettings(query), bucket: bucket).settings
         } catch .noSuchBucket {
-            return 0
+            return ProtoBucketSettings()
         }
     }
 

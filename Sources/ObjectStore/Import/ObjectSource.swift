@@ -25,6 +25,19 @@ package protocol ObjectSource: Sendable {
     func read(
         _ key: ObjectKey, version: VersionID, etag: String, range: Range<Int>?
     ) async throws(SourceError) -> (object: SourceObject, body: any SourceBody)
+
+    /// Whether a key `a` hides the keys under `a/` from listings, as in MinIO. Only a prefix such
+    /// as `a/b/` then lists some of them. Known after the first response.
+    var hidesKeys: Bool { get }
+
+    /// Whether the key has a version or delete marker, by a response that may be seconds old. It is
+    /// asked only if ``hidesKeys``.
+    func hasKey(_ key: [UInt8]) async throws(SourceError) -> Bool
+}
+
+extension ObjectSource {
+    package var hidesKeys: Bool { false }
+    package func hasKey(_ key: [UInt8]) async throws(SourceError) -> Bool { false }
 }
 
 /// A download with one reader. Releasing it ends the download.
@@ -89,6 +102,8 @@ package struct SourceObject: Equatable, Sendable {
     package var kmsKey: String?
     /// It is not copied.
     package var storageClass: String?
+    /// What the source's HEAD shows in place of the ETag, if that is not the one of a GET.
+    package var headETag: String?
 
     package init(head: ProtoObjectHead, tags: [ProtoTag]? = nil) {
         self.head = head

@@ -78,6 +78,9 @@ extension MigratingBucket {
         case .success(let object):
             visible.show(
                 RemoteVersion(bucket: self, key: key, object: object), isNamed: query.hasVersion)
+            if visible.remote != nil {
+                try await rememberIfHidden(query.key, version: query.version)
+            }
         case .failure(.notFound): visible.showAbsence(isNamed: query.hasVersion)
         case .failure(.deleteMarker(let id, let modified)):
             visible.showAbsence(
@@ -102,7 +105,9 @@ extension MigratingBucket {
         }
         guard newest.hasOrigin else { return nil }
         if newest.isMarker {
-            if try await isOverridden(query.key, version: newest.version) { return nil }
+            if !newest.origin.isEdited, try await isOverridden(query.key, version: newest.version) {
+                return nil
+            }
             visible.showAbsence(
                 isNamed: false,
                 marker: .with { ($0.version, $0.modifiedMs) = (newest.version, newest.modifiedMs) })

@@ -56,6 +56,7 @@ extension MigratingBucket {
             let page = try await require { [request] source throws(SourceError) in
                 try await source.list(request)
             }
+            if need == .required { try await rememberIfHidden(page, prefix: span.prefix) }
             all.versions += page.versions
             all.commonPrefixes += page.commonPrefixes
             guard let continuation = page.continuation else { return (all, nil) }

@@ -11,6 +11,8 @@ struct MigratingBucket: Sendable {
     let service: ObjectService
     let bucket: BucketInfo
     let migration: UInt64
+    /// Of the calls through ``require(_:)``.
+    var need = SourceCircuit.Need.required
 
     /// - Returns: `nil` if the migration has ended, so that only local data counts.
     func unlessEnded<Value>(
@@ -78,7 +80,7 @@ struct MigratingBucket: Sendable {
     func require<Value: Sendable>(
         _ body: @escaping Call<Value>
     ) async throws(ObjectStoreError) -> Value {
-        try await call(.required, body).mapError(ObjectStoreError.init(readingThrough:)).get()
+        try await call(need, body).mapError(ObjectStoreError.init(readingThrough:)).get()
     }
 
     /// Calls the source through its circuit breaker, with a time limit.

@@ -2,7 +2,7 @@ import Core
 import Foundation
 import Messages
 
-// Deletes with a condition or a version id, which depend on what the source has.
+// Deletes with a condition, a version id or a notification, which depend on what the source has.
 extension ObjectService {
     private struct PlannedDelete: Sendable {
         var target: ProtoDeleteTarget
@@ -16,10 +16,14 @@ extension ObjectService {
     func deleteVisible(
         _ entries: [DeleteEntry], in bucket: BucketInfo, owner: String?
     ) async throws(ObjectStoreError) -> [DeleteOutcome]? {
-        guard bucket.readsThrough,
-            entries.contains(where: { $0.version != nil || $0.conditions != WriteConditions() })
+        guard bucket.readsThrough else { return nil }
+        let settings = try await importSettings(of: bucket.id)
+        guard
+            settings.hasConsumers_p && settings.versioning == .never
+                || entries.contains(where: {
+                    $0.version != nil || $0.conditions != WriteConditions()
+                })
         else { return nil }
-        let settings = try await settings(of: bucket)
         var outcomes = entries.map { _ in DeleteOutcome.failure(.versionChanged) }
         for batch in Self.batches(of: entries) {
             for _ in 0..<ObjectStoreLimits.headAttemptsMax {
@@ -55,11 +59,17 @@ extension ObjectService {
     }
 
     private func attempt(
-        _ entries: [DeleteEntry], in bucket: BucketInfo, _ settings: BucketSettings, owner: String?
+        _ entries: [DeleteEntry], in bucket: BucketInfo, _ settings: ProtoBucketSettings,
+        owner: String?
     ) async throws(ObjectStoreError) -> [DeleteOutcome] {
         var outcomes = entries.map { _ in DeleteOutcome.success(DeleteResult()) }
         var accepted: [(index: Int, plan: PlannedDelete)] = []
-        for (index, plan) in await plans(for: entries, in: bucket, settings).enumerated() {
+        var planned = await plans(for: entries, in: bucket, settings)
+        if settings.versioning != .never {
+            let both = MigratingBucket(service: self, bucket: bucket, migration: settings.migration)
+            await Self.addUncovered(to: &planned, in: both)
+        }
+        for (index, plan) in planned.enumerated() {
             switch plan {
             case .success(let plan): accepted.append((index, plan))
             case .failure(let error): outcomes[index] = .failure(error)
@@ -78,8 +88,40 @@ extension ObjectService {
         return outcomes
     }
 
+    /// If what a key's deletes would uncover cannot be kept, none of them goes ahead.
+    private static func addUncovered(to plans: inout [DeletePlan], in both: MigratingBucket) async {
+        typealias Uncovered = (key: Data, result: Result<Data?, ObjectStoreError>)
+        var named: [Data: Set<Data>] = [:]
+        for case .success(let plan) in plans where plan.target.hasVersion {
+            named[plan.target.key, default: []].insert(plan.target.version)
+        }
+        let keys = named.sorted { $0.key.precedes($1.key) }
+        let found = await withTaskGroup(of: Uncovered.self) { group in
+            var done: [Data: Result<Data?, ObjectStoreError>] = [:]
+            for (index, (key, versions)) in keys.enumerated() {
+                if index >= ReadThroughLimits.deleteLookupsMax, let next = await group.next() {
+                    done[next.key] = next.result
+                }
+                group.addTask {
+                    do throws(ObjectStoreError) {
+                        return (key, .success(try await both.uncover(key, deleting: versions)))
+                    } catch { return (key, .failure(error)) }
+                }
+            }
+            for await next in group { done[next.key] = next.result }
+            return done
+        }
+        for index in plans.indices {
+            guard case .success(var plan) = plans[index], plan.target.hasVersion,
+                let result = found[plan.target.key]
+            else { continue }
+            if case .success(let id?) = result { plan.target.uncovered = id }
+            plans[index] = result.map { _ in plan }
+        }
+    }
+
     private func plans(
-        for entries: [DeleteEntry], in bucket: BucketInfo, _ settings: BucketSettings
+        for entries: [DeleteEntry], in bucket: BucketInfo, _ settings: ProtoBucketSettings
     ) async -> [DeletePlan] {
         await withTaskGroup(of: (Int, DeletePlan).self) { group in
             var done: [(Int, DeletePlan)] = []
@@ -100,18 +142,20 @@ extension ObjectService {
     }
 
     private func plan(
-        _ entry: DeleteEntry, in bucket: BucketInfo, _ settings: BucketSettings
+        _ entry: DeleteEntry, in bucket: BucketInfo, _ settings: ProtoBucketSettings
     ) async throws(ObjectStoreError) -> PlannedDelete {
         var plan = PlannedDelete(target: entry.target)
         let isConditional = entry.conditions != WriteConditions()
         if !isConditional {
-            guard let version = entry.version, settings.versioning != .unversioned else {
-                return plan
+            let isVersioned = settings.versioning != .never
+            guard let version = entry.version ?? (isVersioned ? nil : .null) else { return plan }
+            if settings.hasConsumers_p || isVersioned && !settings.isLockEnabled,
+                let listed = try await uncopied(entry.key, version, in: bucket)
+            {
+                plan.isMarker = isVersioned && listed.isMarker
+                if settings.hasConsumers_p { plan.target.uncopied = listed }
             }
-            guard settings.isLockEnabled else {
-                plan.isMarker = try await isUncopiedMarker(entry.key, version, in: bucket)
-                return plan
-            }
+            guard settings.isLockEnabled else { return plan }
         }
         let visible = try await importVisible(entry.key, version: entry.version, in: bucket) {
             visible, _ throws(ObjectStoreError) in
@@ -137,25 +181,36 @@ extension ObjectService {
             || binds && !(entry.bypassesGovernance && retention.mode == .governance)
     }
 
-    /// Only the response depends on this, so the delete goes ahead while the source is down.
-    private func isUncopiedMarker(
+    /// The source's version of this name, if the range has no copy of it. Only the response and
+    /// the notification depend on it, so the delete goes ahead while the source is down.
+    private func uncopied(
         _ key: ObjectKey, _ version: VersionID, in bucket: BucketInfo
-    ) async throws(ObjectStoreError) -> Bool {
+    ) async throws(ObjectStoreError) -> ProtoListedVersion? {
         var lookup = ProtoGetObject()
         (lookup.bucket, lookup.key, lookup.version) = (bucket.id.rawValue, key.data, version.data)
         let stored = try await query(.getObject(lookup), bucket: bucket.id)
         // The source can replace a null version with a delete marker.
         guard !stored.isFinal(for: lookup), stored.foundID == nil || version.isNull else {
-            return false
+            return nil
         }
         let both = MigratingBucket(service: self, bucket: bucket, migration: stored.migration)
         let result = await both.call(.optional) { source throws(SourceError) in
             try await source.head(key, version: version)
         }
-        guard case .failure(.deleteMarker) = result else { return false }
+        var listed = ProtoListedVersion.with { $0.version = version.data }
+        switch result {
+        case .success(let object):
+            listed.size = object.head.size
+            let etag = object.head.etag
+            if etag.utf8.count <= ObjectStoreLimits.etagBytesMax { listed.etag = etag }
+        case .failure(.deleteMarker): listed.isMarker = true
+        case .failure(.notFound): return nil
+        // It may exist, and a surplus event does less harm than a lost one.
+        case .failure: break
+        }
         let isDeleted = try await both.unlessEnded { () throws(ObjectStoreError) in
             try await both.isOverridden(key.data, version: version.data)
         }
-        return isDeleted == false
+        return isDeleted == false ? listed : nil
     }
 }

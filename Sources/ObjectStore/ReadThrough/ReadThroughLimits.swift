@@ -30,5 +30,5 @@ enum ReadThroughLimits {
     /// Entries of one DeleteObjects that are looked up at once.
     static let deleteLookupsMax = 16
     /// So many of the longest targets fit a log entry.
-    static let deletesPerCommand = 500
+    static let deletesPerCommand = 400
 }

@@ -10,6 +10,8 @@ struct VisibleVersion: Sendable {
     var stored: ProtoRangeAnswer
     /// Set if the bytes are only at the source.
     var remote: RemoteVersion?
+    /// As in ``SourceObject``.
+    var headETag: String?
 
     init(stored: ProtoRangeAnswer) { (answer, self.stored) = (stored, stored) }
 
@@ -45,6 +47,7 @@ struct VisibleVersion: Sendable {
     mutating func show(_ version: RemoteVersion, isNamed: Bool) {
         let (new, copy) = (version.object.head, stored.object.head)
         var found = stored.object
+        headETag = version.object.headETag
         let isCopy =
             stored.failure == .none && copy.version == new.version && copy.etag == new.etag
             && copy.size == new.size && copy.modifiedMs / 1_000 == new.modifiedMs / 1_000
@@ -77,7 +80,7 @@ extension ProtoRangeAnswer {
     }
 
     var isImported: Bool { marker.hasOrigin || object.head.hasOrigin }
-    var isEdited: Bool { object.head.origin.isEdited }
+    var isEdited: Bool { object.head.origin.isEdited || marker.origin.isEdited }
 
     /// Whether nothing at the source can change it. An edited version can get a newer one there.
     func isFinal(for query: ProtoGetObject) -> Bool {

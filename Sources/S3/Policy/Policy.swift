@@ -55,6 +55,10 @@ package struct Policy: Sendable {
     /// Some `Allow` statement is for everyone, and no condition limits it to named users or a
     /// bounded network. `Deny` statements are not considered.
     package let isPublic: Bool
+    /// Some `Allow` statement is for everyone, whatever its conditions.
+    package var allowsAnonymous: Bool {
+        statements.contains { !$0.isDeny && $0.principals.contains(.everyone) }
+    }
     /// The keys that its conditions name.
     package let conditionKeys: Set<ConditionKey>
     /// An upper estimate of the compiled form, for caches.

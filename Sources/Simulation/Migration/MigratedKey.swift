@@ -36,14 +36,25 @@ struct MigratedKey {
     var source: [Version] = []
     var local: [Version] = []
     var overridden: Set<VersionID?> = []
+    /// The source's versions that a delete here has made current. They outlive their deletion there.
+    var uncovered: [Version] = []
     /// What clients see if a request of unknown outcome takes effect. The key then gets no changes.
     var alternative: [Version]?
 
-    var visible: [Version] { local + source.filter { !overridden.contains($0.id) } }
+    var visible: [Version] {
+        let imported = source.filter { !overridden.contains($0.id) } + uncovered
+        return local + imported.sorted { ($0.modifiedMs ?? 0) > ($1.modifiedMs ?? 0) }
+    }
     var possibilities: [[Version]] { [visible] + (alternative.map { [$0] } ?? []) }
 
     mutating func deleteLocally(_ id: VersionID?) {
+        let wasCurrent = visible.first?.id == id
         local.removeAll { $0.id == id }
+        uncovered.removeAll { $0.id == id }
         overridden.insert(id)
+        guard wasCurrent, local.isEmpty, let next = visible.first,
+            overridden.insert(next.id).inserted
+        else { return }
+        uncovered.append(next)
     }
 }

@@ -19,8 +19,9 @@ final class SimulatedSource: ObjectSource, @unchecked Sendable {
     init(_ time: SimulatedTime) { (self.time, clocks) = (time, SimulatedClocks(time)) }
 
     func list(_ request: SourceListRequest) async throws(SourceError) -> SourcePage {
-        guard request.withVersions, request.delimiter.isEmpty else {
-            throw .refused("the simulated source lists only versions, without a delimiter")
+        // No key has a delimiter.
+        guard request.withVersions else {
+            throw .refused("the simulated source lists only versions")
         }
         let after =
             switch request.start {
