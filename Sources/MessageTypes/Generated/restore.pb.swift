@@ -93,6 +93,31 @@ package nonisolated struct ProtoRestoredChunk: Sendable {
   package init() {}
 }
 
+/// A row of a migration's record of local changes.
+package nonisolated struct ProtoRestoredChange: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var overridesAll: Bool = false
+
+  /// a version of the source
+  package var overridden: Data {
+    get {_overridden ?? Data()}
+    set {_overridden = newValue}
+  }
+  /// Returns true if `overridden` has been explicitly set.
+  package var hasOverridden: Bool {self._overridden != nil}
+  /// Clears the value of `overridden`. Subsequent reads from it will return its default value.
+  package mutating func clearOverridden() {self._overridden = nil}
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+
+  fileprivate var _overridden: Data? = nil
+}
+
 /// An object in parts takes several rows: an upload with is_import, the parts, then the version.
 package nonisolated struct ProtoRestoredRow: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
@@ -127,6 +152,15 @@ package nonisolated struct ProtoRestoredRow: Sendable {
     set {kind = .part(newValue)}
   }
 
+  /// since feature version 5
+  package var change: ProtoRestoredChange {
+    get {
+      if case .change(let v)? = kind {return v}
+      return ProtoRestoredChange()
+    }
+    set {kind = .change(newValue)}
+  }
+
   /// UploadID
   package var partOf: Data = Data()
 
@@ -138,6 +172,8 @@ package nonisolated struct ProtoRestoredRow: Sendable {
     case version(ProtoRestoredVersion)
     case upload(ProtoUpload)
     case part(ProtoPart)
+    /// since feature version 5
+    case change(ProtoRestoredChange)
 
   }
 
@@ -159,51 +195,65 @@ package nonisolated struct ProtoRestoredRows: Sendable {
   package init() {}
 }
 
-package nonisolated struct ProtoRestoredSettings: Sendable {
+package nonisolated struct ProtoRestoredSettings: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   package var settings: ProtoBucketSettings {
-    get {_settings ?? ProtoBucketSettings()}
-    set {_settings = newValue}
+    get {_storage._settings ?? ProtoBucketSettings()}
+    set {_uniqueStorage()._settings = newValue}
   }
   /// Returns true if `settings` has been explicitly set.
-  package var hasSettings: Bool {self._settings != nil}
+  package var hasSettings: Bool {_storage._settings != nil}
   /// Clears the value of `settings`. Subsequent reads from it will return its default value.
-  package mutating func clearSettings() {self._settings = nil}
+  package mutating func clearSettings() {_uniqueStorage()._settings = nil}
 
-  package var lastSequence: Int64 = 0
+  package var lastSequence: Int64 {
+    get {_storage._lastSequence}
+    set {_uniqueStorage()._lastSequence = newValue}
+  }
 
   /// the quota, which applies once the restore has finished
   package var bytesMax: Int64 {
-    get {_bytesMax ?? 0}
-    set {_bytesMax = newValue}
+    get {_storage._bytesMax ?? 0}
+    set {_uniqueStorage()._bytesMax = newValue}
   }
   /// Returns true if `bytesMax` has been explicitly set.
-  package var hasBytesMax: Bool {self._bytesMax != nil}
+  package var hasBytesMax: Bool {_storage._bytesMax != nil}
   /// Clears the value of `bytesMax`. Subsequent reads from it will return its default value.
-  package mutating func clearBytesMax() {self._bytesMax = nil}
+  package mutating func clearBytesMax() {_uniqueStorage()._bytesMax = nil}
 
   package var objectsMax: Int64 {
-    get {_objectsMax ?? 0}
-    set {_objectsMax = newValue}
+    get {_storage._objectsMax ?? 0}
+    set {_uniqueStorage()._objectsMax = newValue}
   }
   /// Returns true if `objectsMax` has been explicitly set.
-  package var hasObjectsMax: Bool {self._objectsMax != nil}
+  package var hasObjectsMax: Bool {_storage._objectsMax != nil}
   /// Clears the value of `objectsMax`. Subsequent reads from it will return its default value.
-  package mutating func clearObjectsMax() {self._objectsMax = nil}
+  package mutating func clearObjectsMax() {_uniqueStorage()._objectsMax = nil}
 
   /// of the bucket's range. Since feature version 5.
-  package var eventClock: Int64 = 0
+  package var eventClock: Int64 {
+    get {_storage._eventClock}
+    set {_uniqueStorage()._eventClock = newValue}
+  }
+
+  /// since feature version 5; that of `settings` is not sent
+  package var pastMigration: ProtoPastMigration {
+    get {_storage._pastMigration ?? ProtoPastMigration()}
+    set {_uniqueStorage()._pastMigration = newValue}
+  }
+  /// Returns true if `pastMigration` has been explicitly set.
+  package var hasPastMigration: Bool {_storage._pastMigration != nil}
+  /// Clears the value of `pastMigration`. Subsequent reads from it will return its default value.
+  package mutating func clearPastMigration() {_uniqueStorage()._pastMigration = nil}
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _settings: ProtoBucketSettings? = nil
-  fileprivate var _bytesMax: Int64? = nil
-  fileprivate var _objectsMax: Int64? = nil
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 /// What a data range keeps of a bucket's restore.
@@ -226,6 +276,9 @@ package nonisolated struct ProtoRestoreState: Sendable {
   package var hasSettings: Bool {self._settings != nil}
   /// Clears the value of `settings`. Subsequent reads from it will return its default value.
   package mutating func clearSettings() {self._settings = nil}
+
+  /// the rows include RestoredChange. Since feature version 5.
+  package var takesChanges: Bool = false
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -438,9 +491,48 @@ nonisolated extension ProtoRestoredChunk: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
+nonisolated extension ProtoRestoredChange: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".RestoredChange"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}overrides_all\0\u{1}overridden\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularBoolField(value: &self.overridesAll) }()
+      case 2: try { try decoder.decodeSingularBytesField(value: &self._overridden) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if self.overridesAll != false {
+      try visitor.visitSingularBoolField(value: self.overridesAll, fieldNumber: 1)
+    }
+    try { if let v = self._overridden {
+      try visitor.visitSingularBytesField(value: v, fieldNumber: 2)
+    } }()
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoRestoredChange, rhs: ProtoRestoredChange) -> Bool {
+    if lhs.overridesAll != rhs.overridesAll {return false}
+    if lhs._overridden != rhs._overridden {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
 nonisolated extension ProtoRestoredRow: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RestoredRow"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}version\0\u{1}upload\0\u{1}part\0\u{3}part_of\0\u{1}incomplete\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}version\0\u{1}upload\0\u{1}part\0\u{3}part_of\0\u{1}incomplete\0\u{1}change\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -490,6 +582,19 @@ nonisolated extension ProtoRestoredRow: SwiftProtobuf.Message, SwiftProtobuf._Me
       }()
       case 5: try { try decoder.decodeSingularBytesField(value: &self.partOf) }()
       case 6: try { try decoder.decodeRepeatedMessageField(value: &self.incomplete) }()
+      case 7: try {
+        var v: ProtoRestoredChange?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .change(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .change(v)
+        }
+      }()
       default: break
       }
     }
@@ -516,7 +621,7 @@ nonisolated extension ProtoRestoredRow: SwiftProtobuf.Message, SwiftProtobuf._Me
       guard case .part(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
     }()
-    case nil: break
+    default: break
     }
     if !self.partOf.isEmpty {
       try visitor.visitSingularBytesField(value: self.partOf, fieldNumber: 5)
@@ -524,6 +629,9 @@ nonisolated extension ProtoRestoredRow: SwiftProtobuf.Message, SwiftProtobuf._Me
     if !self.incomplete.isEmpty {
       try visitor.visitRepeatedMessageField(value: self.incomplete, fieldNumber: 6)
     }
+    try { if case .change(let v)? = self.kind {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -574,53 +682,104 @@ nonisolated extension ProtoRestoredRows: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension ProtoRestoredSettings: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RestoredSettings"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}settings\0\u{3}last_sequence\0\u{3}bytes_max\0\u{3}objects_max\0\u{4}\u{b}event_clock\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}settings\0\u{3}last_sequence\0\u{3}bytes_max\0\u{3}objects_max\0\u{3}past_migration\0\u{4}\u{a}event_clock\0")
+
+  fileprivate class _StorageClass {
+    var _settings: ProtoBucketSettings? = nil
+    var _lastSequence: Int64 = 0
+    var _bytesMax: Int64? = nil
+    var _objectsMax: Int64? = nil
+    var _eventClock: Int64 = 0
+    var _pastMigration: ProtoPastMigration? = nil
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _settings = source._settings
+      _lastSequence = source._lastSequence
+      _bytesMax = source._bytesMax
+      _objectsMax = source._objectsMax
+      _eventClock = source._eventClock
+      _pastMigration = source._pastMigration
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularMessageField(value: &self._settings) }()
-      case 2: try { try decoder.decodeSingularInt64Field(value: &self.lastSequence) }()
-      case 3: try { try decoder.decodeSingularInt64Field(value: &self._bytesMax) }()
-      case 4: try { try decoder.decodeSingularInt64Field(value: &self._objectsMax) }()
-      case 15: try { try decoder.decodeSingularInt64Field(value: &self.eventClock) }()
-      default: break
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularMessageField(value: &_storage._settings) }()
+        case 2: try { try decoder.decodeSingularInt64Field(value: &_storage._lastSequence) }()
+        case 3: try { try decoder.decodeSingularInt64Field(value: &_storage._bytesMax) }()
+        case 4: try { try decoder.decodeSingularInt64Field(value: &_storage._objectsMax) }()
+        case 5: try { try decoder.decodeSingularMessageField(value: &_storage._pastMigration) }()
+        case 15: try { try decoder.decodeSingularInt64Field(value: &_storage._eventClock) }()
+        default: break
+        }
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    try { if let v = self._settings {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
-    } }()
-    if self.lastSequence != 0 {
-      try visitor.visitSingularInt64Field(value: self.lastSequence, fieldNumber: 2)
-    }
-    try { if let v = self._bytesMax {
-      try visitor.visitSingularInt64Field(value: v, fieldNumber: 3)
-    } }()
-    try { if let v = self._objectsMax {
-      try visitor.visitSingularInt64Field(value: v, fieldNumber: 4)
-    } }()
-    if self.eventClock != 0 {
-      try visitor.visitSingularInt64Field(value: self.eventClock, fieldNumber: 15)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      try { if let v = _storage._settings {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
+      } }()
+      if _storage._lastSequence != 0 {
+        try visitor.visitSingularInt64Field(value: _storage._lastSequence, fieldNumber: 2)
+      }
+      try { if let v = _storage._bytesMax {
+        try visitor.visitSingularInt64Field(value: v, fieldNumber: 3)
+      } }()
+      try { if let v = _storage._objectsMax {
+        try visitor.visitSingularInt64Field(value: v, fieldNumber: 4)
+      } }()
+      try { if let v = _storage._pastMigration {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
+      } }()
+      if _storage._eventClock != 0 {
+        try visitor.visitSingularInt64Field(value: _storage._eventClock, fieldNumber: 15)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoRestoredSettings, rhs: ProtoRestoredSettings) -> Bool {
-    if lhs._settings != rhs._settings {return false}
-    if lhs.lastSequence != rhs.lastSequence {return false}
-    if lhs._bytesMax != rhs._bytesMax {return false}
-    if lhs._objectsMax != rhs._objectsMax {return false}
-    if lhs.eventClock != rhs.eventClock {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._settings != rhs_storage._settings {return false}
+        if _storage._lastSequence != rhs_storage._lastSequence {return false}
+        if _storage._bytesMax != rhs_storage._bytesMax {return false}
+        if _storage._objectsMax != rhs_storage._objectsMax {return false}
+        if _storage._eventClock != rhs_storage._eventClock {return false}
+        if _storage._pastMigration != rhs_storage._pastMigration {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -628,7 +787,7 @@ nonisolated extension ProtoRestoredSettings: SwiftProtobuf.Message, SwiftProtobu
 
 nonisolated extension ProtoRestoreState: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RestoreState"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}phase\0\u{1}token\0\u{1}rows\0\u{1}settings\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}phase\0\u{1}token\0\u{1}rows\0\u{1}settings\0\u{3}takes_changes\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -640,6 +799,7 @@ nonisolated extension ProtoRestoreState: SwiftProtobuf.Message, SwiftProtobuf._M
       case 2: try { try decoder.decodeSingularFixed64Field(value: &self.token) }()
       case 3: try { try decoder.decodeSingularUInt64Field(value: &self.rows) }()
       case 4: try { try decoder.decodeSingularMessageField(value: &self._settings) }()
+      case 5: try { try decoder.decodeSingularBoolField(value: &self.takesChanges) }()
       default: break
       }
     }
@@ -662,6 +822,9 @@ nonisolated extension ProtoRestoreState: SwiftProtobuf.Message, SwiftProtobuf._M
     try { if let v = self._settings {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
     } }()
+    if self.takesChanges != false {
+      try visitor.visitSingularBoolField(value: self.takesChanges, fieldNumber: 5)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -670,6 +833,7 @@ nonisolated extension ProtoRestoreState: SwiftProtobuf.Message, SwiftProtobuf._M
     if lhs.token != rhs.token {return false}
     if lhs.rows != rhs.rows {return false}
     if lhs._settings != rhs._settings {return false}
+    if lhs.takesChanges != rhs.takesChanges {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

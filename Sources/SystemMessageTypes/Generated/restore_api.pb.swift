@@ -68,106 +68,87 @@ package nonisolated struct ProtoChunkToRestore: Sendable {
   fileprivate var _dataKey: ProtoWrappedKey? = nil
 }
 
-package nonisolated struct ProtoRestoreRequest: @unchecked Sendable {
+package nonisolated struct ProtoRestoreRequest: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   /// /restore/cluster
   package var change: ProtoChangeRestore {
-    get {_storage._change ?? ProtoChangeRestore()}
-    set {_uniqueStorage()._change = newValue}
+    get {_change ?? ProtoChangeRestore()}
+    set {_change = newValue}
   }
   /// Returns true if `change` has been explicitly set.
-  package var hasChange: Bool {_storage._change != nil}
+  package var hasChange: Bool {self._change != nil}
   /// Clears the value of `change`. Subsequent reads from it will return its default value.
-  package mutating func clearChange() {_uniqueStorage()._change = nil}
+  package mutating func clearChange() {self._change = nil}
 
   /// all other routes, with command.bucket
-  package var bucketName: String {
-    get {_storage._bucketName}
-    set {_uniqueStorage()._bucketName = newValue}
-  }
+  package var bucketName: String = String()
 
   /// /restore/bucket
   package var command: ProtoRestoreBucket {
-    get {_storage._command ?? ProtoRestoreBucket()}
-    set {_uniqueStorage()._command = newValue}
+    get {_command ?? ProtoRestoreBucket()}
+    set {_command = newValue}
   }
   /// Returns true if `command` has been explicitly set.
-  package var hasCommand: Bool {_storage._command != nil}
+  package var hasCommand: Bool {self._command != nil}
   /// Clears the value of `command`. Subsequent reads from it will return its default value.
-  package mutating func clearCommand() {_uniqueStorage()._command = nil}
+  package mutating func clearCommand() {self._command = nil}
 
   /// with command.finish, like the next
-  package var documents: [ProtoDocument] {
-    get {_storage._documents}
-    set {_uniqueStorage()._documents = newValue}
-  }
+  package var documents: [ProtoDocument] = []
 
-  package var consumers: [ProtoSetConsumers] {
-    get {_storage._consumers}
-    set {_uniqueStorage()._consumers = newValue}
-  }
+  package var consumers: [ProtoSetConsumers] = []
 
   /// /restore/chunks
-  package var chunks: [ProtoChunkToRestore] {
-    get {_storage._chunks}
-    set {_uniqueStorage()._chunks = newValue}
-  }
+  package var chunks: [ProtoChunkToRestore] = []
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _storage = _StorageClass.defaultInstance
+  fileprivate var _change: ProtoChangeRestore? = nil
+  fileprivate var _command: ProtoRestoreBucket? = nil
 }
 
-package nonisolated struct ProtoRestoreReply: @unchecked Sendable {
+package nonisolated struct ProtoRestoreReply: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   package var cluster: ProtoClusterRestore {
-    get {_storage._cluster ?? ProtoClusterRestore()}
-    set {_uniqueStorage()._cluster = newValue}
+    get {_cluster ?? ProtoClusterRestore()}
+    set {_cluster = newValue}
   }
   /// Returns true if `cluster` has been explicitly set.
-  package var hasCluster: Bool {_storage._cluster != nil}
+  package var hasCluster: Bool {self._cluster != nil}
   /// Clears the value of `cluster`. Subsequent reads from it will return its default value.
-  package mutating func clearCluster() {_uniqueStorage()._cluster = nil}
+  package mutating func clearCluster() {self._cluster = nil}
 
   /// those that are being restored
-  package var buckets: [ProtoBucket] {
-    get {_storage._buckets}
-    set {_uniqueStorage()._buckets = newValue}
-  }
+  package var buckets: [ProtoBucket] = []
 
   package var state: ProtoRestoreState {
-    get {_storage._state ?? ProtoRestoreState()}
-    set {_uniqueStorage()._state = newValue}
+    get {_state ?? ProtoRestoreState()}
+    set {_state = newValue}
   }
   /// Returns true if `state` has been explicitly set.
-  package var hasState: Bool {_storage._state != nil}
+  package var hasState: Bool {self._state != nil}
   /// Clears the value of `state`. Subsequent reads from it will return its default value.
-  package mutating func clearState() {_uniqueStorage()._state = nil}
+  package mutating func clearState() {self._state = nil}
 
-  package var chunks: [ProtoRestoredChunk] {
-    get {_storage._chunks}
-    set {_uniqueStorage()._chunks = newValue}
-  }
+  package var chunks: [ProtoRestoredChunk] = []
 
   /// /restore/cluster; release 0.3.0 sends none
-  package var featureVersion: UInt32 {
-    get {_storage._featureVersion}
-    set {_uniqueStorage()._featureVersion = newValue}
-  }
+  package var featureVersion: UInt32 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _storage = _StorageClass.defaultInstance
+  fileprivate var _cluster: ProtoClusterRestore? = nil
+  fileprivate var _state: ProtoRestoreState? = nil
 }
 
 // MARK: - Code below here is support for the SwiftProtobuf runtime.
@@ -252,102 +233,56 @@ nonisolated extension ProtoRestoreRequest: SwiftProtobuf.Message, SwiftProtobuf.
   package static let protoMessageName: String = _protobuf_package + ".RestoreRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}change\0\u{3}bucket_name\0\u{1}command\0\u{1}documents\0\u{1}consumers\0\u{1}chunks\0")
 
-  fileprivate class _StorageClass {
-    var _change: ProtoChangeRestore? = nil
-    var _bucketName: String = String()
-    var _command: ProtoRestoreBucket? = nil
-    var _documents: [ProtoDocument] = []
-    var _consumers: [ProtoSetConsumers] = []
-    var _chunks: [ProtoChunkToRestore] = []
-
-      // This property is used as the initial default value for new instances of the type.
-      // The type itself is protecting the reference to its storage via CoW semantics.
-      // This will force a copy to be made of this reference when the first mutation occurs;
-      // hence, it is safe to mark this as `nonisolated(unsafe)`.
-      static nonisolated(unsafe) let defaultInstance = _StorageClass()
-
-    private init() {}
-
-    init(copying source: _StorageClass) {
-      _change = source._change
-      _bucketName = source._bucketName
-      _command = source._command
-      _documents = source._documents
-      _consumers = source._consumers
-      _chunks = source._chunks
-    }
-  }
-
-  fileprivate mutating func _uniqueStorage() -> _StorageClass {
-    if !isKnownUniquelyReferenced(&_storage) {
-      _storage = _StorageClass(copying: _storage)
-    }
-    return _storage
-  }
-
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    _ = _uniqueStorage()
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      while let fieldNumber = try decoder.nextFieldNumber() {
-        // The use of inline closures is to circumvent an issue where the compiler
-        // allocates stack space for every case branch when no optimizations are
-        // enabled. https://github.com/apple/swift-protobuf/issues/1034
-        switch fieldNumber {
-        case 1: try { try decoder.decodeSingularMessageField(value: &_storage._change) }()
-        case 2: try { try decoder.decodeSingularStringField(value: &_storage._bucketName) }()
-        case 3: try { try decoder.decodeSingularMessageField(value: &_storage._command) }()
-        case 4: try { try decoder.decodeRepeatedMessageField(value: &_storage._documents) }()
-        case 5: try { try decoder.decodeRepeatedMessageField(value: &_storage._consumers) }()
-        case 6: try { try decoder.decodeRepeatedMessageField(value: &_storage._chunks) }()
-        default: break
-        }
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularMessageField(value: &self._change) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.bucketName) }()
+      case 3: try { try decoder.decodeSingularMessageField(value: &self._command) }()
+      case 4: try { try decoder.decodeRepeatedMessageField(value: &self.documents) }()
+      case 5: try { try decoder.decodeRepeatedMessageField(value: &self.consumers) }()
+      case 6: try { try decoder.decodeRepeatedMessageField(value: &self.chunks) }()
+      default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every if/case branch local when no optimizations
-      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-      // https://github.com/apple/swift-protobuf/issues/1182
-      try { if let v = _storage._change {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
-      } }()
-      if !_storage._bucketName.isEmpty {
-        try visitor.visitSingularStringField(value: _storage._bucketName, fieldNumber: 2)
-      }
-      try { if let v = _storage._command {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
-      } }()
-      if !_storage._documents.isEmpty {
-        try visitor.visitRepeatedMessageField(value: _storage._documents, fieldNumber: 4)
-      }
-      if !_storage._consumers.isEmpty {
-        try visitor.visitRepeatedMessageField(value: _storage._consumers, fieldNumber: 5)
-      }
-      if !_storage._chunks.isEmpty {
-        try visitor.visitRepeatedMessageField(value: _storage._chunks, fieldNumber: 6)
-      }
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    try { if let v = self._change {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
+    } }()
+    if !self.bucketName.isEmpty {
+      try visitor.visitSingularStringField(value: self.bucketName, fieldNumber: 2)
+    }
+    try { if let v = self._command {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+    } }()
+    if !self.documents.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.documents, fieldNumber: 4)
+    }
+    if !self.consumers.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.consumers, fieldNumber: 5)
+    }
+    if !self.chunks.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.chunks, fieldNumber: 6)
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoRestoreRequest, rhs: ProtoRestoreRequest) -> Bool {
-    if lhs._storage !== rhs._storage {
-      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
-        let _storage = _args.0
-        let rhs_storage = _args.1
-        if _storage._change != rhs_storage._change {return false}
-        if _storage._bucketName != rhs_storage._bucketName {return false}
-        if _storage._command != rhs_storage._command {return false}
-        if _storage._documents != rhs_storage._documents {return false}
-        if _storage._consumers != rhs_storage._consumers {return false}
-        if _storage._chunks != rhs_storage._chunks {return false}
-        return true
-      }
-      if !storagesAreEqual {return false}
-    }
+    if lhs._change != rhs._change {return false}
+    if lhs.bucketName != rhs.bucketName {return false}
+    if lhs._command != rhs._command {return false}
+    if lhs.documents != rhs.documents {return false}
+    if lhs.consumers != rhs.consumers {return false}
+    if lhs.chunks != rhs.chunks {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -357,95 +292,51 @@ nonisolated extension ProtoRestoreReply: SwiftProtobuf.Message, SwiftProtobuf._M
   package static let protoMessageName: String = _protobuf_package + ".RestoreReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}cluster\0\u{1}buckets\0\u{1}state\0\u{1}chunks\0\u{3}feature_version\0")
 
-  fileprivate class _StorageClass {
-    var _cluster: ProtoClusterRestore? = nil
-    var _buckets: [ProtoBucket] = []
-    var _state: ProtoRestoreState? = nil
-    var _chunks: [ProtoRestoredChunk] = []
-    var _featureVersion: UInt32 = 0
-
-      // This property is used as the initial default value for new instances of the type.
-      // The type itself is protecting the reference to its storage via CoW semantics.
-      // This will force a copy to be made of this reference when the first mutation occurs;
-      // hence, it is safe to mark this as `nonisolated(unsafe)`.
-      static nonisolated(unsafe) let defaultInstance = _StorageClass()
-
-    private init() {}
-
-    init(copying source: _StorageClass) {
-      _cluster = source._cluster
-      _buckets = source._buckets
-      _state = source._state
-      _chunks = source._chunks
-      _featureVersion = source._featureVersion
-    }
-  }
-
-  fileprivate mutating func _uniqueStorage() -> _StorageClass {
-    if !isKnownUniquelyReferenced(&_storage) {
-      _storage = _StorageClass(copying: _storage)
-    }
-    return _storage
-  }
-
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    _ = _uniqueStorage()
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      while let fieldNumber = try decoder.nextFieldNumber() {
-        // The use of inline closures is to circumvent an issue where the compiler
-        // allocates stack space for every case branch when no optimizations are
-        // enabled. https://github.com/apple/swift-protobuf/issues/1034
-        switch fieldNumber {
-        case 1: try { try decoder.decodeSingularMessageField(value: &_storage._cluster) }()
-        case 2: try { try decoder.decodeRepeatedMessageField(value: &_storage._buckets) }()
-        case 3: try { try decoder.decodeSingularMessageField(value: &_storage._state) }()
-        case 4: try { try decoder.decodeRepeatedMessageField(value: &_storage._chunks) }()
-        case 5: try { try decoder.decodeSingularUInt32Field(value: &_storage._featureVersion) }()
-        default: break
-        }
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularMessageField(value: &self._cluster) }()
+      case 2: try { try decoder.decodeRepeatedMessageField(value: &self.buckets) }()
+      case 3: try { try decoder.decodeSingularMessageField(value: &self._state) }()
+      case 4: try { try decoder.decodeRepeatedMessageField(value: &self.chunks) }()
+      case 5: try { try decoder.decodeSingularUInt32Field(value: &self.featureVersion) }()
+      default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every if/case branch local when no optimizations
-      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-      // https://github.com/apple/swift-protobuf/issues/1182
-      try { if let v = _storage._cluster {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
-      } }()
-      if !_storage._buckets.isEmpty {
-        try visitor.visitRepeatedMessageField(value: _storage._buckets, fieldNumber: 2)
-      }
-      try { if let v = _storage._state {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
-      } }()
-      if !_storage._chunks.isEmpty {
-        try visitor.visitRepeatedMessageField(value: _storage._chunks, fieldNumber: 4)
-      }
-      if _storage._featureVersion != 0 {
-        try visitor.visitSingularUInt32Field(value: _storage._featureVersion, fieldNumber: 5)
-      }
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    try { if let v = self._cluster {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
+    } }()
+    if !self.buckets.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.buckets, fieldNumber: 2)
+    }
+    try { if let v = self._state {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+    } }()
+    if !self.chunks.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.chunks, fieldNumber: 4)
+    }
+    if self.featureVersion != 0 {
+      try visitor.visitSingularUInt32Field(value: self.featureVersion, fieldNumber: 5)
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoRestoreReply, rhs: ProtoRestoreReply) -> Bool {
-    if lhs._storage !== rhs._storage {
-      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
-        let _storage = _args.0
-        let rhs_storage = _args.1
-        if _storage._cluster != rhs_storage._cluster {return false}
-        if _storage._buckets != rhs_storage._buckets {return false}
-        if _storage._state != rhs_storage._state {return false}
-        if _storage._chunks != rhs_storage._chunks {return false}
-        if _storage._featureVersion != rhs_storage._featureVersion {return false}
-        return true
-      }
-      if !storagesAreEqual {return false}
-    }
+    if lhs._cluster != rhs._cluster {return false}
+    if lhs.buckets != rhs.buckets {return false}
+    if lhs._state != rhs._state {return false}
+    if lhs.chunks != rhs.chunks {return false}
+    if lhs.featureVersion != rhs.featureVersion {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -496,67 +496,109 @@ package nonisolated struct ProtoClusterRestore: Sendable {
   package init() {}
 }
 
-package nonisolated struct ProtoBucket: Sendable {
+package nonisolated struct ProtoBucket: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var id: UInt64 = 0
+  package var id: UInt64 {
+    get {_storage._id}
+    set {_uniqueStorage()._id = newValue}
+  }
 
-  package var name: String = String()
+  package var name: String {
+    get {_storage._name}
+    set {_uniqueStorage()._name = newValue}
+  }
 
-  package var createdMs: Int64 = 0
+  package var createdMs: Int64 {
+    get {_storage._createdMs}
+    set {_uniqueStorage()._createdMs = newValue}
+  }
 
-  package var owner: String = String()
+  package var owner: String {
+    get {_storage._owner}
+    set {_uniqueStorage()._owner = newValue}
+  }
 
   /// The rest since feature version 3.
   /// Of the last change to its documents, or of its creation; 0: older than version 3, and unchanged.
-  package var documentsRevision: UInt64 = 0
+  package var documentsRevision: UInt64 {
+    get {_storage._documentsRevision}
+    set {_uniqueStorage()._documentsRevision = newValue}
+  }
 
   /// it has documents
-  package var isConfigured: Bool = false
+  package var isConfigured: Bool {
+    get {_storage._isConfigured}
+    set {_uniqueStorage()._isConfigured = newValue}
+  }
 
   /// A bucket from before version 3 has BucketOwnerEnforced and all four public access blocks until
   /// that document is first put or deleted. Newer buckets have both flags from the start.
-  package var omitsDefaultOwnership: Bool = false
+  package var omitsDefaultOwnership: Bool {
+    get {_storage._omitsDefaultOwnership}
+    set {_uniqueStorage()._omitsDefaultOwnership = newValue}
+  }
 
-  package var omitsDefaultBlock: Bool = false
+  package var omitsDefaultBlock: Bool {
+    get {_storage._omitsDefaultBlock}
+    set {_uniqueStorage()._omitsDefaultBlock = newValue}
+  }
 
   /// it has a lifecycle configuration
-  package var hasLifecycle_p: Bool = false
+  package var hasLifecycle_p: Bool {
+    get {_storage._hasLifecycle_p}
+    set {_uniqueStorage()._hasLifecycle_p = newValue}
+  }
 
   /// Overrides the cluster's; 0: copies. Since feature version 4.
   package var erasureProfile: UInt32 {
-    get {_erasureProfile ?? 0}
-    set {_erasureProfile = newValue}
+    get {_storage._erasureProfile ?? 0}
+    set {_uniqueStorage()._erasureProfile = newValue}
   }
   /// Returns true if `erasureProfile` has been explicitly set.
-  package var hasErasureProfile: Bool {self._erasureProfile != nil}
+  package var hasErasureProfile: Bool {_storage._erasureProfile != nil}
   /// Clears the value of `erasureProfile`. Subsequent reads from it will return its default value.
-  package mutating func clearErasureProfile() {self._erasureProfile = nil}
+  package mutating func clearErasureProfile() {_uniqueStorage()._erasureProfile = nil}
 
   /// since feature version 4
-  package var migration: ProtoBucketMigration = .none
+  package var migration: ProtoBucketMigration {
+    get {_storage._migration}
+    set {_uniqueStorage()._migration = newValue}
+  }
 
   /// since feature version 4
   package var restore: ProtoBucketRestore {
-    get {_restore ?? ProtoBucketRestore()}
-    set {_restore = newValue}
+    get {_storage._restore ?? ProtoBucketRestore()}
+    set {_uniqueStorage()._restore = newValue}
   }
   /// Returns true if `restore` has been explicitly set.
-  package var hasRestore: Bool {self._restore != nil}
+  package var hasRestore: Bool {_storage._restore != nil}
   /// Clears the value of `restore`. Subsequent reads from it will return its default value.
-  package mutating func clearRestore() {self._restore = nil}
+  package mutating func clearRestore() {_uniqueStorage()._restore = nil}
 
   /// replicas have brought ids from another kind of store
-  package var allowsForeignVersions: Bool = false
+  package var allowsForeignVersions: Bool {
+    get {_storage._allowsForeignVersions}
+    set {_uniqueStorage()._allowsForeignVersions = newValue}
+  }
+
+  /// since feature version 5
+  package var migrationOrigin: ProtoMigrationOrigin {
+    get {_storage._migrationOrigin ?? ProtoMigrationOrigin()}
+    set {_uniqueStorage()._migrationOrigin = newValue}
+  }
+  /// Returns true if `migrationOrigin` has been explicitly set.
+  package var hasMigrationOrigin: Bool {_storage._migrationOrigin != nil}
+  /// Clears the value of `migrationOrigin`. Subsequent reads from it will return its default value.
+  package mutating func clearMigrationOrigin() {_uniqueStorage()._migrationOrigin = nil}
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _erasureProfile: UInt32? = nil
-  fileprivate var _restore: ProtoBucketRestore? = nil
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 /// Owns buckets and access keys. Since feature version 3, like documents and the commands of both.
@@ -1688,11 +1730,22 @@ package nonisolated struct ProtoMarkMigrationBucket: Sendable {
   /// 0: now
   package var createdMs: Int64 = 0
 
+  /// absent: unchanged. Since feature version 5.
+  package var origin: ProtoMigrationOrigin {
+    get {_origin ?? ProtoMigrationOrigin()}
+    set {_origin = newValue}
+  }
+  /// Returns true if `origin` has been explicitly set.
+  package var hasOrigin: Bool {self._origin != nil}
+  /// Clears the value of `origin`. Subsequent reads from it will return its default value.
+  package mutating func clearOrigin() {self._origin = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
   fileprivate var _bucket: ProtoCreateBucket? = nil
+  fileprivate var _origin: ProtoMigrationOrigin? = nil
 }
 
 package nonisolated struct ProtoRestoredRecord: Sendable {
@@ -1803,70 +1856,64 @@ package nonisolated struct ProtoRestoredRecords: Sendable {
 }
 
 /// Each step can be repeated. PRECONDITION_FAILED names what is in the way.
-package nonisolated struct ProtoChangeRestore: @unchecked Sendable {
+package nonisolated struct ProtoChangeRestore: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var backup: String {
-    get {_storage._backup}
-    set {_uniqueStorage()._backup = newValue}
-  }
+  package var backup: String = String()
 
-  package var step: OneOf_Step? {
-    get {return _storage._step}
-    set {_uniqueStorage()._step = newValue}
-  }
+  package var step: ProtoChangeRestore.OneOf_Step? = nil
 
   /// A whole backup, into a cluster without buckets, users and IAM entities.
   package var begin: ProtoSettings {
     get {
-      if case .begin(let v)? = _storage._step {return v}
+      if case .begin(let v)? = step {return v}
       return ProtoSettings()
     }
-    set {_uniqueStorage()._step = .begin(newValue)}
+    set {step = .begin(newValue)}
   }
 
   package var append: ProtoRestoredRecords {
     get {
-      if case .append(let v)? = _storage._step {return v}
+      if case .append(let v)? = step {return v}
       return ProtoRestoredRecords()
     }
-    set {_uniqueStorage()._step = .append(newValue)}
+    set {step = .append(newValue)}
   }
 
   package var finish: Bool {
     get {
-      if case .finish(let v)? = _storage._step {return v}
+      if case .finish(let v)? = step {return v}
       return false
     }
-    set {_uniqueStorage()._step = .finish(newValue)}
+    set {step = .finish(newValue)}
   }
 
   package var cancel: Bool {
     get {
-      if case .cancel(let v)? = _storage._step {return v}
+      if case .cancel(let v)? = step {return v}
       return false
     }
-    set {_uniqueStorage()._step = .cancel(newValue)}
+    set {step = .cancel(newValue)}
   }
 
   /// One bucket.
   package var reserve: ProtoBucket {
     get {
-      if case .reserve(let v)? = _storage._step {return v}
+      if case .reserve(let v)? = step {return v}
       return ProtoBucket()
     }
-    set {_uniqueStorage()._step = .reserve(newValue)}
+    set {step = .reserve(newValue)}
   }
 
   /// removes its mark, after its range has finished
   package var publish: UInt64 {
     get {
-      if case .publish(let v)? = _storage._step {return v}
+      if case .publish(let v)? = step {return v}
       return 0
     }
-    set {_uniqueStorage()._step = .publish(newValue)}
+    set {step = .publish(newValue)}
   }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -1885,8 +1932,6 @@ package nonisolated struct ProtoChangeRestore: @unchecked Sendable {
   }
 
   package init() {}
-
-  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 package nonisolated struct ProtoSystemCommand: Sendable {
@@ -2355,60 +2400,42 @@ package nonisolated struct ProtoSystemCommand: Sendable {
   package init() {}
 }
 
-package nonisolated struct ProtoSystemResult: @unchecked Sendable {
+package nonisolated struct ProtoSystemResult: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var failure: ProtoCatalogueFailure {
-    get {_storage._failure}
-    set {_uniqueStorage()._failure = newValue}
-  }
+  package var failure: ProtoCatalogueFailure = .none
 
-  package var detail: String {
-    get {_storage._detail}
-    set {_uniqueStorage()._detail = newValue}
-  }
+  package var detail: String = String()
 
   /// of the map, after the command
-  package var epoch: UInt64 {
-    get {_storage._epoch}
-    set {_uniqueStorage()._epoch = newValue}
-  }
+  package var epoch: UInt64 = 0
 
   /// of the system range, after the command
-  package var revision: UInt64 {
-    get {_storage._revision}
-    set {_uniqueStorage()._revision = newValue}
-  }
+  package var revision: UInt64 = 0
 
   /// create: as stored (also the existing one, with BUCKET_ALREADY_EXISTS)
   package var bucket: ProtoBucket {
-    get {_storage._bucket ?? ProtoBucket()}
-    set {_uniqueStorage()._bucket = newValue}
+    get {_bucket ?? ProtoBucket()}
+    set {_bucket = newValue}
   }
   /// Returns true if `bucket` has been explicitly set.
-  package var hasBucket: Bool {_storage._bucket != nil}
+  package var hasBucket: Bool {self._bucket != nil}
   /// Clears the value of `bucket`. Subsequent reads from it will return its default value.
-  package mutating func clearBucket() {_uniqueStorage()._bucket = nil}
+  package mutating func clearBucket() {self._bucket = nil}
 
   /// as in RangeResult
-  package var forgottenBeforeMs: Int64 {
-    get {_storage._forgottenBeforeMs}
-    set {_uniqueStorage()._forgottenBeforeMs = newValue}
-  }
+  package var forgottenBeforeMs: Int64 = 0
 
   /// renew_lease: the count after the command
-  package var backupRenewals: UInt64 {
-    get {_storage._backupRenewals}
-    set {_uniqueStorage()._backupRenewals = newValue}
-  }
+  package var backupRenewals: UInt64 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _storage = _StorageClass.defaultInstance
+  fileprivate var _bucket: ProtoBucket? = nil
 }
 
 package nonisolated struct ProtoGetBucket: Sendable {
@@ -2739,42 +2766,33 @@ package nonisolated struct ProtoGetDocuments: Sendable {
   package init() {}
 }
 
-package nonisolated struct ProtoDocumentList: @unchecked Sendable {
+package nonisolated struct ProtoDocumentList: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var documents: [ProtoDocument] {
-    get {_storage._documents}
-    set {_uniqueStorage()._documents = newValue}
-  }
+  package var documents: [ProtoDocument] = []
 
-  package var timeline: UInt64 {
-    get {_storage._timeline}
-    set {_uniqueStorage()._timeline = newValue}
-  }
+  package var timeline: UInt64 = 0
 
   /// the subject's documents_revision or policy_revision
-  package var revision: UInt64 {
-    get {_storage._revision}
-    set {_uniqueStorage()._revision = newValue}
-  }
+  package var revision: UInt64 = 0
 
   /// if that is the subject
   package var bucket: ProtoBucket {
-    get {_storage._bucket ?? ProtoBucket()}
-    set {_uniqueStorage()._bucket = newValue}
+    get {_bucket ?? ProtoBucket()}
+    set {_bucket = newValue}
   }
   /// Returns true if `bucket` has been explicitly set.
-  package var hasBucket: Bool {_storage._bucket != nil}
+  package var hasBucket: Bool {self._bucket != nil}
   /// Clears the value of `bucket`. Subsequent reads from it will return its default value.
-  package mutating func clearBucket() {_uniqueStorage()._bucket = nil}
+  package mutating func clearBucket() {self._bucket = nil}
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _storage = _StorageClass.defaultInstance
+  fileprivate var _bucket: ProtoBucket? = nil
 }
 
 /// Which of these users and access keys were deleted. From feature version 4.
@@ -2984,160 +3002,151 @@ package nonisolated struct ProtoSystemQuery: Sendable {
   package init() {}
 }
 
-package nonisolated struct ProtoSystemAnswer: @unchecked Sendable {
+package nonisolated struct ProtoSystemAnswer: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var failure: ProtoCatalogueFailure {
-    get {_storage._failure}
-    set {_uniqueStorage()._failure = newValue}
-  }
+  package var failure: ProtoCatalogueFailure = .none
 
-  package var detail: String {
-    get {_storage._detail}
-    set {_uniqueStorage()._detail = newValue}
-  }
+  package var detail: String = String()
 
-  package var kind: OneOf_Kind? {
-    get {return _storage._kind}
-    set {_uniqueStorage()._kind = newValue}
-  }
+  package var kind: ProtoSystemAnswer.OneOf_Kind? = nil
 
   package var bucket: ProtoBucket {
     get {
-      if case .bucket(let v)? = _storage._kind {return v}
+      if case .bucket(let v)? = kind {return v}
       return ProtoBucket()
     }
-    set {_uniqueStorage()._kind = .bucket(newValue)}
+    set {kind = .bucket(newValue)}
   }
 
   package var buckets: ProtoBucketList {
     get {
-      if case .buckets(let v)? = _storage._kind {return v}
+      if case .buckets(let v)? = kind {return v}
       return ProtoBucketList()
     }
-    set {_uniqueStorage()._kind = .buckets(newValue)}
+    set {kind = .buckets(newValue)}
   }
 
   package var changes: ProtoChanges {
     get {
-      if case .changes(let v)? = _storage._kind {return v}
+      if case .changes(let v)? = kind {return v}
       return ProtoChanges()
     }
-    set {_uniqueStorage()._kind = .changes(newValue)}
+    set {kind = .changes(newValue)}
   }
 
   package var joinToken: ProtoJoinToken {
     get {
-      if case .joinToken(let v)? = _storage._kind {return v}
+      if case .joinToken(let v)? = kind {return v}
       return ProtoJoinToken()
     }
-    set {_uniqueStorage()._kind = .joinToken(newValue)}
+    set {kind = .joinToken(newValue)}
   }
 
   package var joinTokens: ProtoJoinTokenList {
     get {
-      if case .joinTokens(let v)? = _storage._kind {return v}
+      if case .joinTokens(let v)? = kind {return v}
       return ProtoJoinTokenList()
     }
-    set {_uniqueStorage()._kind = .joinTokens(newValue)}
+    set {kind = .joinTokens(newValue)}
   }
 
   package var backups: ProtoBackupList {
     get {
-      if case .backups(let v)? = _storage._kind {return v}
+      if case .backups(let v)? = kind {return v}
       return ProtoBackupList()
     }
-    set {_uniqueStorage()._kind = .backups(newValue)}
+    set {kind = .backups(newValue)}
   }
 
   package var diskMark: UInt64 {
     get {
-      if case .diskMark(let v)? = _storage._kind {return v}
+      if case .diskMark(let v)? = kind {return v}
       return 0
     }
-    set {_uniqueStorage()._kind = .diskMark(newValue)}
+    set {kind = .diskMark(newValue)}
   }
 
   package var accessKeyUses: ProtoAccessKeyUses {
     get {
-      if case .accessKeyUses(let v)? = _storage._kind {return v}
+      if case .accessKeyUses(let v)? = kind {return v}
       return ProtoAccessKeyUses()
     }
-    set {_uniqueStorage()._kind = .accessKeyUses(newValue)}
+    set {kind = .accessKeyUses(newValue)}
   }
 
   package var documents: ProtoDocumentList {
     get {
-      if case .documents(let v)? = _storage._kind {return v}
+      if case .documents(let v)? = kind {return v}
       return ProtoDocumentList()
     }
-    set {_uniqueStorage()._kind = .documents(newValue)}
+    set {kind = .documents(newValue)}
   }
 
   package var deleted: ProtoDeletedNames {
     get {
-      if case .deleted(let v)? = _storage._kind {return v}
+      if case .deleted(let v)? = kind {return v}
       return ProtoDeletedNames()
     }
-    set {_uniqueStorage()._kind = .deleted(newValue)}
+    set {kind = .deleted(newValue)}
   }
 
   package var iamChanges: ProtoIAMChanges {
     get {
-      if case .iamChanges(let v)? = _storage._kind {return v}
+      if case .iamChanges(let v)? = kind {return v}
       return ProtoIAMChanges()
     }
-    set {_uniqueStorage()._kind = .iamChanges(newValue)}
+    set {kind = .iamChanges(newValue)}
   }
 
   package var conversionControl: ProtoConversionControl {
     get {
-      if case .conversionControl(let v)? = _storage._kind {return v}
+      if case .conversionControl(let v)? = kind {return v}
       return ProtoConversionControl()
     }
-    set {_uniqueStorage()._kind = .conversionControl(newValue)}
+    set {kind = .conversionControl(newValue)}
   }
 
   package var migration: ProtoMigrationState {
     get {
-      if case .migration(let v)? = _storage._kind {return v}
+      if case .migration(let v)? = kind {return v}
       return ProtoMigrationState()
     }
-    set {_uniqueStorage()._kind = .migration(newValue)}
+    set {kind = .migration(newValue)}
   }
 
   package var migrationBuckets: ProtoMigrationBucketList {
     get {
-      if case .migrationBuckets(let v)? = _storage._kind {return v}
+      if case .migrationBuckets(let v)? = kind {return v}
       return ProtoMigrationBucketList()
     }
-    set {_uniqueStorage()._kind = .migrationBuckets(newValue)}
+    set {kind = .migrationBuckets(newValue)}
   }
 
   package var migrationSettings: ProtoMigrationSettings {
     get {
-      if case .migrationSettings(let v)? = _storage._kind {return v}
+      if case .migrationSettings(let v)? = kind {return v}
       return ProtoMigrationSettings()
     }
-    set {_uniqueStorage()._kind = .migrationSettings(newValue)}
+    set {kind = .migrationSettings(newValue)}
   }
 
   package var migrationFailures: ProtoMigrationFailureList {
     get {
-      if case .migrationFailures(let v)? = _storage._kind {return v}
+      if case .migrationFailures(let v)? = kind {return v}
       return ProtoMigrationFailureList()
     }
-    set {_uniqueStorage()._kind = .migrationFailures(newValue)}
+    set {kind = .migrationFailures(newValue)}
   }
 
   package var targets: ProtoTargetList {
     get {
-      if case .targets(let v)? = _storage._kind {return v}
+      if case .targets(let v)? = kind {return v}
       return ProtoTargetList()
     }
-    set {_uniqueStorage()._kind = .targets(newValue)}
+    set {kind = .targets(newValue)}
   }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -3164,8 +3173,6 @@ package nonisolated struct ProtoSystemAnswer: @unchecked Sendable {
   }
 
   package init() {}
-
-  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 // MARK: - Code below here is support for the SwiftProtobuf runtime.
@@ -3422,93 +3429,160 @@ nonisolated extension ProtoClusterRestore: SwiftProtobuf.Message, SwiftProtobuf.
 
 nonisolated extension ProtoBucket: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Bucket"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}name\0\u{3}created_ms\0\u{1}owner\0\u{3}documents_revision\0\u{3}is_configured\0\u{3}omits_default_ownership\0\u{3}omits_default_block\0\u{3}has_lifecycle\0\u{3}erasure_profile\0\u{1}migration\0\u{3}allows_foreign_versions\0\u{1}restore\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}name\0\u{3}created_ms\0\u{1}owner\0\u{3}documents_revision\0\u{3}is_configured\0\u{3}omits_default_ownership\0\u{3}omits_default_block\0\u{3}has_lifecycle\0\u{3}erasure_profile\0\u{1}migration\0\u{3}allows_foreign_versions\0\u{1}restore\0\u{3}migration_origin\0")
+
+  fileprivate class _StorageClass {
+    var _id: UInt64 = 0
+    var _name: String = String()
+    var _createdMs: Int64 = 0
+    var _owner: String = String()
+    var _documentsRevision: UInt64 = 0
+    var _isConfigured: Bool = false
+    var _omitsDefaultOwnership: Bool = false
+    var _omitsDefaultBlock: Bool = false
+    var _hasLifecycle_p: Bool = false
+    var _erasureProfile: UInt32? = nil
+    var _migration: ProtoBucketMigration = .none
+    var _restore: ProtoBucketRestore? = nil
+    var _allowsForeignVersions: Bool = false
+    var _migrationOrigin: ProtoMigrationOrigin? = nil
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _id = source._id
+      _name = source._name
+      _createdMs = source._createdMs
+      _owner = source._owner
+      _documentsRevision = source._documentsRevision
+      _isConfigured = source._isConfigured
+      _omitsDefaultOwnership = source._omitsDefaultOwnership
+      _omitsDefaultBlock = source._omitsDefaultBlock
+      _hasLifecycle_p = source._hasLifecycle_p
+      _erasureProfile = source._erasureProfile
+      _migration = source._migration
+      _restore = source._restore
+      _allowsForeignVersions = source._allowsForeignVersions
+      _migrationOrigin = source._migrationOrigin
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularFixed64Field(value: &self.id) }()
-      case 2: try { try decoder.decodeSingularStringField(value: &self.name) }()
-      case 3: try { try decoder.decodeSingularInt64Field(value: &self.createdMs) }()
-      case 4: try { try decoder.decodeSingularStringField(value: &self.owner) }()
-      case 5: try { try decoder.decodeSingularUInt64Field(value: &self.documentsRevision) }()
-      case 6: try { try decoder.decodeSingularBoolField(value: &self.isConfigured) }()
-      case 7: try { try decoder.decodeSingularBoolField(value: &self.omitsDefaultOwnership) }()
-      case 8: try { try decoder.decodeSingularBoolField(value: &self.omitsDefaultBlock) }()
-      case 9: try { try decoder.decodeSingularBoolField(value: &self.hasLifecycle_p) }()
-      case 10: try { try decoder.decodeSingularUInt32Field(value: &self._erasureProfile) }()
-      case 11: try { try decoder.decodeSingularEnumField(value: &self.migration) }()
-      case 12: try { try decoder.decodeSingularBoolField(value: &self.allowsForeignVersions) }()
-      case 13: try { try decoder.decodeSingularMessageField(value: &self._restore) }()
-      default: break
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularFixed64Field(value: &_storage._id) }()
+        case 2: try { try decoder.decodeSingularStringField(value: &_storage._name) }()
+        case 3: try { try decoder.decodeSingularInt64Field(value: &_storage._createdMs) }()
+        case 4: try { try decoder.decodeSingularStringField(value: &_storage._owner) }()
+        case 5: try { try decoder.decodeSingularUInt64Field(value: &_storage._documentsRevision) }()
+        case 6: try { try decoder.decodeSingularBoolField(value: &_storage._isConfigured) }()
+        case 7: try { try decoder.decodeSingularBoolField(value: &_storage._omitsDefaultOwnership) }()
+        case 8: try { try decoder.decodeSingularBoolField(value: &_storage._omitsDefaultBlock) }()
+        case 9: try { try decoder.decodeSingularBoolField(value: &_storage._hasLifecycle_p) }()
+        case 10: try { try decoder.decodeSingularUInt32Field(value: &_storage._erasureProfile) }()
+        case 11: try { try decoder.decodeSingularEnumField(value: &_storage._migration) }()
+        case 12: try { try decoder.decodeSingularBoolField(value: &_storage._allowsForeignVersions) }()
+        case 13: try { try decoder.decodeSingularMessageField(value: &_storage._restore) }()
+        case 14: try { try decoder.decodeSingularMessageField(value: &_storage._migrationOrigin) }()
+        default: break
+        }
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if self.id != 0 {
-      try visitor.visitSingularFixed64Field(value: self.id, fieldNumber: 1)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      if _storage._id != 0 {
+        try visitor.visitSingularFixed64Field(value: _storage._id, fieldNumber: 1)
+      }
+      if !_storage._name.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._name, fieldNumber: 2)
+      }
+      if _storage._createdMs != 0 {
+        try visitor.visitSingularInt64Field(value: _storage._createdMs, fieldNumber: 3)
+      }
+      if !_storage._owner.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._owner, fieldNumber: 4)
+      }
+      if _storage._documentsRevision != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._documentsRevision, fieldNumber: 5)
+      }
+      if _storage._isConfigured != false {
+        try visitor.visitSingularBoolField(value: _storage._isConfigured, fieldNumber: 6)
+      }
+      if _storage._omitsDefaultOwnership != false {
+        try visitor.visitSingularBoolField(value: _storage._omitsDefaultOwnership, fieldNumber: 7)
+      }
+      if _storage._omitsDefaultBlock != false {
+        try visitor.visitSingularBoolField(value: _storage._omitsDefaultBlock, fieldNumber: 8)
+      }
+      if _storage._hasLifecycle_p != false {
+        try visitor.visitSingularBoolField(value: _storage._hasLifecycle_p, fieldNumber: 9)
+      }
+      try { if let v = _storage._erasureProfile {
+        try visitor.visitSingularUInt32Field(value: v, fieldNumber: 10)
+      } }()
+      if _storage._migration != .none {
+        try visitor.visitSingularEnumField(value: _storage._migration, fieldNumber: 11)
+      }
+      if _storage._allowsForeignVersions != false {
+        try visitor.visitSingularBoolField(value: _storage._allowsForeignVersions, fieldNumber: 12)
+      }
+      try { if let v = _storage._restore {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
+      } }()
+      try { if let v = _storage._migrationOrigin {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 14)
+      } }()
     }
-    if !self.name.isEmpty {
-      try visitor.visitSingularStringField(value: self.name, fieldNumber: 2)
-    }
-    if self.createdMs != 0 {
-      try visitor.visitSingularInt64Field(value: self.createdMs, fieldNumber: 3)
-    }
-    if !self.owner.isEmpty {
-      try visitor.visitSingularStringField(value: self.owner, fieldNumber: 4)
-    }
-    if self.documentsRevision != 0 {
-      try visitor.visitSingularUInt64Field(value: self.documentsRevision, fieldNumber: 5)
-    }
-    if self.isConfigured != false {
-      try visitor.visitSingularBoolField(value: self.isConfigured, fieldNumber: 6)
-    }
-    if self.omitsDefaultOwnership != false {
-      try visitor.visitSingularBoolField(value: self.omitsDefaultOwnership, fieldNumber: 7)
-    }
-    if self.omitsDefaultBlock != false {
-      try visitor.visitSingularBoolField(value: self.omitsDefaultBlock, fieldNumber: 8)
-    }
-    if self.hasLifecycle_p != false {
-      try visitor.visitSingularBoolField(value: self.hasLifecycle_p, fieldNumber: 9)
-    }
-    try { if let v = self._erasureProfile {
-      try visitor.visitSingularUInt32Field(value: v, fieldNumber: 10)
-    } }()
-    if self.migration != .none {
-      try visitor.visitSingularEnumField(value: self.migration, fieldNumber: 11)
-    }
-    if self.allowsForeignVersions != false {
-      try visitor.visitSingularBoolField(value: self.allowsForeignVersions, fieldNumber: 12)
-    }
-    try { if let v = self._restore {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
-    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoBucket, rhs: ProtoBucket) -> Bool {
-    if lhs.id != rhs.id {return false}
-    if lhs.name != rhs.name {return false}
-    if lhs.createdMs != rhs.createdMs {return false}
-    if lhs.owner != rhs.owner {return false}
-    if lhs.documentsRevision != rhs.documentsRevision {return false}
-    if lhs.isConfigured != rhs.isConfigured {return false}
-    if lhs.omitsDefaultOwnership != rhs.omitsDefaultOwnership {return false}
-    if lhs.omitsDefaultBlock != rhs.omitsDefaultBlock {return false}
-    if lhs.hasLifecycle_p != rhs.hasLifecycle_p {return false}
-    if lhs._erasureProfile != rhs._erasureProfile {return false}
-    if lhs.migration != rhs.migration {return false}
-    if lhs._restore != rhs._restore {return false}
-    if lhs.allowsForeignVersions != rhs.allowsForeignVersions {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._id != rhs_storage._id {return false}
+        if _storage._name != rhs_storage._name {return false}
+        if _storage._createdMs != rhs_storage._createdMs {return false}
+        if _storage._owner != rhs_storage._owner {return false}
+        if _storage._documentsRevision != rhs_storage._documentsRevision {return false}
+        if _storage._isConfigured != rhs_storage._isConfigured {return false}
+        if _storage._omitsDefaultOwnership != rhs_storage._omitsDefaultOwnership {return false}
+        if _storage._omitsDefaultBlock != rhs_storage._omitsDefaultBlock {return false}
+        if _storage._hasLifecycle_p != rhs_storage._hasLifecycle_p {return false}
+        if _storage._erasureProfile != rhs_storage._erasureProfile {return false}
+        if _storage._migration != rhs_storage._migration {return false}
+        if _storage._restore != rhs_storage._restore {return false}
+        if _storage._allowsForeignVersions != rhs_storage._allowsForeignVersions {return false}
+        if _storage._migrationOrigin != rhs_storage._migrationOrigin {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -5674,7 +5748,7 @@ nonisolated extension ProtoRaiseDiskMarks: SwiftProtobuf.Message, SwiftProtobuf.
 
 nonisolated extension ProtoMarkMigrationBucket: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".MarkMigrationBucket"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}token\0\u{1}mark\0\u{1}bucket\0\u{1}creates\0\u{3}created_ms\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}token\0\u{1}mark\0\u{1}bucket\0\u{1}creates\0\u{3}created_ms\0\u{1}origin\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -5687,6 +5761,7 @@ nonisolated extension ProtoMarkMigrationBucket: SwiftProtobuf.Message, SwiftProt
       case 3: try { try decoder.decodeSingularMessageField(value: &self._bucket) }()
       case 4: try { try decoder.decodeSingularBoolField(value: &self.creates) }()
       case 5: try { try decoder.decodeSingularInt64Field(value: &self.createdMs) }()
+      case 6: try { try decoder.decodeSingularMessageField(value: &self._origin) }()
       default: break
       }
     }
@@ -5712,6 +5787,9 @@ nonisolated extension ProtoMarkMigrationBucket: SwiftProtobuf.Message, SwiftProt
     if self.createdMs != 0 {
       try visitor.visitSingularInt64Field(value: self.createdMs, fieldNumber: 5)
     }
+    try { if let v = self._origin {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -5721,6 +5799,7 @@ nonisolated extension ProtoMarkMigrationBucket: SwiftProtobuf.Message, SwiftProt
     if lhs._bucket != rhs._bucket {return false}
     if lhs.creates != rhs.creates {return false}
     if lhs.createdMs != rhs.createdMs {return false}
+    if lhs._origin != rhs._origin {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -5919,160 +5998,122 @@ nonisolated extension ProtoChangeRestore: SwiftProtobuf.Message, SwiftProtobuf._
   package static let protoMessageName: String = _protobuf_package + ".ChangeRestore"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}backup\0\u{1}begin\0\u{1}append\0\u{1}finish\0\u{1}cancel\0\u{1}reserve\0\u{1}publish\0")
 
-  fileprivate class _StorageClass {
-    var _backup: String = String()
-    var _step: ProtoChangeRestore.OneOf_Step?
-
-      // This property is used as the initial default value for new instances of the type.
-      // The type itself is protecting the reference to its storage via CoW semantics.
-      // This will force a copy to be made of this reference when the first mutation occurs;
-      // hence, it is safe to mark this as `nonisolated(unsafe)`.
-      static nonisolated(unsafe) let defaultInstance = _StorageClass()
-
-    private init() {}
-
-    init(copying source: _StorageClass) {
-      _backup = source._backup
-      _step = source._step
-    }
-  }
-
-  fileprivate mutating func _uniqueStorage() -> _StorageClass {
-    if !isKnownUniquelyReferenced(&_storage) {
-      _storage = _StorageClass(copying: _storage)
-    }
-    return _storage
-  }
-
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    _ = _uniqueStorage()
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      while let fieldNumber = try decoder.nextFieldNumber() {
-        // The use of inline closures is to circumvent an issue where the compiler
-        // allocates stack space for every case branch when no optimizations are
-        // enabled. https://github.com/apple/swift-protobuf/issues/1034
-        switch fieldNumber {
-        case 1: try { try decoder.decodeSingularStringField(value: &_storage._backup) }()
-        case 2: try {
-          var v: ProtoSettings?
-          var hadOneofValue = false
-          if let current = _storage._step {
-            hadOneofValue = true
-            if case .begin(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._step = .begin(v)
-          }
-        }()
-        case 3: try {
-          var v: ProtoRestoredRecords?
-          var hadOneofValue = false
-          if let current = _storage._step {
-            hadOneofValue = true
-            if case .append(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._step = .append(v)
-          }
-        }()
-        case 4: try {
-          var v: Bool?
-          try decoder.decodeSingularBoolField(value: &v)
-          if let v = v {
-            if _storage._step != nil {try decoder.handleConflictingOneOf()}
-            _storage._step = .finish(v)
-          }
-        }()
-        case 5: try {
-          var v: Bool?
-          try decoder.decodeSingularBoolField(value: &v)
-          if let v = v {
-            if _storage._step != nil {try decoder.handleConflictingOneOf()}
-            _storage._step = .cancel(v)
-          }
-        }()
-        case 6: try {
-          var v: ProtoBucket?
-          var hadOneofValue = false
-          if let current = _storage._step {
-            hadOneofValue = true
-            if case .reserve(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._step = .reserve(v)
-          }
-        }()
-        case 7: try {
-          var v: UInt64?
-          try decoder.decodeSingularFixed64Field(value: &v)
-          if let v = v {
-            if _storage._step != nil {try decoder.handleConflictingOneOf()}
-            _storage._step = .publish(v)
-          }
-        }()
-        default: break
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.backup) }()
+      case 2: try {
+        var v: ProtoSettings?
+        var hadOneofValue = false
+        if let current = self.step {
+          hadOneofValue = true
+          if case .begin(let m) = current {v = m}
         }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.step = .begin(v)
+        }
+      }()
+      case 3: try {
+        var v: ProtoRestoredRecords?
+        var hadOneofValue = false
+        if let current = self.step {
+          hadOneofValue = true
+          if case .append(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.step = .append(v)
+        }
+      }()
+      case 4: try {
+        var v: Bool?
+        try decoder.decodeSingularBoolField(value: &v)
+        if let v = v {
+          if self.step != nil {try decoder.handleConflictingOneOf()}
+          self.step = .finish(v)
+        }
+      }()
+      case 5: try {
+        var v: Bool?
+        try decoder.decodeSingularBoolField(value: &v)
+        if let v = v {
+          if self.step != nil {try decoder.handleConflictingOneOf()}
+          self.step = .cancel(v)
+        }
+      }()
+      case 6: try {
+        var v: ProtoBucket?
+        var hadOneofValue = false
+        if let current = self.step {
+          hadOneofValue = true
+          if case .reserve(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.step = .reserve(v)
+        }
+      }()
+      case 7: try {
+        var v: UInt64?
+        try decoder.decodeSingularFixed64Field(value: &v)
+        if let v = v {
+          if self.step != nil {try decoder.handleConflictingOneOf()}
+          self.step = .publish(v)
+        }
+      }()
+      default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every if/case branch local when no optimizations
-      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-      // https://github.com/apple/swift-protobuf/issues/1182
-      if !_storage._backup.isEmpty {
-        try visitor.visitSingularStringField(value: _storage._backup, fieldNumber: 1)
-      }
-      switch _storage._step {
-      case .begin?: try {
-        guard case .begin(let v)? = _storage._step else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
-      }()
-      case .append?: try {
-        guard case .append(let v)? = _storage._step else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
-      }()
-      case .finish?: try {
-        guard case .finish(let v)? = _storage._step else { preconditionFailure() }
-        try visitor.visitSingularBoolField(value: v, fieldNumber: 4)
-      }()
-      case .cancel?: try {
-        guard case .cancel(let v)? = _storage._step else { preconditionFailure() }
-        try visitor.visitSingularBoolField(value: v, fieldNumber: 5)
-      }()
-      case .reserve?: try {
-        guard case .reserve(let v)? = _storage._step else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
-      }()
-      case .publish?: try {
-        guard case .publish(let v)? = _storage._step else { preconditionFailure() }
-        try visitor.visitSingularFixed64Field(value: v, fieldNumber: 7)
-      }()
-      case nil: break
-      }
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if !self.backup.isEmpty {
+      try visitor.visitSingularStringField(value: self.backup, fieldNumber: 1)
+    }
+    switch self.step {
+    case .begin?: try {
+      guard case .begin(let v)? = self.step else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
+    }()
+    case .append?: try {
+      guard case .append(let v)? = self.step else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+    }()
+    case .finish?: try {
+      guard case .finish(let v)? = self.step else { preconditionFailure() }
+      try visitor.visitSingularBoolField(value: v, fieldNumber: 4)
+    }()
+    case .cancel?: try {
+      guard case .cancel(let v)? = self.step else { preconditionFailure() }
+      try visitor.visitSingularBoolField(value: v, fieldNumber: 5)
+    }()
+    case .reserve?: try {
+      guard case .reserve(let v)? = self.step else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
+    }()
+    case .publish?: try {
+      guard case .publish(let v)? = self.step else { preconditionFailure() }
+      try visitor.visitSingularFixed64Field(value: v, fieldNumber: 7)
+    }()
+    case nil: break
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoChangeRestore, rhs: ProtoChangeRestore) -> Bool {
-    if lhs._storage !== rhs._storage {
-      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
-        let _storage = _args.0
-        let rhs_storage = _args.1
-        if _storage._backup != rhs_storage._backup {return false}
-        if _storage._step != rhs_storage._step {return false}
-        return true
-      }
-      if !storagesAreEqual {return false}
-    }
+    if lhs.backup != rhs.backup {return false}
+    if lhs.step != rhs.step {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -6924,109 +6965,61 @@ nonisolated extension ProtoSystemResult: SwiftProtobuf.Message, SwiftProtobuf._M
   package static let protoMessageName: String = _protobuf_package + ".SystemResult"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}epoch\0\u{1}revision\0\u{1}bucket\0\u{3}forgotten_before_ms\0\u{3}backup_renewals\0")
 
-  fileprivate class _StorageClass {
-    var _failure: ProtoCatalogueFailure = .none
-    var _detail: String = String()
-    var _epoch: UInt64 = 0
-    var _revision: UInt64 = 0
-    var _bucket: ProtoBucket? = nil
-    var _forgottenBeforeMs: Int64 = 0
-    var _backupRenewals: UInt64 = 0
-
-      // This property is used as the initial default value for new instances of the type.
-      // The type itself is protecting the reference to its storage via CoW semantics.
-      // This will force a copy to be made of this reference when the first mutation occurs;
-      // hence, it is safe to mark this as `nonisolated(unsafe)`.
-      static nonisolated(unsafe) let defaultInstance = _StorageClass()
-
-    private init() {}
-
-    init(copying source: _StorageClass) {
-      _failure = source._failure
-      _detail = source._detail
-      _epoch = source._epoch
-      _revision = source._revision
-      _bucket = source._bucket
-      _forgottenBeforeMs = source._forgottenBeforeMs
-      _backupRenewals = source._backupRenewals
-    }
-  }
-
-  fileprivate mutating func _uniqueStorage() -> _StorageClass {
-    if !isKnownUniquelyReferenced(&_storage) {
-      _storage = _StorageClass(copying: _storage)
-    }
-    return _storage
-  }
-
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    _ = _uniqueStorage()
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      while let fieldNumber = try decoder.nextFieldNumber() {
-        // The use of inline closures is to circumvent an issue where the compiler
-        // allocates stack space for every case branch when no optimizations are
-        // enabled. https://github.com/apple/swift-protobuf/issues/1034
-        switch fieldNumber {
-        case 1: try { try decoder.decodeSingularEnumField(value: &_storage._failure) }()
-        case 2: try { try decoder.decodeSingularStringField(value: &_storage._detail) }()
-        case 3: try { try decoder.decodeSingularUInt64Field(value: &_storage._epoch) }()
-        case 4: try { try decoder.decodeSingularUInt64Field(value: &_storage._revision) }()
-        case 5: try { try decoder.decodeSingularMessageField(value: &_storage._bucket) }()
-        case 6: try { try decoder.decodeSingularInt64Field(value: &_storage._forgottenBeforeMs) }()
-        case 7: try { try decoder.decodeSingularUInt64Field(value: &_storage._backupRenewals) }()
-        default: break
-        }
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularEnumField(value: &self.failure) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.detail) }()
+      case 3: try { try decoder.decodeSingularUInt64Field(value: &self.epoch) }()
+      case 4: try { try decoder.decodeSingularUInt64Field(value: &self.revision) }()
+      case 5: try { try decoder.decodeSingularMessageField(value: &self._bucket) }()
+      case 6: try { try decoder.decodeSingularInt64Field(value: &self.forgottenBeforeMs) }()
+      case 7: try { try decoder.decodeSingularUInt64Field(value: &self.backupRenewals) }()
+      default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every if/case branch local when no optimizations
-      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-      // https://github.com/apple/swift-protobuf/issues/1182
-      if _storage._failure != .none {
-        try visitor.visitSingularEnumField(value: _storage._failure, fieldNumber: 1)
-      }
-      if !_storage._detail.isEmpty {
-        try visitor.visitSingularStringField(value: _storage._detail, fieldNumber: 2)
-      }
-      if _storage._epoch != 0 {
-        try visitor.visitSingularUInt64Field(value: _storage._epoch, fieldNumber: 3)
-      }
-      if _storage._revision != 0 {
-        try visitor.visitSingularUInt64Field(value: _storage._revision, fieldNumber: 4)
-      }
-      try { if let v = _storage._bucket {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
-      } }()
-      if _storage._forgottenBeforeMs != 0 {
-        try visitor.visitSingularInt64Field(value: _storage._forgottenBeforeMs, fieldNumber: 6)
-      }
-      if _storage._backupRenewals != 0 {
-        try visitor.visitSingularUInt64Field(value: _storage._backupRenewals, fieldNumber: 7)
-      }
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if self.failure != .none {
+      try visitor.visitSingularEnumField(value: self.failure, fieldNumber: 1)
+    }
+    if !self.detail.isEmpty {
+      try visitor.visitSingularStringField(value: self.detail, fieldNumber: 2)
+    }
+    if self.epoch != 0 {
+      try visitor.visitSingularUInt64Field(value: self.epoch, fieldNumber: 3)
+    }
+    if self.revision != 0 {
+      try visitor.visitSingularUInt64Field(value: self.revision, fieldNumber: 4)
+    }
+    try { if let v = self._bucket {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
+    } }()
+    if self.forgottenBeforeMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.forgottenBeforeMs, fieldNumber: 6)
+    }
+    if self.backupRenewals != 0 {
+      try visitor.visitSingularUInt64Field(value: self.backupRenewals, fieldNumber: 7)
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoSystemResult, rhs: ProtoSystemResult) -> Bool {
-    if lhs._storage !== rhs._storage {
-      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
-        let _storage = _args.0
-        let rhs_storage = _args.1
-        if _storage._failure != rhs_storage._failure {return false}
-        if _storage._detail != rhs_storage._detail {return false}
-        if _storage._epoch != rhs_storage._epoch {return false}
-        if _storage._revision != rhs_storage._revision {return false}
-        if _storage._bucket != rhs_storage._bucket {return false}
-        if _storage._forgottenBeforeMs != rhs_storage._forgottenBeforeMs {return false}
-        if _storage._backupRenewals != rhs_storage._backupRenewals {return false}
-        return true
-      }
-      if !storagesAreEqual {return false}
-    }
+    if lhs.failure != rhs.failure {return false}
+    if lhs.detail != rhs.detail {return false}
+    if lhs.epoch != rhs.epoch {return false}
+    if lhs.revision != rhs.revision {return false}
+    if lhs._bucket != rhs._bucket {return false}
+    if lhs.forgottenBeforeMs != rhs.forgottenBeforeMs {return false}
+    if lhs.backupRenewals != rhs.backupRenewals {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -7646,88 +7639,46 @@ nonisolated extension ProtoDocumentList: SwiftProtobuf.Message, SwiftProtobuf._M
   package static let protoMessageName: String = _protobuf_package + ".DocumentList"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}documents\0\u{1}timeline\0\u{1}revision\0\u{1}bucket\0")
 
-  fileprivate class _StorageClass {
-    var _documents: [ProtoDocument] = []
-    var _timeline: UInt64 = 0
-    var _revision: UInt64 = 0
-    var _bucket: ProtoBucket? = nil
-
-      // This property is used as the initial default value for new instances of the type.
-      // The type itself is protecting the reference to its storage via CoW semantics.
-      // This will force a copy to be made of this reference when the first mutation occurs;
-      // hence, it is safe to mark this as `nonisolated(unsafe)`.
-      static nonisolated(unsafe) let defaultInstance = _StorageClass()
-
-    private init() {}
-
-    init(copying source: _StorageClass) {
-      _documents = source._documents
-      _timeline = source._timeline
-      _revision = source._revision
-      _bucket = source._bucket
-    }
-  }
-
-  fileprivate mutating func _uniqueStorage() -> _StorageClass {
-    if !isKnownUniquelyReferenced(&_storage) {
-      _storage = _StorageClass(copying: _storage)
-    }
-    return _storage
-  }
-
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    _ = _uniqueStorage()
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      while let fieldNumber = try decoder.nextFieldNumber() {
-        // The use of inline closures is to circumvent an issue where the compiler
-        // allocates stack space for every case branch when no optimizations are
-        // enabled. https://github.com/apple/swift-protobuf/issues/1034
-        switch fieldNumber {
-        case 1: try { try decoder.decodeRepeatedMessageField(value: &_storage._documents) }()
-        case 2: try { try decoder.decodeSingularUInt64Field(value: &_storage._timeline) }()
-        case 3: try { try decoder.decodeSingularUInt64Field(value: &_storage._revision) }()
-        case 4: try { try decoder.decodeSingularMessageField(value: &_storage._bucket) }()
-        default: break
-        }
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedMessageField(value: &self.documents) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.timeline) }()
+      case 3: try { try decoder.decodeSingularUInt64Field(value: &self.revision) }()
+      case 4: try { try decoder.decodeSingularMessageField(value: &self._bucket) }()
+      default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every if/case branch local when no optimizations
-      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-      // https://github.com/apple/swift-protobuf/issues/1182
-      if !_storage._documents.isEmpty {
-        try visitor.visitRepeatedMessageField(value: _storage._documents, fieldNumber: 1)
-      }
-      if _storage._timeline != 0 {
-        try visitor.visitSingularUInt64Field(value: _storage._timeline, fieldNumber: 2)
-      }
-      if _storage._revision != 0 {
-        try visitor.visitSingularUInt64Field(value: _storage._revision, fieldNumber: 3)
-      }
-      try { if let v = _storage._bucket {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
-      } }()
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if !self.documents.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.documents, fieldNumber: 1)
     }
+    if self.timeline != 0 {
+      try visitor.visitSingularUInt64Field(value: self.timeline, fieldNumber: 2)
+    }
+    if self.revision != 0 {
+      try visitor.visitSingularUInt64Field(value: self.revision, fieldNumber: 3)
+    }
+    try { if let v = self._bucket {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoDocumentList, rhs: ProtoDocumentList) -> Bool {
-    if lhs._storage !== rhs._storage {
-      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
-        let _storage = _args.0
-        let rhs_storage = _args.1
-        if _storage._documents != rhs_storage._documents {return false}
-        if _storage._timeline != rhs_storage._timeline {return false}
-        if _storage._revision != rhs_storage._revision {return false}
-        if _storage._bucket != rhs_storage._bucket {return false}
-        return true
-      }
-      if !storagesAreEqual {return false}
-    }
+    if lhs.documents != rhs.documents {return false}
+    if lhs.timeline != rhs.timeline {return false}
+    if lhs.revision != rhs.revision {return false}
+    if lhs._bucket != rhs._bucket {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -8144,364 +8095,324 @@ nonisolated extension ProtoSystemAnswer: SwiftProtobuf.Message, SwiftProtobuf._M
   package static let protoMessageName: String = _protobuf_package + ".SystemAnswer"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}bucket\0\u{1}buckets\0\u{1}changes\0\u{3}join_token\0\u{3}join_tokens\0\u{1}backups\0\u{3}disk_mark\0\u{3}access_key_uses\0\u{1}documents\0\u{1}deleted\0\u{3}iam_changes\0\u{4}%conversion_control\0\u{1}migration\0\u{3}migration_buckets\0\u{3}migration_settings\0\u{3}migration_failures\0\u{1}targets\0")
 
-  fileprivate class _StorageClass {
-    var _failure: ProtoCatalogueFailure = .none
-    var _detail: String = String()
-    var _kind: ProtoSystemAnswer.OneOf_Kind?
-
-      // This property is used as the initial default value for new instances of the type.
-      // The type itself is protecting the reference to its storage via CoW semantics.
-      // This will force a copy to be made of this reference when the first mutation occurs;
-      // hence, it is safe to mark this as `nonisolated(unsafe)`.
-      static nonisolated(unsafe) let defaultInstance = _StorageClass()
-
-    private init() {}
-
-    init(copying source: _StorageClass) {
-      _failure = source._failure
-      _detail = source._detail
-      _kind = source._kind
-    }
-  }
-
-  fileprivate mutating func _uniqueStorage() -> _StorageClass {
-    if !isKnownUniquelyReferenced(&_storage) {
-      _storage = _StorageClass(copying: _storage)
-    }
-    return _storage
-  }
-
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    _ = _uniqueStorage()
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      while let fieldNumber = try decoder.nextFieldNumber() {
-        // The use of inline closures is to circumvent an issue where the compiler
-        // allocates stack space for every case branch when no optimizations are
-        // enabled. https://github.com/apple/swift-protobuf/issues/1034
-        switch fieldNumber {
-        case 1: try { try decoder.decodeSingularEnumField(value: &_storage._failure) }()
-        case 2: try { try decoder.decodeSingularStringField(value: &_storage._detail) }()
-        case 3: try {
-          var v: ProtoBucket?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .bucket(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .bucket(v)
-          }
-        }()
-        case 4: try {
-          var v: ProtoBucketList?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .buckets(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .buckets(v)
-          }
-        }()
-        case 5: try {
-          var v: ProtoChanges?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .changes(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .changes(v)
-          }
-        }()
-        case 6: try {
-          var v: ProtoJoinToken?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .joinToken(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .joinToken(v)
-          }
-        }()
-        case 7: try {
-          var v: ProtoJoinTokenList?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .joinTokens(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .joinTokens(v)
-          }
-        }()
-        case 8: try {
-          var v: ProtoBackupList?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .backups(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .backups(v)
-          }
-        }()
-        case 9: try {
-          var v: UInt64?
-          try decoder.decodeSingularUInt64Field(value: &v)
-          if let v = v {
-            if _storage._kind != nil {try decoder.handleConflictingOneOf()}
-            _storage._kind = .diskMark(v)
-          }
-        }()
-        case 10: try {
-          var v: ProtoAccessKeyUses?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .accessKeyUses(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .accessKeyUses(v)
-          }
-        }()
-        case 11: try {
-          var v: ProtoDocumentList?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .documents(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .documents(v)
-          }
-        }()
-        case 12: try {
-          var v: ProtoDeletedNames?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .deleted(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .deleted(v)
-          }
-        }()
-        case 13: try {
-          var v: ProtoIAMChanges?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .iamChanges(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .iamChanges(v)
-          }
-        }()
-        case 50: try {
-          var v: ProtoConversionControl?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .conversionControl(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .conversionControl(v)
-          }
-        }()
-        case 51: try {
-          var v: ProtoMigrationState?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .migration(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .migration(v)
-          }
-        }()
-        case 52: try {
-          var v: ProtoMigrationBucketList?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .migrationBuckets(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .migrationBuckets(v)
-          }
-        }()
-        case 53: try {
-          var v: ProtoMigrationSettings?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .migrationSettings(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .migrationSettings(v)
-          }
-        }()
-        case 54: try {
-          var v: ProtoMigrationFailureList?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .migrationFailures(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .migrationFailures(v)
-          }
-        }()
-        case 55: try {
-          var v: ProtoTargetList?
-          var hadOneofValue = false
-          if let current = _storage._kind {
-            hadOneofValue = true
-            if case .targets(let m) = current {v = m}
-          }
-          try decoder.decodeSingularMessageField(value: &v)
-          if let v = v {
-            if hadOneofValue {try decoder.handleConflictingOneOf()}
-            _storage._kind = .targets(v)
-          }
-        }()
-        default: break
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularEnumField(value: &self.failure) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.detail) }()
+      case 3: try {
+        var v: ProtoBucket?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .bucket(let m) = current {v = m}
         }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .bucket(v)
+        }
+      }()
+      case 4: try {
+        var v: ProtoBucketList?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .buckets(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .buckets(v)
+        }
+      }()
+      case 5: try {
+        var v: ProtoChanges?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .changes(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .changes(v)
+        }
+      }()
+      case 6: try {
+        var v: ProtoJoinToken?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .joinToken(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .joinToken(v)
+        }
+      }()
+      case 7: try {
+        var v: ProtoJoinTokenList?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .joinTokens(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .joinTokens(v)
+        }
+      }()
+      case 8: try {
+        var v: ProtoBackupList?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .backups(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .backups(v)
+        }
+      }()
+      case 9: try {
+        var v: UInt64?
+        try decoder.decodeSingularUInt64Field(value: &v)
+        if let v = v {
+          if self.kind != nil {try decoder.handleConflictingOneOf()}
+          self.kind = .diskMark(v)
+        }
+      }()
+      case 10: try {
+        var v: ProtoAccessKeyUses?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .accessKeyUses(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .accessKeyUses(v)
+        }
+      }()
+      case 11: try {
+        var v: ProtoDocumentList?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .documents(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .documents(v)
+        }
+      }()
+      case 12: try {
+        var v: ProtoDeletedNames?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .deleted(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .deleted(v)
+        }
+      }()
+      case 13: try {
+        var v: ProtoIAMChanges?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .iamChanges(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .iamChanges(v)
+        }
+      }()
+      case 50: try {
+        var v: ProtoConversionControl?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .conversionControl(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .conversionControl(v)
+        }
+      }()
+      case 51: try {
+        var v: ProtoMigrationState?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .migration(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .migration(v)
+        }
+      }()
+      case 52: try {
+        var v: ProtoMigrationBucketList?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .migrationBuckets(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .migrationBuckets(v)
+        }
+      }()
+      case 53: try {
+        var v: ProtoMigrationSettings?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .migrationSettings(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .migrationSettings(v)
+        }
+      }()
+      case 54: try {
+        var v: ProtoMigrationFailureList?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .migrationFailures(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .migrationFailures(v)
+        }
+      }()
+      case 55: try {
+        var v: ProtoTargetList?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .targets(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .targets(v)
+        }
+      }()
+      default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every if/case branch local when no optimizations
-      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-      // https://github.com/apple/swift-protobuf/issues/1182
-      if _storage._failure != .none {
-        try visitor.visitSingularEnumField(value: _storage._failure, fieldNumber: 1)
-      }
-      if !_storage._detail.isEmpty {
-        try visitor.visitSingularStringField(value: _storage._detail, fieldNumber: 2)
-      }
-      switch _storage._kind {
-      case .bucket?: try {
-        guard case .bucket(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
-      }()
-      case .buckets?: try {
-        guard case .buckets(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
-      }()
-      case .changes?: try {
-        guard case .changes(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
-      }()
-      case .joinToken?: try {
-        guard case .joinToken(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
-      }()
-      case .joinTokens?: try {
-        guard case .joinTokens(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
-      }()
-      case .backups?: try {
-        guard case .backups(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
-      }()
-      case .diskMark?: try {
-        guard case .diskMark(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularUInt64Field(value: v, fieldNumber: 9)
-      }()
-      case .accessKeyUses?: try {
-        guard case .accessKeyUses(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 10)
-      }()
-      case .documents?: try {
-        guard case .documents(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
-      }()
-      case .deleted?: try {
-        guard case .deleted(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 12)
-      }()
-      case .iamChanges?: try {
-        guard case .iamChanges(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
-      }()
-      case .conversionControl?: try {
-        guard case .conversionControl(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 50)
-      }()
-      case .migration?: try {
-        guard case .migration(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 51)
-      }()
-      case .migrationBuckets?: try {
-        guard case .migrationBuckets(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 52)
-      }()
-      case .migrationSettings?: try {
-        guard case .migrationSettings(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 53)
-      }()
-      case .migrationFailures?: try {
-        guard case .migrationFailures(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 54)
-      }()
-      case .targets?: try {
-        guard case .targets(let v)? = _storage._kind else { preconditionFailure() }
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 55)
-      }()
-      case nil: break
-      }
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if self.failure != .none {
+      try visitor.visitSingularEnumField(value: self.failure, fieldNumber: 1)
+    }
+    if !self.detail.isEmpty {
+      try visitor.visitSingularStringField(value: self.detail, fieldNumber: 2)
+    }
+    switch self.kind {
+    case .bucket?: try {
+      guard case .bucket(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+    }()
+    case .buckets?: try {
+      guard case .buckets(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
+    }()
+    case .changes?: try {
+      guard case .changes(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
+    }()
+    case .joinToken?: try {
+      guard case .joinToken(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
+    }()
+    case .joinTokens?: try {
+      guard case .joinTokens(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
+    }()
+    case .backups?: try {
+      guard case .backups(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
+    }()
+    case .diskMark?: try {
+      guard case .diskMark(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularUInt64Field(value: v, fieldNumber: 9)
+    }()
+    case .accessKeyUses?: try {
+      guard case .accessKeyUses(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 10)
+    }()
+    case .documents?: try {
+      guard case .documents(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
+    }()
+    case .deleted?: try {
+      guard case .deleted(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 12)
+    }()
+    case .iamChanges?: try {
+      guard case .iamChanges(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
+    }()
+    case .conversionControl?: try {
+      guard case .conversionControl(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 50)
+    }()
+    case .migration?: try {
+      guard case .migration(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 51)
+    }()
+    case .migrationBuckets?: try {
+      guard case .migrationBuckets(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 52)
+    }()
+    case .migrationSettings?: try {
+      guard case .migrationSettings(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 53)
+    }()
+    case .migrationFailures?: try {
+      guard case .migrationFailures(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 54)
+    }()
+    case .targets?: try {
+      guard case .targets(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 55)
+    }()
+    case nil: break
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoSystemAnswer, rhs: ProtoSystemAnswer) -> Bool {
-    if lhs._storage !== rhs._storage {
-      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
-        let _storage = _args.0
-        let rhs_storage = _args.1
-        if _storage._failure != rhs_storage._failure {return false}
-        if _storage._detail != rhs_storage._detail {return false}
-        if _storage._kind != rhs_storage._kind {return false}
-        return true
-      }
-      if !storagesAreEqual {return false}
-    }
+    if lhs.failure != rhs.failure {return false}
+    if lhs.detail != rhs.detail {return false}
+    if lhs.kind != rhs.kind {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
