@@ -266,7 +266,7 @@ let package = Package(
             "Replication",
             [
                 "Core", "Messages", "S3", "Cloud", "S3Client", "ObjectStore", "Access", "Delivery",
-                "HTTPServer", asyncHTTPClient, nioCore, nioHTTP1, nioSSL, protobuf,
+                "AdminAPI", "HTTPServer", asyncHTTPClient, nioCore, nioHTTP1, nioSSL, protobuf,
             ]),
         module(
             "Notifications", ["Core", "Messages", "S3", "ObjectStore", "Delivery", "EventSinks"]),
@@ -283,7 +283,7 @@ let package = Package(
                 "Core", "Messages", "AdminAPI", "Placement", "S3", "Provisioning", "Wire", "Backup",
                 "ClusterView", "ObjectStore", "ClusterClient", "Access", "HTTPServer", "Audit",
                 "Migration", "Jobs", "IAM", "IAMAPI", "MinIO", "Vault", httpTypes, nioCore, logging,
-                protobuf, "Delivery", "EventSinks",
+                protobuf, "Delivery", "EventSinks", "Replication",
             ]),
 
         // 5: the roles.

@@ -211,7 +211,7 @@ struct BucketChange {
         _ version: StoredVersion, as kind: ProtoChangeKind, head: ProtoObjectHead, modified: Int64
     ) throws(SQLiteError) {
         var head = head
-        let needsTags = settings.hasConsumers_p && head.tagCount > 0
+        let needsTags = (settings.hasConsumers_p || settings.hasFormerRules_p) && head.tagCount > 0
         let tags = needsTags ? try table.tags(bucket, version.key, id: version.id) : ProtoTagSet()
         try log(kind, key: version.key, head: &head, tags: tags)
         if recordsChanges, version.isImported { try detach(version, head: &head) }

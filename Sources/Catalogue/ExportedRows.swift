@@ -4,8 +4,8 @@ import Messages
 import SQLite
 
 /// The rows of one bucket in a snapshot: each key's versions from the newest to the oldest, then
-/// the open uploads, then a migration's record of local changes. A restore resumes by a row's
-/// number, so the order must stay the same. Blocks.
+/// the open uploads, a migration's record of local changes, and what replication remembers. A
+/// restore resumes by a row's number, so the order must stay the same. Blocks.
 package final class ExportedRows {
     /// The parts of an upload, and the version that follows them.
     private struct Parts {
@@ -21,6 +21,8 @@ package final class ExportedRows {
     private var uploads: SQLiteStatement?
     private var changes: SQLiteStatement?
     private var parts: Parts?
+    private var replication: ReplicationTables?
+    private var lastDeletion: Int64 = 0
     /// Of the object or upload that the last row belongs to.
     package private(set) var head = ProtoObjectHead()
 
@@ -48,6 +50,9 @@ package final class ExportedRows {
             ).bind(1, RangeSchema.column(bucket))
         }
         guard withUploads else { return }
+        if try Registers.read(.rules, on: connection) >= FeatureVersion.integrity {
+            replication = ReplicationTables(connection: connection, bucket: bucket)
+        }
         uploads = try connection.prepare(
             "SELECT value FROM uploads WHERE bucket = ?1 ORDER BY key, upload"
         ).bind(1, RangeSchema.column(bucket))
@@ -70,7 +75,21 @@ package final class ExportedRows {
         uploads = nil
         if let changes, try changes.step() { return Self.change(in: changes) }
         changes = nil
-        return nil
+        return try nextOfReplication()
+    }
+
+    private func nextOfReplication() throws -> ProtoRestoredRow? {
+        guard let tables = replication else { return nil }
+        head = ProtoObjectHead()
+        if let next = try tables.deletion(after: lastDeletion) {
+            lastDeletion = next.number
+            return .with { ($0.key, $0.deleted) = (next.deleted.key, next.deleted) }
+        }
+        replication = nil
+        let history = try tables.history()
+        guard !history.destinations.isEmpty else { return nil }
+        // Every row needs a key.
+        return .with { ($0.key, $0.replicationHistory) = (Data("*".utf8), history) }
     }
 
     private static func change(in found: SQLiteStatement) -> ProtoRestoredRow {

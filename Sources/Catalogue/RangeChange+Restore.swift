@@ -106,6 +106,12 @@ extension RangeChange {
                 ? .all : change.hasOverridden ? .version(change.overridden) : .nothing
             try imports.record(bucket, row.key, overriding: scope)
             return nil
+        case .deleted(let deleted):
+            try replicationTables(of: bucket)?.append(deleted)
+            return nil
+        case .replicationHistory(let history):
+            try replicationTables(of: bucket)?.write(history)
+            return nil
         case .version, nil: return try insert(row.version, key: row.key, into: bucket)
         }
         return result.isDone ? nil : result

@@ -13,6 +13,7 @@ enum RangeLimits {
             ?? (rules >= FeatureVersion.recovery ? access(in: kind) ?? versions(in: kind) : nil)
             ?? (rules >= FeatureVersion.interoperability
                 ? kms(in: kind) : ImportLimits.foreignVersion(in: kind))
+            ?? (rules < FeatureVersion.integrity ? RestoreLimits.replicationRow(in: kind) : nil)
     }
 
     private static func kms(in kind: ProtoRangeCommand.OneOf_Kind) -> String? {

@@ -13,7 +13,7 @@ struct RangeMachine: StoreMachine {
     let largeTables: Set<String> = [
         "heads", "bodies", "parts", "layouts", "named", "commands", "damaged", "repair_index",
         "versions", "tags", "version_aliases", "changed_keys", "overrides", "changes",
-        "consumer_documents",
+        "consumer_documents", "replication_history", "deleted_versions",
     ]
 
     /// Version 1 had no table of the chunks that are named.

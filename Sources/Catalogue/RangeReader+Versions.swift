@@ -44,7 +44,9 @@ extension RangeReader {
             }
         }
         if !row.isNothing(0) {
-            Self.append(try decode(ProtoBucketSettings.self, row.bytes(0)), to: &answer)
+            let settings = try decode(ProtoBucketSettings.self, row.bytes(0))
+            if settings.mayHaveStaleStatus { return nil }
+            Self.append(settings, to: &answer)
         }
         return answer.bytes
     }
@@ -60,7 +62,9 @@ extension RangeReader {
         var answer = ProtoWriter()
         if let version, !version.isMarker {
             var found = ProtoWriter()
-            found.message(1, version.head)
+            found.message(
+                1,
+                settings.mayHaveStaleStatus ? try headWithCurrentStatus(of: version) : version.head)
             if query.withBody { found.message(2, try table.serializedBody(of: version)) }
             if query.withTags { found.message(3, encode(try table.tags(of: version))) }
             found.number(4, UInt64(clamping: version.noncurrentMs))

@@ -125,7 +125,8 @@ enum RangeSchema {
                 PRIMARY KEY (bucket, key, id)
             ) WITHOUT ROWID
             """,
-        ]
+        ],
+        FeatureVersion.integrity: ReplicationTables.schema,
     ]
 
     /// Bucket ids in an order-preserving form: SQLite's integers are signed.

@@ -39,8 +39,25 @@ extension RestoreLimits {
         case .part: RangeLimits.broken(by: .putPart(row.putPart(in: 0)), rules: rules)
         case .version(let version): place(of: version) ?? content(of: version)
         case .change(let change): RangeLimits.version(change.overridden)
+        case .deleted(let deleted):
+            RangeLimits.key(deleted.key) ?? RangeLimits.version(deleted.version)
+        case .replicationHistory(let history):
+            history.destinations.count > ChangeLogLimits.consumersMax
+                ? "too many former destinations" : nil
         case nil: "the row is empty"
         }
+    }
+
+    /// Before feature version 5, as on a binary that cannot decode these rows.
+    static func replicationRow(in kind: ProtoRangeCommand.OneOf_Kind) -> String? {
+        guard case .restoreBucket(let command) = kind else { return nil }
+        for row in command.append.rows {
+            switch row.kind {
+            case .deleted, .replicationHistory: return "the row is empty"
+            default: break
+            }
+        }
+        return nil
     }
 
     private static func place(of version: ProtoRestoredVersion) -> String? {

@@ -28,6 +28,7 @@ extension BucketChange {
         (record.version, record.size, record.etag) = (head.version, head.size, head.etag)
         record.isMarker = kind == .deleteMarker || kind == .expireMarker
         record.isFromPeer = isFromPeer
+        var queued: [UInt64] = []
         for queue in try consumers {
             if !queue.isReplication {
                 try notify(queue, of: record, head: record.isMarker ? nil : head)
@@ -40,15 +41,20 @@ extension BucketChange {
                 let sequence = isNext ? try range.queues.append(record, to: queue) : nil
                 if sequence == nil { range.queues.scanAfterOverflow(queue, at: key) }
                 try markPending(&head, for: queue, sequence: sequence ?? 0)
+                queued.append(queue.spec.id)
             }
         }
+        guard settings.isReplicated, !isFromPeer else { return }
+        try markSkipped(kind, key: key, head: &head, tags: tags, queued: queued)
     }
 
     /// Call it before the version is removed.
     func logRemoval(
         _ kind: ProtoChangeKind, of version: StoredVersion, isFromPeer: Bool = false
     ) throws(SQLiteError) {
-        for queue in try consumers {
+        let tables = kind == .delete && settings.isReplicated ? replicationTables : nil
+        if let tables { try logDeletion(of: version, isFromPeer: isFromPeer, in: tables) }
+        for queue in try consumers where tables == nil || !queue.isReplication {
             var record = record(kind, of: version)
             record.isFromPeer = isFromPeer
             if !queue.isReplication {
@@ -68,7 +74,7 @@ extension BucketChange {
         return record
     }
 
-    private func record(_ kind: ProtoChangeKind, key: Data) -> ProtoChangeRecord {
+    func record(_ kind: ProtoChangeKind, key: Data) -> ProtoChangeRecord {
         var record = ProtoChangeRecord()
         (record.kind, record.key, record.timeMs) = (kind, key, range.time)
         record.isVersioned = settings.versioning != .never

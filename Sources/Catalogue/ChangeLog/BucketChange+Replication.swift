@@ -23,7 +23,7 @@ extension BucketChange {
     /// Whether a destination still lacks the version, so that lifecycle rules must keep it.
     func awaitsReplication(_ version: StoredVersion) throws(SQLiteError) -> Bool {
         for queue in try consumers where queue.isReplication {
-            if let state = version.state.replication[queue.spec.id], state.status != .completed {
+            if let state = version.state.replication[queue.spec.id], state.isUnderway {
                 return true
             }
             let progress = queue.state.progress
@@ -33,7 +33,7 @@ extension BucketChange {
         return false
     }
 
-    /// Also forgets the destinations that the bucket no longer has, which bounds the head's size.
+    /// Also forgets the destinations that the bucket has forgotten, which bounds the head's size.
     func markPending(
         _ head: inout ProtoObjectHead, for queue: ConsumerQueue, sequence: UInt64
     ) throws(SQLiteError) {
@@ -41,7 +41,7 @@ extension BucketChange {
         (state.status, state.sequence) = (.pending, sequence)
         head.replication[queue.spec.id] = state
         guard head.replication.destinations.count > 1 else { return }
-        let current = try consumers.map(\.spec.id)
+        let current = try consumers.map(\.spec.id) + formerSpecs.map(\.id)
         head.replication.destinations.removeAll { !current.contains($0.consumer) }
     }
 
@@ -75,13 +75,20 @@ extension BucketChange {
         guard queue.state.progress.hasScan else { return 0 }
         var scan = queue.state.progress.scan
         var count = 0
+        // The scan notes again what it has to leave out.
+        if !scan.hasBegun { queue.state.progress.hasSkipped_p = false }
         while count < Self.scanRowsMax, queue.state.backlog < Self.scanBacklogMax {
-            guard let version = try version(at: scan) else {
+            if !scan.isPastVersions, let version = try version(at: scan) {
+                guard try queueIfDue(version, for: queue, isResync: scan.isResync) else { break }
+                (scan.key, scan.nextSequence) = (version.key, version.sequence &+ 1)
+            } else if let isQueued = try scanDeletion(at: &scan, for: queue) {
+                scan.isPastVersions = true
+                guard isQueued else { break }
+            } else {
                 range.queues.finishScan(of: queue)
+                if scan.isResync { try range.updateResyncing(of: bucket) }
                 return count
             }
-            guard try queueIfDue(version, for: queue, isResync: scan.isResync) else { break }
-            (scan.key, scan.nextSequence) = (version.key, version.sequence &+ 1)
             count += 1
         }
         scan.examined += UInt64(count)
@@ -102,7 +109,10 @@ extension BucketChange {
     private func queueIfDue(
         _ version: StoredVersion, for queue: ConsumerQueue, isResync: Bool
     ) throws(SQLiteError) -> Bool {
-        guard try isDue(version, for: queue, isResync: isResync) else { return true }
+        guard try isDue(version, for: queue, isResync: isResync) else {
+            try leaveOut(version, for: queue, isResync: isResync)
+            return true
+        }
         var record = record(version.creation, of: version)
         record.rule = try rule(of: queue, for: version.creation, version)?.id ?? ""
         (record.isScanned, record.isResync) = (true, isResync)
@@ -114,15 +124,32 @@ extension BucketChange {
     private func isDue(
         _ version: StoredVersion, for queue: ConsumerQueue, isResync: Bool
     ) throws(SQLiteError) -> Bool {
-        let state = version.state.replication[queue.spec.id]
+        let all = version.state.replication
+        let state = all[queue.spec.id]
         // An earlier consumer with this id took its records with it.
-        if let state, state.status != .completed, state.sequence < queue.state.created {
-            return true
-        }
-        guard isResync || (state == nil && !version.state.replication.isReplica),
+        let lacksRecord = state.map { $0.status != .completed && $0.sequence < queue.state.created }
+        if lacksRecord == true, replicationTables == nil { return true }
+        guard isResync || (lacksRecord ?? !all.isReplica),
             let rule = try rule(of: queue, for: version.creation, version)
         else { return false }
-        return isResync || rule.includesExisting
+        return (isResync && !queue.state.progress.scan.isRecheck)
+            || rule.expects(all, at: queue.spec.id)
+    }
+
+    /// What no rule selects now waits for one that does.
+    private func leaveOut(
+        _ version: StoredVersion, for queue: ConsumerQueue, isResync: Bool
+    ) throws(SQLiteError) {
+        guard replicationTables != nil, var state = version.state.replication[queue.spec.id],
+            state.status == .completed ? isResync : state.sequence < queue.state.created
+        else { return }
+        range.queues.noteSkipped(in: queue)
+        guard state.status != .skipped || (isResync && state.isStored) else { return }
+        (state.status, state.sequence) = (.skipped, 0)
+        if isResync { state.isStored = false }
+        var head = try decode(ProtoObjectHead.self, version.head)
+        head.replication[queue.spec.id] = state
+        try updateRow(version, head: head, modified: version.modifiedMs)
     }
 }
 
@@ -130,11 +157,15 @@ extension StoredVersion {
     fileprivate var creation: ProtoChangeKind { isMarker ? .deleteMarker : .put }
 }
 
+extension ProtoDestinationState {
+    fileprivate var isUnderway: Bool { status != .completed && status != .skipped }
+}
+
 extension ChangeQueues {
     /// A scan that is in progress finishes first, so that repeated requests cannot starve its end.
     func requestScan(of queue: ConsumerQueue) {
         if queue.state.progress.hasScan {
-            if !queue.state.progress.scan.key.isEmpty { queue.state.progress.scan.repeats = true }
+            if queue.state.progress.scan.hasBegun { queue.state.progress.scan.repeats = true }
         } else {
             queue.state.progress.scan.startedMs = range.time
         }
@@ -143,7 +174,8 @@ extension ChangeQueues {
 
     func scanAfterOverflow(_ queue: ConsumerQueue, at key: Data) {
         let (hasScan, scan) = (queue.state.progress.hasScan, queue.state.progress.scan)
-        let isCovered = hasScan && (scan.repeats || scan.key.lexicographicallyPrecedes(key))
+        let isAhead = !scan.isPastVersions && scan.key.lexicographicallyPrecedes(key)
+        let isCovered = hasScan && (scan.repeats || isAhead)
         if !isCovered { requestScan(of: queue) } else if !scan.isOverflow { announce(queue) }
         queue.state.progress.scan.isOverflow = true
     }

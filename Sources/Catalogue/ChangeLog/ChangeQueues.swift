@@ -73,19 +73,21 @@ struct ChangeQueues {
     @discardableResult
     func takeFailed(of queue: ConsumerQueue) throws(SQLiteError) -> [ProtoChangeRecord] {
         let page = try tables.records(of: -queue.number, limit: ChangeLogLimits.failedRecordsMax)
-        for row in page.rows {
-            try tables.delete(row, from: -queue.number)
-            queue.state.progress.failed &-= 1
-            charge(0 &- row.bytes, to: queue)
-        }
+        for row in page.rows { try removeFailed(row, from: queue) }
         return page.rows.map(\.record)
     }
 
-    /// A change that this consumer will never get.
-    func countGap(of queue: ConsumerQueue) {
+    func removeFailed(_ row: QueuedRecord, from queue: ConsumerQueue) throws(SQLiteError) {
+        try tables.delete(row, from: -queue.number)
+        queue.state.progress.failed &-= 1
+        charge(0 &- row.bytes, to: queue)
+    }
+
+    /// Changes that this consumer will never get.
+    func countGap(of queue: ConsumerQueue, changes: UInt64 = 1) {
         if queue.state.progress.gap == 0 { announce(queue) }
-        queue.state.progress.gap += 1
-        queue.state.progress.dropped += 1
+        queue.state.progress.gap &+= changes
+        queue.state.progress.dropped &+= changes
         queue.state.progress.droppedMs = range.time
         writer.consumers.markChanged(queue)
     }

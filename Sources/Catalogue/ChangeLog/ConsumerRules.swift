@@ -3,54 +3,13 @@ import Messages
 
 // Which changes and versions a consumer takes. Pure.
 
-extension ProtoChangeRule {
-    func takes(_ kind: ProtoChangeKind) -> Bool { kinds & kind.bit != 0 }
-
-    func covers(_ key: Data) -> Bool {
-        (prefix.isEmpty || key.prefix(prefix.count) == prefix)
-            && (suffix.isEmpty || key.suffix(suffix.count) == suffix)
-    }
-
-    /// Compares bytes: equality of strings depends on the binary's version of Unicode.
-    func covers(_ present: [ProtoTag]) -> Bool {
-        tags.allSatisfy { tag in
-            present.contains {
-                $0.key.utf8.elementsEqual(tag.key.utf8)
-                    && $0.value.utf8.elementsEqual(tag.value.utf8)
-            }
-        }
-    }
-}
-
 extension ProtoConsumerSpec {
     func notificationRule(for kind: ProtoChangeKind, key: Data) -> ProtoChangeRule? {
         rules.first { $0.takes(kind) && $0.covers(key) }
     }
-
-    /// A version that replication has taken stays with it when its tags no longer match.
-    func replicationRule(
-        for kind: ProtoChangeKind, key: Data, tags: [ProtoTag], state: ProtoReplicationState
-    ) -> ProtoChangeRule? {
-        var rule = rules.first { $0.covers(key) && $0.covers(tags) }
-        if rule == nil, state[id] != nil { rule = rules.first { $0.covers(key) } }
-        guard let rule, rule.takes(kind) else { return nil }
-        let isReplicaEdit = state.isReplica && ProtoChangeKind.edits.contains(kind)
-        return isReplicaEdit && !rule.includesReplicaEdits ? nil : rule
-    }
 }
 
 extension ProtoReplicationState {
-    /// Assigning `nil` has no effect.
-    subscript(consumer: UInt64) -> ProtoDestinationState? {
-        get { destinations.first { $0.consumer == consumer } }
-        set {
-            guard var state = newValue else { return }
-            state.consumer = consumer
-            destinations.removeAll { $0.consumer == consumer }
-            destinations.append(state)
-        }
-    }
-
     /// The sites compare these times, so an edit must count as later than the one that it replaces.
     mutating func stamp(_ kind: ProtoChangeKind, at time: Int64) {
         switch kind {
@@ -63,8 +22,48 @@ extension ProtoReplicationState {
 }
 
 extension ProtoReplicationScan {
+    var hasBegun: Bool { !key.isEmpty || isPastVersions }
+
     func hasPassed(_ version: StoredVersion) -> Bool {
-        version.key == key
+        if isPastVersions { return true }
+        return version.key == key
             ? version.sequence < nextSequence : version.key.lexicographicallyPrecedes(key)
+    }
+}
+
+extension ProtoChangeRule {
+    /// A rule for both directions that replicates no deletions still reports them.
+    var followsDeletions: Bool { takes(.delete) || includesReplicaEdits }
+
+    /// Its prefix and tags, serialized.
+    var filter: [UInt8] {
+        encode(ProtoChangeRule.with { ($0.prefix, $0.tags) = (prefix, tags) })
+    }
+}
+
+extension ProtoReplicationHistory {
+    private static let rulesBytesMax = 8 << 10
+
+    /// The former rules of each destination, as a consumer would have them.
+    var specs: [ProtoConsumerSpec] {
+        destinations.map { former in .with { ($0.id, $0.rules) = (former.consumer, former.rules) } }
+    }
+
+    /// Keeps the rules of a destination whose filter is no longer in use.
+    mutating func replace(_ old: [ProtoChangeRule], by new: [ProtoChangeRule], of id: UInt64) {
+        var entry = destinations.first { $0.consumer == id } ?? .with { $0.consumer = id }
+        var filters = Set(new.map(\.filter))
+        entry.rules = (old + entry.rules).filter { filters.insert($0.filter).inserted }
+        for index in entry.rules.indices { entry.rules[index].id = "" }
+        if encode(entry).count > Self.rulesBytesMax {
+            // Too wide a rule only marks more changes, and a later rule still decides what is sent.
+            var all = ProtoChangeRule()
+            all.kinds = entry.rules.reduce(0) { $0 | $1.kinds }
+            all.includesReplicaEdits = entry.rules.contains { $0.includesReplicaEdits }
+            entry.rules = [all]
+        }
+        destinations.removeAll { $0.consumer == id }
+        if !entry.rules.isEmpty || entry.lostDeletions > 0 { destinations.insert(entry, at: 0) }
+        destinations = Array(destinations.prefix(ChangeLogLimits.consumersMax))
     }
 }

@@ -11,7 +11,8 @@ extension RangeChange {
     func setConsumers(_ command: ProtoSetConsumers) throws(SQLiteError) -> RangeResult {
         if try isFenced(command.bucket) { return RangeResult(.noSuchBucket) }
         if !queues.exist, command.consumers.isEmpty, command.document.isEmpty { return .done }
-        let settings = try BucketChange(self, bucket: command.bucket).settings
+        let change = try BucketChange(self, bucket: command.bucket)
+        let settings = change.settings
         let all = try queues.all(of: command.bucket)
         if let refusal = try refusal(of: command, settings: settings, all) { return refusal }
         try createTables()
@@ -20,6 +21,7 @@ extension RangeChange {
         for queue in old where !command.consumers.contains(where: { $0.id == queue.spec.id }) {
             try remove(queue)
         }
+        var new: [(ConsumerQueue, ProtoConsumerSpec)] = []
         for spec in command.consumers {
             let kept = old.first { $0.spec.id == spec.id }
             let queue = if let kept { kept } else { try add(spec, to: command.bucket) }
@@ -31,8 +33,13 @@ extension RangeChange {
             if queue.isReplication, selectsMore || (kept == nil && settings.isReplicated) {
                 queues.requestScan(of: queue)
             }
+            new.append((queue, spec))
+        }
+        if command.kind == .replication {
+            try noteRules(from: old.map(\.spec), to: new, in: change)
         }
         try reloadConsumers(of: command.bucket)
+        if command.kind == .replication { try updateResyncing(of: command.bucket) }
         return .done
     }
 
@@ -104,6 +111,7 @@ extension RangeChange {
 
     /// The consumers of a deleted bucket stay until their last changes are delivered.
     func closeConsumers(of bucket: UInt64) throws(SQLiteError) {
+        try replicationTables(of: bucket)?.removeAll()
         guard queues.exist else { return }
         for kind in [ProtoConsumerKind.notification, .replication] {
             try write(Data(), as: kind, of: bucket)

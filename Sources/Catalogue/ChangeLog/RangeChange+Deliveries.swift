@@ -41,8 +41,7 @@ extension RangeChange {
             guard queue.isReplication else {
                 return RangeResult(.preconditionFailed, "only replication can be resynced")
             }
-            try change.retryFailed(of: queue)
-            queue.state.progress.scan = .with { ($0.isResync, $0.startedMs) = (true, time) }
+            try beginResync(of: queue, in: change, isRecheck: false)
         case .retry: try change.retryFailed(of: queue)
         case .clear:
             try queues.takeFailed(of: queue)
@@ -54,7 +53,11 @@ extension RangeChange {
             try remove(queue)
             try reloadConsumers(of: command.consumer.bucket)
             return .done
-        case .unknown, .UNRECOGNIZED: return RangeResult(.invalidCommand, "an unknown action")
+        case .bind, .recheck, .unknown, .UNRECOGNIZED:
+            guard [.bind, .recheck].contains(command.action), change.replicationTables != nil else {
+                return RangeResult(.invalidCommand, "an unknown action")
+            }
+            return try bind(command, to: queue, in: change)
         }
         queues.announce(queue)
         try removeIfFinished(queue)
@@ -75,6 +78,11 @@ extension BucketChange {
             state.isStored = true
             if !ack.remoteVersion.isEmpty { state.remoteVersion = ack.remoteVersion }
             if isNewest { (state.status, state.sequence) = (.completed, 0) }
+            if replicationTables != nil, !record.isMarker {
+                queue.state.progress.latest = .with {
+                    ($0.key, $0.version) = (record.key, record.version)
+                }
+            }
         } else {
             if record.isResync { state.isStored = false }
             if isNewest { state.status = .failed }
@@ -88,9 +96,19 @@ extension BucketChange {
         try updateRow(version, head: head, modified: version.modifiedMs)
     }
 
-    fileprivate func retryFailed(of queue: ConsumerQueue) throws(SQLiteError) {
+    /// - Parameter beforeResync: Leaves out the deletions that its scan will queue again.
+    func retryFailed(of queue: ConsumerQueue, beforeResync: Bool = false) throws(SQLiteError) {
         for var record in try range.queues.takeFailed(of: queue) {
             var version: StoredVersion?
+            if queue.isReplication, record.kind == .delete, let tables = replicationTables,
+                let rule = queue.spec.deletionRule(of: record.key)
+            {
+                if beforeResync, try tables.deletion(of: record.key, id: record.version) != nil {
+                    continue
+                }
+                if record.isUnrequested, !rule.followsDeletions { continue }
+                if rule.takes(.delete) { record.isUnrequested = false }
+            }
             if queue.isReplication, record.kind != .delete {
                 version = try find(record.key, version: record.version)
                 // Otherwise it has been deleted, or a later change has queued it again.

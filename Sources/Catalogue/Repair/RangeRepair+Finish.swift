@@ -137,6 +137,9 @@ extension RangeRepair {
         for table in ["repairs", "repair_index", "damaged", "census"] {
             try connection.execute("DELETE FROM \(table)")
         }
+        if writer.rules >= FeatureVersion.integrity {
+            for statement in ReplicationTables.schema { try connection.execute(statement) }
+        }
         let tables: [String] = try connection.tableNames()
         let hadConsumers: Bool = writer.registers[.changeRevision] > 0
         for name in [

@@ -19,6 +19,13 @@ extension RangeChange {
         let refusal: RangeResult?
         if let old = try change.find(sent.key, version: sent.head.version) {
             refusal = try change.apply(command, to: old)
+        } else if sent.action != .remove, sent.action != .update || command.reportsDeletion,
+            try change.hasDeleted(sent)
+        {
+            return RangeResult(
+                .replicaRefused,
+                "This version was deleted at the destination. Delete it here too; to keep it, "
+                    + "first copy it to a new version.")
         } else if sent.action == .put || sent.action == .marker {
             refusal = try add(command, in: &change)
         } else {

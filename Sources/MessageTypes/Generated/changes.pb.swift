@@ -448,6 +448,13 @@ package nonisolated struct ProtoChangeRecord: @unchecked Sendable {
     set {_uniqueStorage()._firstSequence = newValue}
   }
 
+  /// Replication, DELETE: the rule does not replicate deletions, so the replica is reported and not
+  /// deleted. Since feature version 5.
+  package var isUnrequested: Bool {
+    get {_storage._isUnrequested}
+    set {_uniqueStorage()._isUnrequested = newValue}
+  }
+
   /// Both only for events, since feature version 5.
   package var clock: UInt64 {
     get {_storage._clock}
@@ -532,6 +539,15 @@ package nonisolated struct ProtoControlConsumer: Sendable {
 
   package var action: ProtoControlConsumer.Action = .unknown
 
+  package var binding: ProtoDestinationBinding {
+    get {_binding ?? ProtoDestinationBinding()}
+    set {_binding = newValue}
+  }
+  /// Returns true if `binding` has been explicitly set.
+  package var hasBinding: Bool {self._binding != nil}
+  /// Clears the value of `binding`. Subsequent reads from it will return its default value.
+  package mutating func clearBinding() {self._binding = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum Action: SwiftProtobuf.Enum, Swift.CaseIterable {
@@ -553,6 +569,13 @@ package nonisolated struct ProtoControlConsumer: Sendable {
 
     /// removes a watch or a closed consumer; otherwise PRECONDITION_FAILED
     case drop // = 5
+
+    /// Both since feature version 5. Each stores `binding`, and does nothing if that is present with
+    /// another generation than the stored one.
+    case bind // = 6
+
+    /// begins a scan for all that the destination should have
+    case recheck // = 7
     case UNRECOGNIZED(Int)
 
     package init() {
@@ -567,6 +590,8 @@ package nonisolated struct ProtoControlConsumer: Sendable {
       case 3: self = .retry
       case 4: self = .clear
       case 5: self = .drop
+      case 6: self = .bind
+      case 7: self = .recheck
       default: self = .UNRECOGNIZED(rawValue)
       }
     }
@@ -579,6 +604,8 @@ package nonisolated struct ProtoControlConsumer: Sendable {
       case .retry: return 3
       case .clear: return 4
       case .drop: return 5
+      case .bind: return 6
+      case .recheck: return 7
       case .UNRECOGNIZED(let i): return i
       }
     }
@@ -591,6 +618,8 @@ package nonisolated struct ProtoControlConsumer: Sendable {
       .retry,
       .clear,
       .drop,
+      .bind,
+      .recheck,
     ]
 
   }
@@ -598,6 +627,120 @@ package nonisolated struct ProtoControlConsumer: Sendable {
   package init() {}
 
   fileprivate var _consumer: ProtoConsumerAddress? = nil
+  fileprivate var _binding: ProtoDestinationBinding? = nil
+}
+
+/// The destination that the states of a consumer's versions refer to.
+package nonisolated struct ProtoDestinationBinding: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// rises with each RECHECK
+  package var generation: UInt64 = 0
+
+  /// a dstorage's bucket id, or a digest of a URL; empty: not yet known
+  package var place: String = String()
+
+  /// of a dstorage that reports it
+  package var placeTimeline: String = String()
+
+  /// of this cluster
+  package var timeline: UInt64 = 0
+
+  /// a version that the last check found there
+  package var anchor: ProtoVersionName {
+    get {_anchor ?? ProtoVersionName()}
+    set {_anchor = newValue}
+  }
+  /// Returns true if `anchor` has been explicitly set.
+  package var hasAnchor: Bool {self._anchor != nil}
+  /// Clears the value of `anchor`. Subsequent reads from it will return its default value.
+  package mutating func clearAnchor() {self._anchor = nil}
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+
+  fileprivate var _anchor: ProtoVersionName? = nil
+}
+
+/// The replication rules that a bucket has had and no longer has. Since feature version 5.
+package nonisolated struct ProtoReplicationHistory: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// the one that changed last comes first
+  package var destinations: [ProtoReplicationHistory.Destination] = []
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package nonisolated struct Destination: Sendable {
+    // SwiftProtobuf.Message conformance is added in an extension below. See the
+    // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+    // methods supported on all messages.
+
+    package var consumer: UInt64 = 0
+
+    /// those that were turned off last come first
+    package var rules: [ProtoChangeRule] = []
+
+    /// owed ones whose DeletedVersion is gone
+    package var lostDeletions: UInt64 = 0
+
+    package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+    package init() {}
+  }
+
+  package init() {}
+}
+
+/// A permanent deletion under a rule that replicates deletions or both directions. It keeps another
+/// site from sending the version back. Since feature version 5.
+package nonisolated struct ProtoDeletedVersion: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var key: Data = Data()
+
+  package var version: Data = Data()
+
+  package var size: UInt64 = 0
+
+  package var etag: String = String()
+
+  package var modifiedMs: Int64 = 0
+
+  package var isMarker: Bool = false
+
+  package var destinations: [ProtoDeletedVersion.Destination] = []
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package nonisolated struct Destination: Sendable {
+    // SwiftProtobuf.Message conformance is added in an extension below. See the
+    // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+    // methods supported on all messages.
+
+    package var consumer: UInt64 = 0
+
+    /// its rule at that time had no interest in deletions
+    package var keepsReplica: Bool = false
+
+    /// the rule was off or the queue full, so a scan must queue it
+    package var isOwed: Bool = false
+
+    package var remoteVersion: String = String()
+
+    package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+    package init() {}
+  }
+
+  package init() {}
 }
 
 package nonisolated struct ProtoReplicationScan: Sendable {
@@ -623,57 +766,119 @@ package nonisolated struct ProtoReplicationScan: Sendable {
 
   package var startedMs: Int64 = 0
 
+  /// The rest since feature version 5.
+  package var isRecheck: Bool = false
+
+  /// it has gone on to the bucket's DeletedVersions,
+  package var isPastVersions: Bool = false
+
+  /// with this cursor
+  package var lastDeletion: Int64 = 0
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 }
 
 /// What changes seldom.
-package nonisolated struct ProtoConsumerProgress: Sendable {
+package nonisolated struct ProtoConsumerProgress: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var delivered: UInt64 = 0
+  package var delivered: UInt64 {
+    get {_storage._delivered}
+    set {_uniqueStorage()._delivered = newValue}
+  }
 
   /// refused records that ReadChanges lists
-  package var failed: UInt64 = 0
+  package var failed: UInt64 {
+    get {_storage._failed}
+    set {_uniqueStorage()._failed = newValue}
+  }
 
   /// replication: more refused versions, which RETRY finds by a scan
-  package var failedUnlisted: UInt64 = 0
+  package var failedUnlisted: UInt64 {
+    get {_storage._failedUnlisted}
+    set {_uniqueStorage()._failedUnlisted = newValue}
+  }
 
   /// changes that were dropped since the last CLEAR
-  package var gap: UInt64 = 0
+  package var gap: UInt64 {
+    get {_storage._gap}
+    set {_uniqueStorage()._gap = newValue}
+  }
 
   /// the same, ever
-  package var dropped: UInt64 = 0
+  package var dropped: UInt64 {
+    get {_storage._dropped}
+    set {_uniqueStorage()._dropped = newValue}
+  }
 
-  package var droppedMs: Int64 = 0
+  package var droppedMs: Int64 {
+    get {_storage._droppedMs}
+    set {_uniqueStorage()._droppedMs = newValue}
+  }
 
   /// absent: none is due
   package var scan: ProtoReplicationScan {
-    get {_scan ?? ProtoReplicationScan()}
-    set {_scan = newValue}
+    get {_storage._scan ?? ProtoReplicationScan()}
+    set {_uniqueStorage()._scan = newValue}
   }
   /// Returns true if `scan` has been explicitly set.
-  package var hasScan: Bool {self._scan != nil}
+  package var hasScan: Bool {_storage._scan != nil}
   /// Clears the value of `scan`. Subsequent reads from it will return its default value.
-  package mutating func clearScan() {self._scan = nil}
+  package mutating func clearScan() {_uniqueStorage()._scan = nil}
 
   /// its bucket is deleted; it goes when its queue is empty
-  package var isClosed: Bool = false
+  package var isClosed: Bool {
+    get {_storage._isClosed}
+    set {_uniqueStorage()._isClosed = newValue}
+  }
 
   /// of a watch
-  package var expiresMs: Int64 = 0
+  package var expiresMs: Int64 {
+    get {_storage._expiresMs}
+    set {_uniqueStorage()._expiresMs = newValue}
+  }
 
   /// when the last resync's scan ended
-  package var resyncedMs: Int64 = 0
+  package var resyncedMs: Int64 {
+    get {_storage._resyncedMs}
+    set {_uniqueStorage()._resyncedMs = newValue}
+  }
+
+  /// The rest since feature version 5.
+  package var binding: ProtoDestinationBinding {
+    get {_storage._binding ?? ProtoDestinationBinding()}
+    set {_uniqueStorage()._binding = newValue}
+  }
+  /// Returns true if `binding` has been explicitly set.
+  package var hasBinding: Bool {_storage._binding != nil}
+  /// Clears the value of `binding`. Subsequent reads from it will return its default value.
+  package mutating func clearBinding() {_uniqueStorage()._binding = nil}
+
+  /// the version that was replicated last
+  package var latest: ProtoVersionName {
+    get {_storage._latest ?? ProtoVersionName()}
+    set {_uniqueStorage()._latest = newValue}
+  }
+  /// Returns true if `latest` has been explicitly set.
+  package var hasLatest: Bool {_storage._latest != nil}
+  /// Clears the value of `latest`. Subsequent reads from it will return its default value.
+  package mutating func clearLatest() {_uniqueStorage()._latest = nil}
+
+  /// some changes wait for a rule that is off
+  package var hasSkipped_p: Bool {
+    get {_storage._hasSkipped_p}
+    set {_uniqueStorage()._hasSkipped_p = newValue}
+  }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _scan: ProtoReplicationScan? = nil
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 package nonisolated struct ProtoConsumer: @unchecked Sendable {
@@ -1319,7 +1524,7 @@ nonisolated extension ProtoEventMetadata: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension ProtoChangeRecord: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ChangeRecord"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}sequence\0\u{1}nonce\0\u{1}kind\0\u{1}key\0\u{1}version\0\u{1}size\0\u{1}etag\0\u{3}time_ms\0\u{1}rule\0\u{1}requester\0\u{3}is_versioned\0\u{3}is_marker\0\u{3}is_from_peer\0\u{3}remote_version\0\u{3}is_scanned\0\u{3}is_resync\0\u{1}failure\0\u{3}first_sequence\0\u{2}\u{c}clock\0\u{1}metadata\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}sequence\0\u{1}nonce\0\u{1}kind\0\u{1}key\0\u{1}version\0\u{1}size\0\u{1}etag\0\u{3}time_ms\0\u{1}rule\0\u{1}requester\0\u{3}is_versioned\0\u{3}is_marker\0\u{3}is_from_peer\0\u{3}remote_version\0\u{3}is_scanned\0\u{3}is_resync\0\u{1}failure\0\u{3}first_sequence\0\u{3}is_unrequested\0\u{2}\u{b}clock\0\u{1}metadata\0")
 
   fileprivate class _StorageClass {
     var _sequence: UInt64 = 0
@@ -1340,6 +1545,7 @@ nonisolated extension ProtoChangeRecord: SwiftProtobuf.Message, SwiftProtobuf._M
     var _isResync: Bool = false
     var _failure: String = String()
     var _firstSequence: UInt64 = 0
+    var _isUnrequested: Bool = false
     var _clock: UInt64 = 0
     var _metadata: ProtoEventMetadata? = nil
 
@@ -1370,6 +1576,7 @@ nonisolated extension ProtoChangeRecord: SwiftProtobuf.Message, SwiftProtobuf._M
       _isResync = source._isResync
       _failure = source._failure
       _firstSequence = source._firstSequence
+      _isUnrequested = source._isUnrequested
       _clock = source._clock
       _metadata = source._metadata
     }
@@ -1408,6 +1615,7 @@ nonisolated extension ProtoChangeRecord: SwiftProtobuf.Message, SwiftProtobuf._M
         case 16: try { try decoder.decodeSingularBoolField(value: &_storage._isResync) }()
         case 17: try { try decoder.decodeSingularStringField(value: &_storage._failure) }()
         case 18: try { try decoder.decodeSingularUInt64Field(value: &_storage._firstSequence) }()
+        case 19: try { try decoder.decodeSingularBoolField(value: &_storage._isUnrequested) }()
         case 30: try { try decoder.decodeSingularUInt64Field(value: &_storage._clock) }()
         case 31: try { try decoder.decodeSingularMessageField(value: &_storage._metadata) }()
         default: break
@@ -1476,6 +1684,9 @@ nonisolated extension ProtoChangeRecord: SwiftProtobuf.Message, SwiftProtobuf._M
       if _storage._firstSequence != 0 {
         try visitor.visitSingularUInt64Field(value: _storage._firstSequence, fieldNumber: 18)
       }
+      if _storage._isUnrequested != false {
+        try visitor.visitSingularBoolField(value: _storage._isUnrequested, fieldNumber: 19)
+      }
       if _storage._clock != 0 {
         try visitor.visitSingularUInt64Field(value: _storage._clock, fieldNumber: 30)
       }
@@ -1509,6 +1720,7 @@ nonisolated extension ProtoChangeRecord: SwiftProtobuf.Message, SwiftProtobuf._M
         if _storage._isResync != rhs_storage._isResync {return false}
         if _storage._failure != rhs_storage._failure {return false}
         if _storage._firstSequence != rhs_storage._firstSequence {return false}
+        if _storage._isUnrequested != rhs_storage._isUnrequested {return false}
         if _storage._clock != rhs_storage._clock {return false}
         if _storage._metadata != rhs_storage._metadata {return false}
         return true
@@ -1606,7 +1818,7 @@ nonisolated extension ProtoAckChanges: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoControlConsumer: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ControlConsumer"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}consumer\0\u{1}action\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}consumer\0\u{1}action\0\u{1}binding\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1616,6 +1828,7 @@ nonisolated extension ProtoControlConsumer: SwiftProtobuf.Message, SwiftProtobuf
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularMessageField(value: &self._consumer) }()
       case 2: try { try decoder.decodeSingularEnumField(value: &self.action) }()
+      case 3: try { try decoder.decodeSingularMessageField(value: &self._binding) }()
       default: break
       }
     }
@@ -1632,24 +1845,257 @@ nonisolated extension ProtoControlConsumer: SwiftProtobuf.Message, SwiftProtobuf
     if self.action != .unknown {
       try visitor.visitSingularEnumField(value: self.action, fieldNumber: 2)
     }
+    try { if let v = self._binding {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoControlConsumer, rhs: ProtoControlConsumer) -> Bool {
     if lhs._consumer != rhs._consumer {return false}
     if lhs.action != rhs.action {return false}
+    if lhs._binding != rhs._binding {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
 nonisolated extension ProtoControlConsumer.Action: SwiftProtobuf._ProtoNameProviding {
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0ACTION_UNKNOWN\0\u{1}ACTION_SCAN\0\u{1}ACTION_RESYNC\0\u{1}ACTION_RETRY\0\u{1}ACTION_CLEAR\0\u{1}ACTION_DROP\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0ACTION_UNKNOWN\0\u{1}ACTION_SCAN\0\u{1}ACTION_RESYNC\0\u{1}ACTION_RETRY\0\u{1}ACTION_CLEAR\0\u{1}ACTION_DROP\0\u{1}ACTION_BIND\0\u{1}ACTION_RECHECK\0")
+}
+
+nonisolated extension ProtoDestinationBinding: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".DestinationBinding"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}generation\0\u{1}place\0\u{3}place_timeline\0\u{1}timeline\0\u{1}anchor\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.generation) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.place) }()
+      case 3: try { try decoder.decodeSingularStringField(value: &self.placeTimeline) }()
+      case 4: try { try decoder.decodeSingularUInt64Field(value: &self.timeline) }()
+      case 5: try { try decoder.decodeSingularMessageField(value: &self._anchor) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if self.generation != 0 {
+      try visitor.visitSingularUInt64Field(value: self.generation, fieldNumber: 1)
+    }
+    if !self.place.isEmpty {
+      try visitor.visitSingularStringField(value: self.place, fieldNumber: 2)
+    }
+    if !self.placeTimeline.isEmpty {
+      try visitor.visitSingularStringField(value: self.placeTimeline, fieldNumber: 3)
+    }
+    if self.timeline != 0 {
+      try visitor.visitSingularUInt64Field(value: self.timeline, fieldNumber: 4)
+    }
+    try { if let v = self._anchor {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
+    } }()
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoDestinationBinding, rhs: ProtoDestinationBinding) -> Bool {
+    if lhs.generation != rhs.generation {return false}
+    if lhs.place != rhs.place {return false}
+    if lhs.placeTimeline != rhs.placeTimeline {return false}
+    if lhs.timeline != rhs.timeline {return false}
+    if lhs._anchor != rhs._anchor {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoReplicationHistory: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".ReplicationHistory"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}destinations\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedMessageField(value: &self.destinations) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.destinations.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.destinations, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoReplicationHistory, rhs: ProtoReplicationHistory) -> Bool {
+    if lhs.destinations != rhs.destinations {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoReplicationHistory.Destination: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = ProtoReplicationHistory.protoMessageName + ".Destination"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}consumer\0\u{1}rules\0\u{3}lost_deletions\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularFixed64Field(value: &self.consumer) }()
+      case 2: try { try decoder.decodeRepeatedMessageField(value: &self.rules) }()
+      case 3: try { try decoder.decodeSingularUInt64Field(value: &self.lostDeletions) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.consumer != 0 {
+      try visitor.visitSingularFixed64Field(value: self.consumer, fieldNumber: 1)
+    }
+    if !self.rules.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.rules, fieldNumber: 2)
+    }
+    if self.lostDeletions != 0 {
+      try visitor.visitSingularUInt64Field(value: self.lostDeletions, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoReplicationHistory.Destination, rhs: ProtoReplicationHistory.Destination) -> Bool {
+    if lhs.consumer != rhs.consumer {return false}
+    if lhs.rules != rhs.rules {return false}
+    if lhs.lostDeletions != rhs.lostDeletions {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoDeletedVersion: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".DeletedVersion"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}version\0\u{1}size\0\u{1}etag\0\u{3}modified_ms\0\u{3}is_marker\0\u{1}destinations\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularBytesField(value: &self.key) }()
+      case 2: try { try decoder.decodeSingularBytesField(value: &self.version) }()
+      case 3: try { try decoder.decodeSingularUInt64Field(value: &self.size) }()
+      case 4: try { try decoder.decodeSingularStringField(value: &self.etag) }()
+      case 5: try { try decoder.decodeSingularInt64Field(value: &self.modifiedMs) }()
+      case 6: try { try decoder.decodeSingularBoolField(value: &self.isMarker) }()
+      case 7: try { try decoder.decodeRepeatedMessageField(value: &self.destinations) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.key.isEmpty {
+      try visitor.visitSingularBytesField(value: self.key, fieldNumber: 1)
+    }
+    if !self.version.isEmpty {
+      try visitor.visitSingularBytesField(value: self.version, fieldNumber: 2)
+    }
+    if self.size != 0 {
+      try visitor.visitSingularUInt64Field(value: self.size, fieldNumber: 3)
+    }
+    if !self.etag.isEmpty {
+      try visitor.visitSingularStringField(value: self.etag, fieldNumber: 4)
+    }
+    if self.modifiedMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.modifiedMs, fieldNumber: 5)
+    }
+    if self.isMarker != false {
+      try visitor.visitSingularBoolField(value: self.isMarker, fieldNumber: 6)
+    }
+    if !self.destinations.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.destinations, fieldNumber: 7)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoDeletedVersion, rhs: ProtoDeletedVersion) -> Bool {
+    if lhs.key != rhs.key {return false}
+    if lhs.version != rhs.version {return false}
+    if lhs.size != rhs.size {return false}
+    if lhs.etag != rhs.etag {return false}
+    if lhs.modifiedMs != rhs.modifiedMs {return false}
+    if lhs.isMarker != rhs.isMarker {return false}
+    if lhs.destinations != rhs.destinations {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension ProtoDeletedVersion.Destination: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = ProtoDeletedVersion.protoMessageName + ".Destination"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}consumer\0\u{3}keeps_replica\0\u{3}is_owed\0\u{3}remote_version\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularFixed64Field(value: &self.consumer) }()
+      case 2: try { try decoder.decodeSingularBoolField(value: &self.keepsReplica) }()
+      case 3: try { try decoder.decodeSingularBoolField(value: &self.isOwed) }()
+      case 4: try { try decoder.decodeSingularStringField(value: &self.remoteVersion) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.consumer != 0 {
+      try visitor.visitSingularFixed64Field(value: self.consumer, fieldNumber: 1)
+    }
+    if self.keepsReplica != false {
+      try visitor.visitSingularBoolField(value: self.keepsReplica, fieldNumber: 2)
+    }
+    if self.isOwed != false {
+      try visitor.visitSingularBoolField(value: self.isOwed, fieldNumber: 3)
+    }
+    if !self.remoteVersion.isEmpty {
+      try visitor.visitSingularStringField(value: self.remoteVersion, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoDeletedVersion.Destination, rhs: ProtoDeletedVersion.Destination) -> Bool {
+    if lhs.consumer != rhs.consumer {return false}
+    if lhs.keepsReplica != rhs.keepsReplica {return false}
+    if lhs.isOwed != rhs.isOwed {return false}
+    if lhs.remoteVersion != rhs.remoteVersion {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
 }
 
 nonisolated extension ProtoReplicationScan: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ReplicationScan"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{3}next_sequence\0\u{3}is_resync\0\u{1}repeats\0\u{3}is_overflow\0\u{1}examined\0\u{3}started_ms\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{3}next_sequence\0\u{3}is_resync\0\u{1}repeats\0\u{3}is_overflow\0\u{1}examined\0\u{3}started_ms\0\u{3}is_recheck\0\u{3}is_past_versions\0\u{3}last_deletion\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1664,6 +2110,9 @@ nonisolated extension ProtoReplicationScan: SwiftProtobuf.Message, SwiftProtobuf
       case 5: try { try decoder.decodeSingularBoolField(value: &self.isOverflow) }()
       case 6: try { try decoder.decodeSingularUInt64Field(value: &self.examined) }()
       case 7: try { try decoder.decodeSingularInt64Field(value: &self.startedMs) }()
+      case 8: try { try decoder.decodeSingularBoolField(value: &self.isRecheck) }()
+      case 9: try { try decoder.decodeSingularBoolField(value: &self.isPastVersions) }()
+      case 10: try { try decoder.decodeSingularInt64Field(value: &self.lastDeletion) }()
       default: break
       }
     }
@@ -1691,6 +2140,15 @@ nonisolated extension ProtoReplicationScan: SwiftProtobuf.Message, SwiftProtobuf
     if self.startedMs != 0 {
       try visitor.visitSingularInt64Field(value: self.startedMs, fieldNumber: 7)
     }
+    if self.isRecheck != false {
+      try visitor.visitSingularBoolField(value: self.isRecheck, fieldNumber: 8)
+    }
+    if self.isPastVersions != false {
+      try visitor.visitSingularBoolField(value: self.isPastVersions, fieldNumber: 9)
+    }
+    if self.lastDeletion != 0 {
+      try visitor.visitSingularInt64Field(value: self.lastDeletion, fieldNumber: 10)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1702,6 +2160,9 @@ nonisolated extension ProtoReplicationScan: SwiftProtobuf.Message, SwiftProtobuf
     if lhs.isOverflow != rhs.isOverflow {return false}
     if lhs.examined != rhs.examined {return false}
     if lhs.startedMs != rhs.startedMs {return false}
+    if lhs.isRecheck != rhs.isRecheck {return false}
+    if lhs.isPastVersions != rhs.isPastVersions {return false}
+    if lhs.lastDeletion != rhs.lastDeletion {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1709,78 +2170,153 @@ nonisolated extension ProtoReplicationScan: SwiftProtobuf.Message, SwiftProtobuf
 
 nonisolated extension ProtoConsumerProgress: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ConsumerProgress"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}delivered\0\u{1}failed\0\u{3}failed_unlisted\0\u{1}gap\0\u{1}dropped\0\u{3}dropped_ms\0\u{1}scan\0\u{3}is_closed\0\u{3}expires_ms\0\u{3}resynced_ms\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}delivered\0\u{1}failed\0\u{3}failed_unlisted\0\u{1}gap\0\u{1}dropped\0\u{3}dropped_ms\0\u{1}scan\0\u{3}is_closed\0\u{3}expires_ms\0\u{3}resynced_ms\0\u{1}binding\0\u{1}latest\0\u{3}has_skipped\0")
+
+  fileprivate class _StorageClass {
+    var _delivered: UInt64 = 0
+    var _failed: UInt64 = 0
+    var _failedUnlisted: UInt64 = 0
+    var _gap: UInt64 = 0
+    var _dropped: UInt64 = 0
+    var _droppedMs: Int64 = 0
+    var _scan: ProtoReplicationScan? = nil
+    var _isClosed: Bool = false
+    var _expiresMs: Int64 = 0
+    var _resyncedMs: Int64 = 0
+    var _binding: ProtoDestinationBinding? = nil
+    var _latest: ProtoVersionName? = nil
+    var _hasSkipped_p: Bool = false
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _delivered = source._delivered
+      _failed = source._failed
+      _failedUnlisted = source._failedUnlisted
+      _gap = source._gap
+      _dropped = source._dropped
+      _droppedMs = source._droppedMs
+      _scan = source._scan
+      _isClosed = source._isClosed
+      _expiresMs = source._expiresMs
+      _resyncedMs = source._resyncedMs
+      _binding = source._binding
+      _latest = source._latest
+      _hasSkipped_p = source._hasSkipped_p
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.delivered) }()
-      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.failed) }()
-      case 3: try { try decoder.decodeSingularUInt64Field(value: &self.failedUnlisted) }()
-      case 4: try { try decoder.decodeSingularUInt64Field(value: &self.gap) }()
-      case 5: try { try decoder.decodeSingularUInt64Field(value: &self.dropped) }()
-      case 6: try { try decoder.decodeSingularInt64Field(value: &self.droppedMs) }()
-      case 7: try { try decoder.decodeSingularMessageField(value: &self._scan) }()
-      case 8: try { try decoder.decodeSingularBoolField(value: &self.isClosed) }()
-      case 9: try { try decoder.decodeSingularInt64Field(value: &self.expiresMs) }()
-      case 10: try { try decoder.decodeSingularInt64Field(value: &self.resyncedMs) }()
-      default: break
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularUInt64Field(value: &_storage._delivered) }()
+        case 2: try { try decoder.decodeSingularUInt64Field(value: &_storage._failed) }()
+        case 3: try { try decoder.decodeSingularUInt64Field(value: &_storage._failedUnlisted) }()
+        case 4: try { try decoder.decodeSingularUInt64Field(value: &_storage._gap) }()
+        case 5: try { try decoder.decodeSingularUInt64Field(value: &_storage._dropped) }()
+        case 6: try { try decoder.decodeSingularInt64Field(value: &_storage._droppedMs) }()
+        case 7: try { try decoder.decodeSingularMessageField(value: &_storage._scan) }()
+        case 8: try { try decoder.decodeSingularBoolField(value: &_storage._isClosed) }()
+        case 9: try { try decoder.decodeSingularInt64Field(value: &_storage._expiresMs) }()
+        case 10: try { try decoder.decodeSingularInt64Field(value: &_storage._resyncedMs) }()
+        case 11: try { try decoder.decodeSingularMessageField(value: &_storage._binding) }()
+        case 12: try { try decoder.decodeSingularMessageField(value: &_storage._latest) }()
+        case 13: try { try decoder.decodeSingularBoolField(value: &_storage._hasSkipped_p) }()
+        default: break
+        }
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if self.delivered != 0 {
-      try visitor.visitSingularUInt64Field(value: self.delivered, fieldNumber: 1)
-    }
-    if self.failed != 0 {
-      try visitor.visitSingularUInt64Field(value: self.failed, fieldNumber: 2)
-    }
-    if self.failedUnlisted != 0 {
-      try visitor.visitSingularUInt64Field(value: self.failedUnlisted, fieldNumber: 3)
-    }
-    if self.gap != 0 {
-      try visitor.visitSingularUInt64Field(value: self.gap, fieldNumber: 4)
-    }
-    if self.dropped != 0 {
-      try visitor.visitSingularUInt64Field(value: self.dropped, fieldNumber: 5)
-    }
-    if self.droppedMs != 0 {
-      try visitor.visitSingularInt64Field(value: self.droppedMs, fieldNumber: 6)
-    }
-    try { if let v = self._scan {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
-    } }()
-    if self.isClosed != false {
-      try visitor.visitSingularBoolField(value: self.isClosed, fieldNumber: 8)
-    }
-    if self.expiresMs != 0 {
-      try visitor.visitSingularInt64Field(value: self.expiresMs, fieldNumber: 9)
-    }
-    if self.resyncedMs != 0 {
-      try visitor.visitSingularInt64Field(value: self.resyncedMs, fieldNumber: 10)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      if _storage._delivered != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._delivered, fieldNumber: 1)
+      }
+      if _storage._failed != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._failed, fieldNumber: 2)
+      }
+      if _storage._failedUnlisted != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._failedUnlisted, fieldNumber: 3)
+      }
+      if _storage._gap != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._gap, fieldNumber: 4)
+      }
+      if _storage._dropped != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._dropped, fieldNumber: 5)
+      }
+      if _storage._droppedMs != 0 {
+        try visitor.visitSingularInt64Field(value: _storage._droppedMs, fieldNumber: 6)
+      }
+      try { if let v = _storage._scan {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
+      } }()
+      if _storage._isClosed != false {
+        try visitor.visitSingularBoolField(value: _storage._isClosed, fieldNumber: 8)
+      }
+      if _storage._expiresMs != 0 {
+        try visitor.visitSingularInt64Field(value: _storage._expiresMs, fieldNumber: 9)
+      }
+      if _storage._resyncedMs != 0 {
+        try visitor.visitSingularInt64Field(value: _storage._resyncedMs, fieldNumber: 10)
+      }
+      try { if let v = _storage._binding {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
+      } }()
+      try { if let v = _storage._latest {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 12)
+      } }()
+      if _storage._hasSkipped_p != false {
+        try visitor.visitSingularBoolField(value: _storage._hasSkipped_p, fieldNumber: 13)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoConsumerProgress, rhs: ProtoConsumerProgress) -> Bool {
-    if lhs.delivered != rhs.delivered {return false}
-    if lhs.failed != rhs.failed {return false}
-    if lhs.failedUnlisted != rhs.failedUnlisted {return false}
-    if lhs.gap != rhs.gap {return false}
-    if lhs.dropped != rhs.dropped {return false}
-    if lhs.droppedMs != rhs.droppedMs {return false}
-    if lhs._scan != rhs._scan {return false}
-    if lhs.isClosed != rhs.isClosed {return false}
-    if lhs.expiresMs != rhs.expiresMs {return false}
-    if lhs.resyncedMs != rhs.resyncedMs {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._delivered != rhs_storage._delivered {return false}
+        if _storage._failed != rhs_storage._failed {return false}
+        if _storage._failedUnlisted != rhs_storage._failedUnlisted {return false}
+        if _storage._gap != rhs_storage._gap {return false}
+        if _storage._dropped != rhs_storage._dropped {return false}
+        if _storage._droppedMs != rhs_storage._droppedMs {return false}
+        if _storage._scan != rhs_storage._scan {return false}
+        if _storage._isClosed != rhs_storage._isClosed {return false}
+        if _storage._expiresMs != rhs_storage._expiresMs {return false}
+        if _storage._resyncedMs != rhs_storage._resyncedMs {return false}
+        if _storage._binding != rhs_storage._binding {return false}
+        if _storage._latest != rhs_storage._latest {return false}
+        if _storage._hasSkipped_p != rhs_storage._hasSkipped_p {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

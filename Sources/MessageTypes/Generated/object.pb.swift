@@ -275,6 +275,9 @@ package nonisolated enum ProtoReplicationStatus: SwiftProtobuf.Enum, Swift.CaseI
   case pending // = 0
   case completed // = 1
   case failed // = 2
+
+  /// It was written or edited while its rule was off. Since feature version 5.
+  case skipped // = 3
   case UNRECOGNIZED(Int)
 
   package init() {
@@ -286,6 +289,7 @@ package nonisolated enum ProtoReplicationStatus: SwiftProtobuf.Enum, Swift.CaseI
     case 0: self = .pending
     case 1: self = .completed
     case 2: self = .failed
+    case 3: self = .skipped
     default: self = .UNRECOGNIZED(rawValue)
     }
   }
@@ -295,6 +299,7 @@ package nonisolated enum ProtoReplicationStatus: SwiftProtobuf.Enum, Swift.CaseI
     case .pending: return 0
     case .completed: return 1
     case .failed: return 2
+    case .skipped: return 3
     case .UNRECOGNIZED(let i): return i
     }
   }
@@ -304,6 +309,7 @@ package nonisolated enum ProtoReplicationStatus: SwiftProtobuf.Enum, Swift.CaseI
     .pending,
     .completed,
     .failed,
+    .skipped,
   ]
 
 }
@@ -1083,7 +1089,7 @@ nonisolated extension ProtoLegalHold: SwiftProtobuf._ProtoNameProviding {
 }
 
 nonisolated extension ProtoReplicationStatus: SwiftProtobuf._ProtoNameProviding {
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0REPLICATION_STATUS_PENDING\0\u{1}REPLICATION_STATUS_COMPLETED\0\u{1}REPLICATION_STATUS_FAILED\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0REPLICATION_STATUS_PENDING\0\u{1}REPLICATION_STATUS_COMPLETED\0\u{1}REPLICATION_STATUS_FAILED\0\u{1}REPLICATION_STATUS_SKIPPED\0")
 }
 
 nonisolated extension ProtoWrappedKey: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {

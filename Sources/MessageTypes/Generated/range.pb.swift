@@ -642,6 +642,10 @@ package nonisolated struct ProtoStoreReplica: Sendable {
 
   package var bypassesGovernance: Bool = false
 
+  /// Since feature version 5, PUT and MARKER of a DeletedVersion get REPLICA_REFUSED. With this, so
+  /// does UPDATE.
+  package var reportsDeletion: Bool = false
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -3497,7 +3501,7 @@ nonisolated extension ProtoImportVersion.Action: SwiftProtobuf._ProtoNameProvidi
 
 nonisolated extension ProtoStoreReplica: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".StoreReplica"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}version\0\u{1}sequence\0\u{3}bypasses_governance\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}version\0\u{1}sequence\0\u{3}bypasses_governance\0\u{3}reports_deletion\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -3508,6 +3512,7 @@ nonisolated extension ProtoStoreReplica: SwiftProtobuf.Message, SwiftProtobuf._M
       case 1: try { try decoder.decodeSingularMessageField(value: &self._version) }()
       case 2: try { try decoder.decodeSingularUInt64Field(value: &self.sequence) }()
       case 3: try { try decoder.decodeSingularBoolField(value: &self.bypassesGovernance) }()
+      case 4: try { try decoder.decodeSingularBoolField(value: &self.reportsDeletion) }()
       default: break
       }
     }
@@ -3527,6 +3532,9 @@ nonisolated extension ProtoStoreReplica: SwiftProtobuf.Message, SwiftProtobuf._M
     if self.bypassesGovernance != false {
       try visitor.visitSingularBoolField(value: self.bypassesGovernance, fieldNumber: 3)
     }
+    if self.reportsDeletion != false {
+      try visitor.visitSingularBoolField(value: self.reportsDeletion, fieldNumber: 4)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -3534,6 +3542,7 @@ nonisolated extension ProtoStoreReplica: SwiftProtobuf.Message, SwiftProtobuf._M
     if lhs._version != rhs._version {return false}
     if lhs.sequence != rhs.sequence {return false}
     if lhs.bypassesGovernance != rhs.bypassesGovernance {return false}
+    if lhs.reportsDeletion != rhs.reportsDeletion {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

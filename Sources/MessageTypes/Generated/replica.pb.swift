@@ -66,6 +66,9 @@ package nonisolated struct ProtoReplica: Sendable {
   /// of the data that follows; only for a version without parts
   package var md5: Data = Data()
 
+  /// update: refuse a version that was deleted there on purpose
+  package var reportsDeletion: Bool = false
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -95,7 +98,7 @@ fileprivate nonisolated let _protobuf_package = "dst.v1"
 
 nonisolated extension ProtoReplica: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Replica"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}head\0\u{1}tags\0\u{1}sequence\0\u{3}is_imported\0\u{1}upload\0\u{1}parts\0\u{1}md5\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}head\0\u{1}tags\0\u{1}sequence\0\u{3}is_imported\0\u{1}upload\0\u{1}parts\0\u{1}md5\0\u{3}reports_deletion\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -110,6 +113,7 @@ nonisolated extension ProtoReplica: SwiftProtobuf.Message, SwiftProtobuf._Messag
       case 5: try { try decoder.decodeSingularBytesField(value: &self.upload) }()
       case 6: try { try decoder.decodeRepeatedMessageField(value: &self.parts) }()
       case 7: try { try decoder.decodeSingularBytesField(value: &self.md5) }()
+      case 8: try { try decoder.decodeSingularBoolField(value: &self.reportsDeletion) }()
       default: break
       }
     }
@@ -141,6 +145,9 @@ nonisolated extension ProtoReplica: SwiftProtobuf.Message, SwiftProtobuf._Messag
     if !self.md5.isEmpty {
       try visitor.visitSingularBytesField(value: self.md5, fieldNumber: 7)
     }
+    if self.reportsDeletion != false {
+      try visitor.visitSingularBoolField(value: self.reportsDeletion, fieldNumber: 8)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -152,6 +159,7 @@ nonisolated extension ProtoReplica: SwiftProtobuf.Message, SwiftProtobuf._Messag
     if lhs.upload != rhs.upload {return false}
     if lhs.parts != rhs.parts {return false}
     if lhs.md5 != rhs.md5 {return false}
+    if lhs.reportsDeletion != rhs.reportsDeletion {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

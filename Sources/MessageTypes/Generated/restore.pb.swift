@@ -161,6 +161,23 @@ package nonisolated struct ProtoRestoredRow: Sendable {
     set {kind = .change(newValue)}
   }
 
+  /// Both since feature version 5.
+  package var deleted: ProtoDeletedVersion {
+    get {
+      if case .deleted(let v)? = kind {return v}
+      return ProtoDeletedVersion()
+    }
+    set {kind = .deleted(newValue)}
+  }
+
+  package var replicationHistory: ProtoReplicationHistory {
+    get {
+      if case .replicationHistory(let v)? = kind {return v}
+      return ProtoReplicationHistory()
+    }
+    set {kind = .replicationHistory(newValue)}
+  }
+
   /// UploadID
   package var partOf: Data = Data()
 
@@ -174,6 +191,9 @@ package nonisolated struct ProtoRestoredRow: Sendable {
     case part(ProtoPart)
     /// since feature version 5
     case change(ProtoRestoredChange)
+    /// Both since feature version 5.
+    case deleted(ProtoDeletedVersion)
+    case replicationHistory(ProtoReplicationHistory)
 
   }
 
@@ -532,7 +552,7 @@ nonisolated extension ProtoRestoredChange: SwiftProtobuf.Message, SwiftProtobuf.
 
 nonisolated extension ProtoRestoredRow: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RestoredRow"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}version\0\u{1}upload\0\u{1}part\0\u{3}part_of\0\u{1}incomplete\0\u{1}change\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}version\0\u{1}upload\0\u{1}part\0\u{3}part_of\0\u{1}incomplete\0\u{1}change\0\u{2}\u{3}deleted\0\u{3}replication_history\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -595,6 +615,32 @@ nonisolated extension ProtoRestoredRow: SwiftProtobuf.Message, SwiftProtobuf._Me
           self.kind = .change(v)
         }
       }()
+      case 10: try {
+        var v: ProtoDeletedVersion?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .deleted(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .deleted(v)
+        }
+      }()
+      case 11: try {
+        var v: ProtoReplicationHistory?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .replicationHistory(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .replicationHistory(v)
+        }
+      }()
       default: break
       }
     }
@@ -629,9 +675,21 @@ nonisolated extension ProtoRestoredRow: SwiftProtobuf.Message, SwiftProtobuf._Me
     if !self.incomplete.isEmpty {
       try visitor.visitRepeatedMessageField(value: self.incomplete, fieldNumber: 6)
     }
-    try { if case .change(let v)? = self.kind {
+    switch self.kind {
+    case .change?: try {
+      guard case .change(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
-    } }()
+    }()
+    case .deleted?: try {
+      guard case .deleted(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 10)
+    }()
+    case .replicationHistory?: try {
+      guard case .replicationHistory(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
+    }()
+    default: break
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 

@@ -184,6 +184,12 @@ package nonisolated struct ProtoBucketSettings: Sendable {
   /// Clears the value of `pastMigration`. Subsequent reads from it will return its default value.
   package mutating func clearPastMigration() {self._pastMigration = nil}
 
+  /// Both since feature version 5.
+  package var hasFormerRules_p: Bool = false
+
+  /// a scan with is_resync is in progress
+  package var isResyncing: Bool = false
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -767,7 +773,7 @@ nonisolated extension ProtoGetBucketSettings: SwiftProtobuf.Message, SwiftProtob
 
 nonisolated extension ProtoBucketSettings: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".BucketSettings"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}versioning\0\u{3}is_lock_enabled\0\u{3}default_retention\0\u{1}migration\0\u{3}has_consumers\0\u{3}is_replicated\0\u{3}past_migration\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}versioning\0\u{3}is_lock_enabled\0\u{3}default_retention\0\u{1}migration\0\u{3}has_consumers\0\u{3}is_replicated\0\u{3}past_migration\0\u{4}\u{3}has_former_rules\0\u{3}is_resyncing\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -782,6 +788,8 @@ nonisolated extension ProtoBucketSettings: SwiftProtobuf.Message, SwiftProtobuf.
       case 5: try { try decoder.decodeSingularBoolField(value: &self.hasConsumers_p) }()
       case 6: try { try decoder.decodeSingularBoolField(value: &self.isReplicated) }()
       case 7: try { try decoder.decodeSingularMessageField(value: &self._pastMigration) }()
+      case 10: try { try decoder.decodeSingularBoolField(value: &self.hasFormerRules_p) }()
+      case 11: try { try decoder.decodeSingularBoolField(value: &self.isResyncing) }()
       default: break
       }
     }
@@ -813,6 +821,12 @@ nonisolated extension ProtoBucketSettings: SwiftProtobuf.Message, SwiftProtobuf.
     try { if let v = self._pastMigration {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
     } }()
+    if self.hasFormerRules_p != false {
+      try visitor.visitSingularBoolField(value: self.hasFormerRules_p, fieldNumber: 10)
+    }
+    if self.isResyncing != false {
+      try visitor.visitSingularBoolField(value: self.isResyncing, fieldNumber: 11)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -824,6 +838,8 @@ nonisolated extension ProtoBucketSettings: SwiftProtobuf.Message, SwiftProtobuf.
     if lhs.hasConsumers_p != rhs.hasConsumers_p {return false}
     if lhs.isReplicated != rhs.isReplicated {return false}
     if lhs._pastMigration != rhs._pastMigration {return false}
+    if lhs.hasFormerRules_p != rhs.hasFormerRules_p {return false}
+    if lhs.isResyncing != rhs.isResyncing {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

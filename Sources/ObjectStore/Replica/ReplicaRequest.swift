@@ -41,6 +41,7 @@ package struct ReplicaRequest: Sendable {
     func command(_ action: ProtoImportVersion.Action) -> ProtoStoreReplica {
         var command = ProtoStoreReplica()
         (command.sequence, command.bypassesGovernance) = (replica.sequence, bypassesGovernance)
+        command.reportsDeletion = replica.reportsDeletion
         command.version = .with {
             ($0.bucket, $0.key, $0.action) = (bucket.id.rawValue, key.data, action)
             ($0.head, $0.tags) = (replica.head, replica.tags)
