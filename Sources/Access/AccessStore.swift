@@ -92,6 +92,7 @@ package final class AccessStore: Sendable {
     // MARK: The cluster
 
     package var featureVersion: Int { view.withLock { $0.featureVersion } }
+    package var timeline: UInt64 { view.withLock { $0.timeline } }
 
     /// Whether every gateway enforces users and documents.
     package var isActive: Bool { view.withLock { $0.featureVersion >= FeatureVersion.recovery } }

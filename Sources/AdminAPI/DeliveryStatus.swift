@@ -4,9 +4,10 @@ package enum DeliveryKind: String, Codable, CaseIterable, Sendable {
 }
 
 package enum DeliveryAction: String, Sendable {
-    case status, failures, retry, clear, resync
+    case status, failures, retry, clear, resync, confirm, verify
 
-    package var method: String { self == .status || self == .failures ? "GET" : "POST" }
+    package var method: String { [.status, .failures, .confirm].contains(self) ? "GET" : "POST" }
+    package var isForReplicationOnly: Bool { [.resync, .confirm, .verify].contains(self) }
 }
 
 extension AdminPaths {
@@ -53,6 +54,7 @@ package struct DeliveryCounts: Codable, Sendable, Equatable {
     }
 
     package var isDrained: Bool { backlog == 0 && scans == 0 }
+    package var hasLosses: Bool { failed > 0 || gap > 0 }
 }
 
 /// The changes of one bucket for one target and, in replication, one bucket there.
@@ -111,8 +113,25 @@ package struct DeliveryStatus: Codable, Sendable, Equatable {
     package var queues: [QueueStatus] = []
     package var total = DeliveryCounts()
     package var problems: [String] = []
+    /// Only for replication, and not from release 0.3.0.
+    package var confirmation: DeliveryConfirmation?
 
     package init() {}
+}
+
+/// Whether the destinations have been asked if they still are what the queues take them for.
+package struct DeliveryConfirmation: Codable, Sendable, Equatable {
+    package enum State: String, Codable, Sendable {
+        /// `blocked`: changes will not arrive until an operator acts.
+        case unchecked, confirmed, unreachable, blocked
+    }
+
+    package var state: State
+    package var reason: String?
+
+    package init(_ state: State, reason: String? = nil) {
+        (self.state, self.reason) = (state, reason)
+    }
 }
 
 package struct DeliveryFailureList: Codable, Sendable, Equatable {

@@ -19,6 +19,8 @@ package enum AdminLimits {
     static let targetProbeTimeout = Duration.seconds(20)
     /// Of a definition, which leaves space for its revision and for pausing it.
     static let targetBytesMax = ChangeLogLimits.targetBytesMax - 1_024
+    /// Replication destinations that are confirmed at once.
+    static let confirmationsAtOnce = 16
     /// Refused changes in one response.
     static let deliveryFailuresMax = 1_000
     /// Missing copies are made within seconds, unless something stands in the way: then the status

@@ -13,7 +13,7 @@ package enum AdminRights {
             "GET /status", "GET /traffic", "GET /hold", "GET /upgrade", "GET /repair", "GET /fsck",
             "GET /scrub", "GET /scrub/*", "GET /erasure", "GET /migration",
             "GET /notifications/status", "GET /notifications/*/status", "GET /replication/status",
-            "GET /replication/*/status",
+            "GET /replication/*/status", "GET /replication/confirm", "GET /replication/*/confirm",
         ],
         .getSettings: ["GET /settings"],
         .getEncryption: ["GET /encryption"],

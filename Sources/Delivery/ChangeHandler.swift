@@ -27,5 +27,16 @@ package protocol ChangeHandler: Sendable {
     /// - Returns: Why the target cannot be reached or refuses the credentials; `nil` if it works.
     func probe() async -> String?
 
+    /// Looks whether the consumer's destination is still the one that got its changes, and has them
+    /// sent again if it is not. Any gateway may call it, without the lease.
+    ///
+    /// - Returns: Why that cannot be told now.
+    func watch(_ consumer: ProtoConsumer) async -> String?
+
     func close() async
+}
+
+extension ChangeHandler {
+    /// A receiver of events holds nothing that could be checked.
+    package func watch(_ consumer: ProtoConsumer) async -> String? { nil }
 }

@@ -97,6 +97,18 @@ package struct ChangeLog: Sendable {
         return Int(try await commit(.controlConsumer(command), consumer.bucketID).deletedCount)
     }
 
+    /// Records which destination a consumer has. Needs feature version 5.
+    ///
+    /// - Parameter rechecks: It is another one, or has lost data, so a scan checks every replica.
+    package func bind(
+        _ consumer: ProtoConsumerAddress, to binding: ProtoDestinationBinding, rechecks: Bool
+    ) async throws(ObjectStoreError) {
+        var command = ProtoControlConsumer()
+        (command.consumer, command.binding) = (consumer, binding)
+        command.action = rechecks ? .recheck : .bind
+        try await commit(.controlConsumer(command), consumer.bucketID)
+    }
+
     /// Adds a watch or extends it. Too many watches are a `slowDown`.
     package func putWatch(
         _ spec: ProtoConsumerSpec, on bucket: BucketID, lifetimeMilliseconds: UInt32

@@ -21,6 +21,8 @@ enum DeliveryLimits {
     /// Acknowledgements do not end a long poll, so a range with a backlog is listed this often.
     static let relistPause: UInt64 = 4_000
     static let directoryPause: UInt64 = 1_000
+    /// Between two checks of an idle replication destination.
+    static let watchPause: UInt64 = 30_000
 
     static let backoffMax: UInt64 = 3_000
     /// Calls with different records that fail in a row before a consumer only probes.

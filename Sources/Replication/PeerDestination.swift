@@ -11,6 +11,8 @@ struct PeerDestination: ReplicationDestination {
 
     let connection: TargetConnection
     let bucket: String
+    /// A peer of release 0.3.0 cannot tell a version that it has deleted from one that it has lost.
+    let remembersDeletions: Bool
 
     func replicate(_ version: OutgoingVersion) async throws -> String {
         guard let content = version.content else {
@@ -19,9 +21,17 @@ struct PeerDestination: ReplicationDestination {
         }
         let wasThere = version.state.isStored || version.head.replication.isReplica
         if wasThere || version.record.isScanned || content.size >= Self.probeBytesMin {
-            if try await update(version) { return "" }
-            // The peer has deleted it, and that deletion may be on its way here.
-            if wasThere, ProtoChangeKind.edits.contains(version.record.kind) { return "" }
+            let isEdit = wasThere && ProtoChangeKind.edits.contains(version.record.kind)
+            var replica = ProtoReplica(version.item)
+            replica.reportsDeletion = true
+            let response = try await update(version.id, of: version.key, to: replica)
+            // A deletion there may be on its way here.
+            if isEdit, response.fault?.mentions(ReplicaProtocol.deletedWords) == true { return "" }
+            guard response.fault?.code == "NoSuchVersion" else {
+                try Self.check(response)
+                return ""
+            }
+            if isEdit, !remembersDeletions || version.head.replication.isReplica { return "" }
         }
         if version.head.partCount > 0 || content.size > Limits.partBytesMax {
             try await upload(version, content)
@@ -40,12 +50,30 @@ struct PeerDestination: ReplicationDestination {
         try await send(request)
     }
 
-    /// - Returns: `false` if the peer does not have the version.
-    private func update(_ version: OutgoingVersion) async throws -> Bool {
-        let response = try await connection.send(request(.update, version))
-        if response.fault?.code == "NoSuchVersion" { return false }
+    /// An update without times changes nothing. None can describe a delete marker, so the peer
+    /// refuses it for having other content.
+    func presence(of version: VersionID, of key: ObjectKey, record: ProtoChangeRecord) async throws
+        -> ReplicaPresence
+    {
+        var replica = ProtoReplica()
+        (replica.head.etag, replica.head.size) = (record.isMarker ? "-" : record.etag, record.size)
+        replica.reportsDeletion = true
+        let response = try await update(version, of: key, to: replica)
+        if let fault = response.fault {
+            if fault.code == "NoSuchVersion" { return .absent }
+            if fault.mentions(ReplicaProtocol.deletedWords) { return .excused }
+            if fault.mentions("other content") { return record.isMarker ? .present : .excused }
+        }
         try Self.check(response)
-        return true
+        return .present
+    }
+
+    private func update(_ id: VersionID, of key: ObjectKey, to replica: ProtoReplica) async throws
+        -> TargetResponse
+    {
+        var request = request(.update, key: key, id)
+        request.body = .bytes(try replica.serializedBytes())
+        return try await connection.send(request)
     }
 
     private func put(_ version: OutgoingVersion, _ content: VersionContent) async throws {

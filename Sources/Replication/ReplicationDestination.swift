@@ -15,6 +15,16 @@ protocol ReplicationDestination: Sendable {
 
     /// Removes a version or delete marker permanently. Succeeds if the bucket does not have it.
     func delete(_ version: VersionID, of key: ObjectKey, record: ProtoChangeRecord) async throws
+
+    /// Whether the bucket has the version or delete marker. It changes nothing there.
+    func presence(of version: VersionID, of key: ObjectKey, record: ProtoChangeRecord) async throws
+        -> ReplicaPresence
+}
+
+enum ReplicaPresence {
+    case present, absent
+    /// It is not there, and that is no sign of a loss.
+    case excused
 }
 
 /// Reasons are shown to operators, so they contain no secrets.

@@ -14,6 +14,25 @@ enum ReplicationLimits {
     /// Remote buckets whose region and settings are cached.
     static let buckets = 10_000
     static let settingsAge = Duration.seconds(10)
+    /// After such a pause in its deliveries, a destination may be another one.
+    static let checkAfterIdle = Duration.milliseconds(500)
+    /// Between two looks at a check or a write that another delivery has begun.
+    static let turnPause = Duration.milliseconds(5)
+    /// Folders that are known not to be keys at a store.
+    static let folders = 4_096
+    /// Without a recent replica, so many versions are examined to find a few that a store must have.
+    static let sampled = 32
+    static let witnesses = 4
+
+    /// Versions in one step of a verification, and how many of them are compared at once.
+    static let verifiedVersions = 100
+    static let verifiedAtOnce = 8
+    /// The bytes of a larger version are compared in steps of their own.
+    static let verifiedInlineBytes = 256 << 10
+    static let verifiedPieceBytes = 2 << 20
+    static let verifyStep = Duration.seconds(3)
+    /// Pages of a key's history in which a verification looks for the original of a replica.
+    static let historyPages = 100
 
     /// Changes in flight to one target.
     static let changes = 32

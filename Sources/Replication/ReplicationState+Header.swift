@@ -3,8 +3,9 @@ import Messages
 extension ProtoReplicationState {
     /// The value of `x-amz-replication-status`; `nil` for a version that no rule has selected.
     package var header: String? {
-        if destinations.contains(where: { $0.status == .failed }) { return "FAILED" }
-        if destinations.contains(where: { $0.status != .completed }) { return "PENDING" }
-        return isReplica ? "REPLICA" : destinations.isEmpty ? nil : "COMPLETED"
+        let taken = destinations.filter(\.isTaken)
+        if taken.contains(where: { $0.status == .failed }) { return "FAILED" }
+        if taken.contains(where: { $0.status != .completed }) { return "PENDING" }
+        return isReplica ? "REPLICA" : taken.isEmpty ? nil : "COMPLETED"
     }
 }

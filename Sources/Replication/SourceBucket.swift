@@ -49,6 +49,24 @@ struct SourceBucket: Sendable {
         return try await objects.listVersions(request).versions.filter { $0.object.key == key }
     }
 
+    /// - Parameter marker: From the page before.
+    func page(prefix: [UInt8], after marker: (key: [UInt8], version: VersionID?)?, limit: Int)
+        async throws -> VersionPage
+    {
+        var request = ListVersionsRequest(bucket: info)
+        (request.prefix, request.limit) = (prefix, limit)
+        if let marker { (request.keyMarker, request.versionMarker) = marker }
+        return try await objects.listVersions(request)
+    }
+
+    /// The rules of this consumer, as the bucket has them now.
+    func rules() async throws -> (enabled: [ProtoChangeRule], hasDisabled: Bool) {
+        guard let document = try await objects.consumerDocument(.replication, of: info.id) else {
+            return ([], false)
+        }
+        return try ReplicationConfiguration(document: document) { "" }.rules(of: consumer.spec)
+    }
+
     /// The newest in the key's history that has been replicated.
     func newestStored(of key: ObjectKey, olderThan id: VersionID?) async throws
         -> (isMarker: Bool, remoteVersion: String)?
@@ -71,7 +89,7 @@ struct SourceBucket: Sendable {
         return false
     }
 
-    private func state(of item: ProtoReplicationItem) -> ProtoDestinationState {
+    func state(of item: ProtoReplicationItem) -> ProtoDestinationState {
         item.head.replication.destinations.first { $0.consumer == consumer.spec.id }
             ?? ProtoDestinationState()
     }

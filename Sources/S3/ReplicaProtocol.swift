@@ -11,6 +11,11 @@ package enum ReplicaProtocol {
     /// In the responses to HeadBucket and GetBucketVersioning. 0 until the upgrade is finished.
     package static let versionHeader = "x-dst-replica"
     package static let bucketHeader = "x-dst-bucket-id"
+    /// It changes when the cluster is recovered from a backup. Since feature version 5, with which
+    /// a cluster also remembers deletions.
+    package static let timelineHeader = "x-dst-timeline"
+    /// In the message that refuses a version which a client has deleted at the destination.
+    package static let deletedWords = "deleted at the destination"
     /// The ``summary(of:)`` the description that precedes the data in the body of a put.
     package static let descriptionHeader = "x-amz-dst-description"
     package static let descriptionBytesMax = 64 << 10

@@ -21,8 +21,13 @@ struct AdminQueues: AdminRoute {
         // Not decoded, so that the audit log names the action that runs.
         let word = bucket == nil ? String(head.path.dropFirst(collection.count + 1)) : item.action
         guard let action = DeliveryAction(rawValue: word), action.method == head.method,
-            action != .resync || kind == .replication
+            !action.isForReplicationOnly || kind == .replication
         else { return nil }
+        if action == .verify {
+            guard let bucket, head.query.isEmpty else { return nil }
+            let survey = try await select(bucket: bucket, target: nil)
+            return try AdminApplication.json(try await monitor.verify(body, in: survey))
+        }
         let target = try S3Query(head.query)["target"]
         // A misspelt selection would select everything.
         guard body.isEmpty, head.query.isEmpty || target != nil && !head.query.contains("&") else {
@@ -31,7 +36,16 @@ struct AdminQueues: AdminRoute {
         let survey = try await select(bucket: bucket, target: target)
         let all = survey.consumers
         switch action {
-        case .status: return try AdminApplication.json(survey.status)
+        case .status:
+            var status = survey.status
+            if kind == .replication { status.confirmation = DeliveryConfirmation(.unchecked) }
+            return try AdminApplication.json(status)
+        case .confirm:
+            let confirmation = await monitor.confirm(survey)
+            var status = try await select(bucket: bucket, target: target).status
+            status.confirmation = confirmation
+            return try AdminApplication.json(status)
+        case .verify: return nil
         case .failures: return try AdminApplication.json(try await failures(of: all))
         case .retry: try await monitor.control(all.filter { $0.progress.refused > 0 }, .retry)
         case .clear:

@@ -114,8 +114,13 @@ struct AdminTargets: AdminRoute {
 
     private func update(_ name: String, _ change: TargetChange) async throws -> TargetReport {
         var secret: String?
+        var oldURL = ""
         let target = try await edit(name, request: "update") {
+            oldURL = $0.url
             secret = try await apply(change, to: &$0)
+        }
+        if target.url != oldURL, context.follower.state.featureVersion >= FeatureVersion.integrity {
+            try await monitor.recheck(target: name)
         }
         var report = try report(of: target)
         report.signingSecret = secret

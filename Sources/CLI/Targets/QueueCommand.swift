@@ -27,7 +27,7 @@ struct BucketReplicationCommand: QueueCommand {
     static let configuration = CommandConfiguration(
         commandName: kind.rawValue, abstract: "Follow the replication of buckets to other stores.",
         discussion: "For the number of copies within this cluster, see `dstnode settings`.",
-        subcommands: shared + [Resync.self])
+        subcommands: shared + [Resync.self, ReplicationVerify.self])
 
     struct Resync: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
@@ -146,7 +146,9 @@ enum Queues<Parent: QueueCommand> {
                 discussion: """
                     Stop the writers first. Exits with code 0 if all has arrived, with code 2 \
                     if some were refused or dropped, and with code 1 if nothing is configured, a \
-                    target with a backlog is paused or missing, or --timeout passes.
+                    target with a backlog is paused or missing, or --timeout passes. For \
+                    replication, it also asks each destination whether it is still the same, and \
+                    exits with code 1 if a disabled rule holds changes back.
                     """)
         }
 

@@ -1,5 +1,6 @@
 import AdminAPI
 import ArgumentParser
+import Core
 
 /// Follows queues with progress on standard error, and prints their last status.
 struct QueueWait {
@@ -15,7 +16,7 @@ struct QueueWait {
             Terminal.say(TargetText.status(status, of: kind))
         }
         if let obstacle { throw CommandFailure(obstacle) }
-        if status.total.failed > 0 || status.total.gap > 0 { throw ExitCode(2) }
+        if status.total.hasLosses { throw ExitCode(2) }
     }
 
     private func follow() async throws -> (DeliveryStatus, obstacle: String?) {
@@ -25,15 +26,24 @@ struct QueueWait {
         var mayVanish = false
         defer { Terminal.endProgress() }
         while true {
-            let status = try await client.json(
+            var status = try await client.json(
                 "GET", queues.path(kind, .status), as: DeliveryStatus.self)
+            // An empty queue says nothing about a destination that was replaced.
+            if status.total.isDrained, status.confirmation != nil {
+                status = try await client.json(
+                    "GET", queues.path(kind, .confirm), as: DeliveryStatus.self)
+            }
             // Success would tell a script that data has arrived which was never sent.
             if status.queues.isEmpty, !mayVanish {
                 return (status, "there is nothing to wait for; check the bucket's configuration")
             }
             // Only the queues of deleted buckets go by being delivered.
             mayVanish = status.queues.allSatisfy(\.isBucketDeleted)
-            if status.total.isDrained { return (status, nil) }
+            let doubt = status.confirmation?.reason?.printable
+            if status.total.isDrained, doubt == nil || status.total.hasLosses {
+                return (status, nil)
+            }
+            if status.confirmation?.state == .blocked { return (status, doubt) }
             for target in status.targets
             where [.paused, .missing].contains(target.state) && !target.counts.isDrained {
                 let remedy = "dstnode target \(target.state == .paused ? "resume" : "add")"
@@ -42,12 +52,17 @@ struct QueueWait {
                 )
             }
             guard ContinuousClock.now < end else {
-                return (status, "changes still wait after \(timeout); delivery continues")
+                let unchecked = doubt.map { "a destination cannot be checked: \($0)" }
+                return (
+                    status, unchecked ?? "changes still wait after \(timeout); delivery continues"
+                )
             }
             let failures = status.targets.compactMap { one in
                 one.failure.map { "; \(one.name): \($0)" }
             }
-            line.show(TargetText.summary(of: status.total) + failures.joined())
+            line.show(
+                TargetText.summary(of: status.total) + failures.joined()
+                    + (doubt.map { "; \($0)" } ?? ""))
             try await Task.sleep(for: pause)
             pause = min(pause * 1.25, .seconds(1))
         }

@@ -81,7 +81,12 @@ package final class DeliveryEngine: Sendable {
                         name: name, timeline: timeline, context: context, feed: feed)
                     controllers.withLock { $0[name] = controller }
                     group.addTask {
-                        await controller.run()
+                        let watch = DestinationWatch(target: name, context: context, feed: feed)
+                        await withDiscardingTaskGroup { own in
+                            own.addTask { await watch.run() }
+                            await controller.run()
+                            own.cancelAll()
+                        }
                         self.controllers.withLock { $0[name] = nil }
                     }
                 }

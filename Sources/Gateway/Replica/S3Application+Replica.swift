@@ -17,6 +17,11 @@ extension S3Application {
         var reply = reply
         reply.fields[version] = "\(isActive ? ReplicaProtocol.version : 0)"
         reply.fields[bucket] = try request.bucketAccess().info.id.description
+        if access.featureVersion >= FeatureVersion.integrity,
+            let timeline = HTTPField.Name(ReplicaProtocol.timelineHeader)
+        {
+            reply.fields[timeline] = "\(access.timeline)"
+        }
         return reply
     }
 

@@ -1,3 +1,5 @@
+import ClusterClient
+import ClusterView
 import Delivery
 import EventSinks
 import Messages
@@ -14,9 +16,17 @@ struct ChangeHandlers: Sendable {
         case .webhook, .nats, .redis, .kafka:
             return NotificationHandler(
                 sink: try EventSinkFactory.make(target), region: context.region)
-        case .s3: return try ReplicationHandler(target, objects: context.objects, log: log)
+        case .s3: return try replication(to: target)
         case .unknown, .UNRECOGNIZED:
             throw InvalidTarget("This gateway does not know the target's type. Upgrade it.")
+        }
+    }
+
+    func replication(to target: TargetDefinition) throws(InvalidTarget) -> ReplicationHandler {
+        let follower = context.follower
+        return try ReplicationHandler(target, objects: context.objects, log: log) {
+            let state = follower.state
+            return ClusterEpoch(timeline: state.timeline, featureVersion: state.featureVersion)
         }
     }
 }

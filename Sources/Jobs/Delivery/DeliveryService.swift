@@ -3,6 +3,7 @@ import ClusterClient
 import ClusterView
 import Delivery
 import Messages
+import Replication
 
 /// Notifications and bucket replication on one gateway.
 package final class DeliveryService: Sendable {
@@ -33,5 +34,10 @@ package final class DeliveryService: Sendable {
     /// Validates the definition, without I/O. The caller closes the handler.
     package func handler(for target: TargetDefinition) throws(InvalidTarget) -> any ChangeHandler {
         try handlers.make(for: target)
+    }
+
+    /// For the checks that an operator asks for.
+    package func replication(to target: ProtoTarget) throws(InvalidTarget) -> ReplicationHandler {
+        try handlers.replication(to: try targets.decrypt(target))
     }
 }

@@ -14,7 +14,8 @@ package enum DestinationCheck {
         do {
             try await DestinationFacts(of: spec.destination, at: connection)
                 .check(source: source, DestinationOptions(stored: spec.options))
-            if needsLock, try await !hasLock(spec.destination, connection) {
+            let bucket = StoreBucket(connection: connection, name: spec.destination)
+            if needsLock, try await !bucket.lockSettings().isEnabled {
                 throw ReplicationError.failed(
                     "it must have object lock enabled, as this bucket has")
             }
@@ -25,14 +26,5 @@ package enum DestinationCheck {
                     + "\(error.reason)."
             )
         }
-    }
-
-    private static func hasLock(_ bucket: String, _ connection: TargetConnection) async throws
-        -> Bool
-    {
-        let response = try await connection.setting("object-lock", of: bucket)
-        if response.status == 404 || response.fault?.isUnsupported == true { return false }
-        return try response.checked(needing: "s3:GetBucketObjectLockConfiguration")
-            .document("ObjectLockConfiguration").text(of: "ObjectLockEnabled") == "Enabled"
     }
 }

@@ -65,9 +65,21 @@ package struct ReplicationConfiguration: Sendable {
         let own = rules.filter { $0.destination == destination }
         var spec = ProtoConsumerSpec(
             kind: .replication, target: target, bucket: bucket, destination: destination.bucket)
-        spec.rules = own.filter(\.isEnabled).sorted { $0.priority > $1.priority }.map(\.stored)
+        spec.rules = Self.stored(own)
         spec.options = try own.first?.options.stored() ?? Data()
         return spec
+    }
+
+    /// The enabled rules of a consumer, which a list of consumers leaves out.
+    func rules(of spec: ProtoConsumerSpec) -> (enabled: [ProtoChangeRule], hasDisabled: Bool) {
+        let own = rules.filter {
+            $0.destination.target == spec.target && $0.destination.bucket == spec.destination
+        }
+        return (Self.stored(own), own.contains { !$0.isEnabled })
+    }
+
+    private static func stored(_ rules: [ReplicationRule]) -> [ProtoChangeRule] {
+        rules.filter(\.isEnabled).sorted { $0.priority > $1.priority }.map(\.stored)
     }
 }
 

@@ -36,18 +36,22 @@ struct ReplicationRule: Equatable, Sendable {
         }
         isEnabled = status
         hasFilter = rule.child("Filter") != nil
-        destination = try DestinationName(arn: arn, role: role)
+        var isMirror = false
+        destination = try DestinationName(arn: arn, role: role, isMirror: &isMirror)
         let criteria = rule.child("SourceSelectionCriteria")
         try criteria?.expect(single: ["SseKmsEncryptedObjects", "ReplicaModifications"])
         includesReplicaEdits = try criteria?.toggle("ReplicaModifications") ?? false
         includesExisting = try rule.toggle("ExistingObjectReplication") ?? false
-        includesDeletes = try rule.toggle("DeleteReplication") ?? false
+        includesDeletes = try rule.toggle("DeleteReplication") ?? isMirror
         // The first version of the schema always replicates them.
         let markers = try rule.toggle("DeleteMarkerReplication")
         guard markers != nil || !hasFilter else {
             throw S3Error(.invalidRequest, "A rule with a Filter needs DeleteMarkerReplication.")
         }
         includesMarkers = markers ?? true
+        guard includesDeletes || !isMirror else {
+            throw S3Error(.invalidRequest, "A mirror cannot have DeleteReplication disabled.")
+        }
         try readOptions(place, includesKMS: criteria?.toggle("SseKmsEncryptedObjects") ?? false)
         try readSelection(rule)
     }

@@ -51,7 +51,15 @@ struct MinIODestination: ReplicationDestination {
 
     /// Without the replication headers, with which MinIO would ignore the version's locks.
     func delete(_ version: VersionID, of key: ObjectKey, record: ProtoChangeRecord) async throws {
+        // All null versions have one id, and MinIO would take this key for another.
+        if version.isNull, KeySpace.minIO.flaw(in: key.bytes, size: 0) != nil { return }
         try await bucket.delete(MinIOVersion.id(of: version), of: key)
+    }
+
+    func presence(of version: VersionID, of key: ObjectKey, record: ProtoChangeRecord) async throws
+        -> ReplicaPresence
+    {
+        try await bucket.find(MinIOVersion.id(of: version), of: key) == nil ? .absent : .present
     }
 
     private func upload(

@@ -12,7 +12,7 @@ struct PlainDestination: ReplicationDestination {
     let source: SourceBucket
 
     private static let metadataPrefix = "x-amz-meta-"
-    private static let originHeader = metadataPrefix + "dstorage-version"
+    static let originHeader = metadataPrefix + "dstorage-version"
 
     func replicate(_ version: OutgoingVersion) async throws -> String {
         let recorded = try await recorded(version)
@@ -46,6 +46,13 @@ struct PlainDestination: ReplicationDestination {
         }
         if let recorded { try await bucket.delete(recorded, of: key) }
         if record.isMarker { try await uncover(key) }
+    }
+
+    func presence(of version: VersionID, of key: ObjectKey, record: ProtoChangeRecord) async throws
+        -> ReplicaPresence
+    {
+        guard !["", "null"].contains(record.remoteVersion) else { return .excused }
+        return try await bucket.find(record.remoteVersion, of: key) == nil ? .absent : .present
     }
 
     // MARK: Writing
@@ -153,7 +160,7 @@ struct PlainDestination: ReplicationDestination {
     }
 
     /// A key can have several null versions over time.
-    private static func origin(_ id: VersionID, etag: String) -> String {
+    static func origin(_ id: VersionID, etag: String) -> String {
         id.isNull ? "null-" + PercentCoding.encoded(etag) : id.description
     }
 }

@@ -4,7 +4,7 @@ import ObjectStore
 import S3
 import S3Client
 
-/// S3's operations on a versioned bucket of a store that is not a dstorage.
+/// S3's operations on a versioned bucket of another store. A dstorage is only read by them.
 struct StoreBucket: Sendable {
     /// The response to a HEAD.
     struct Entry: Sendable {
@@ -14,6 +14,7 @@ struct StoreBucket: Sendable {
     }
 
     struct Listed: Sendable {
+        let key: [UInt8]
         let id: String
         let isMarker: Bool
         let isLatest: Bool
@@ -52,30 +53,80 @@ struct StoreBucket: Sendable {
 
     /// The key's newest versions and delete markers, each kind newest first.
     func list(_ key: ObjectKey, limit: Int) async throws -> [Listed] {
-        let query = [
-            ("versions", ""), ("prefix", key.description), ("max-keys", "\(limit)"),
-            ("encoding-type", "url"),
-        ]
-        let root = try await connection.send(
-            TargetRequest(method: "GET", bucket: name, query: query)
-        )
-        .checkedForBucket(needing: "s3:ListBucketVersions").document("ListVersionsResult")
-        return root.children.compactMap { element in
-            guard let text = element.text(of: "Key"), let id = element.text(of: "VersionId") else {
-                return nil
-            }
+        try await listing(prefix: key.description, limit: limit).children.compactMap { element in
+            guard let text = element.text(of: "Key") else { return nil }
             // Stores differ in how they encode. Any other key with this prefix is longer.
             let spellings = [
                 Array(text.utf8), PercentCoding.decode(text.utf8),
                 PercentCoding.decode(text.utf8, plusIsSpace: true),
             ]
-            guard spellings.contains(key.bytes) else { return nil }
-            return Listed(
-                id: id, isMarker: element.name == "DeleteMarker",
-                isLatest: element.text(of: "IsLatest") == "true",
-                size: element.text(of: "Size").flatMap { UInt64($0) },
-                etag: ETag.withoutQuotes(element.text(of: "ETag") ?? ""))
+            return spellings.contains(key.bytes) ? Listed(element, key: key.bytes) : nil
         }
+    }
+
+    /// - Returns: The versions and delete markers, and the marker of the next page.
+    func page(prefix: String, after marker: (key: String, version: String?)?, limit: Int)
+        async throws -> (entries: [Listed], next: (key: String, version: String?)?)
+    {
+        var query: [(String, String)] = []
+        if let marker {
+            query.append(("key-marker", marker.key))
+            if let version = marker.version { query.append(("version-id-marker", version)) }
+        }
+        let root = try await listing(prefix: prefix, limit: limit, query)
+        let isEncoded = root.text(of: "EncodingType") == "url"
+        let malformed = ReplicationError.failed("the target's listing is malformed")
+        func name(_ text: String?) throws -> [UInt8] {
+            guard let text = text?.utf8, !text.isEmpty,
+                let name = isEncoded ? PercentCoding.decode(text, plusIsSpace: true) : Array(text)
+            else { throw malformed }
+            return name
+        }
+        var entries: [Listed] = []
+        for element in root.children where ["Version", "DeleteMarker"].contains(element.name) {
+            guard let entry = Listed(element, key: try name(element.text(of: "Key"))) else {
+                throw malformed
+            }
+            entries.append(entry)
+        }
+        guard root.text(of: "IsTruncated") == "true" else { return (entries, nil) }
+        let key = String(decoding: try name(root.text(of: "NextKeyMarker")), as: UTF8.self)
+        let version = root.text(of: "NextVersionIdMarker").flatMap { $0.isEmpty ? nil : $0 }
+        if let marker, marker.key.utf8.elementsEqual(key.utf8), marker.version == version {
+            throw malformed
+        }
+        return (entries, (key, version))
+    }
+
+    /// Any key that begins with this one and a slash, except for that folder's own object.
+    func firstKey(below key: ObjectKey) async throws -> [UInt8]? {
+        guard key.bytes.last != UInt8(ascii: "/"), key.bytes.count < Limits.objectKeyBytesMax - 1
+        else { return nil }
+        let folder = key.description + "/"
+        var marker: (key: String, version: String?)?
+        for _ in 0..<ReplicationLimits.candidates {
+            let (entries, next) = try await page(
+                prefix: folder, after: marker, limit: marker == nil ? 2 : 1000)
+            if let found = entries.first(where: { $0.key.count > folder.utf8.count }) {
+                return found.key
+            }
+            guard let next else { return nil }
+            marker = next
+        }
+        throw ReplicationError.refused("its folder object has too many versions at the target")
+    }
+
+    private func listing(prefix: String, limit: Int, _ more: [(String, String)] = []) async throws
+        -> XMLElement
+    {
+        let query = [
+            ("versions", ""), ("prefix", prefix), ("max-keys", "\(limit)"),
+            ("encoding-type", "url"),
+        ]
+        return try await connection.send(
+            TargetRequest(method: "GET", bucket: name, query: query + more)
+        )
+        .checkedForBucket(needing: "s3:ListBucketVersions").document("ListVersionsResult")
     }
 
     /// Never bypasses a lock.
@@ -94,6 +145,17 @@ struct StoreBucket: Sendable {
             throw .refused("the target responded with an invalid version id")
         }
         return id
+    }
+}
+
+extension StoreBucket.Listed {
+    fileprivate init?(_ element: XMLElement, key: [UInt8]) {
+        guard let id = element.text(of: "VersionId") else { return nil }
+        self.init(
+            key: key, id: id, isMarker: element.name == "DeleteMarker",
+            isLatest: element.text(of: "IsLatest") == "true",
+            size: element.text(of: "Size").flatMap { UInt64($0) },
+            etag: ETag.withoutQuotes(element.text(of: "ETag") ?? ""))
     }
 }
 

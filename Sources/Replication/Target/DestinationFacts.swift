@@ -9,8 +9,11 @@ struct DestinationFacts: Sendable {
     }
 
     let store: Store
-    /// Only a dstorage reports it.
-    private let identity: String?
+    let keys: KeySpace
+    /// Changes with the bucket of a dstorage, and with the URL of another store.
+    let place: String
+    /// Only a dstorage with feature version 5 reports it.
+    let timeline: String?
 
     /// - Throws: ``ReplicationError/failed(_:)`` if the bucket cannot take replicas.
     init(of bucket: String, at connection: TargetConnection) async throws {
@@ -26,7 +29,11 @@ struct DestinationFacts: Sendable {
         else {
             throw ReplicationError.notVersioned(bucket)
         }
-        identity = response.headers[ReplicaProtocol.bucketHeader]
+        let url = "\(connection.settings.route.endpoint)"
+        place =
+            response.headers[ReplicaProtocol.bucketHeader].map { String($0.prefix(64)) }
+            ?? Hex.encode(Digest.of(url.utf8, .sha256).prefix(16))
+        timeline = response.headers[ReplicaProtocol.timelineHeader].map { String($0.prefix(64)) }
         switch (response.headers[ReplicaProtocol.versionHeader], connection.settings.dialect) {
         case ("0", _):
             throw ReplicationError.failed("the target is a dstorage whose upgrade has not finished")
@@ -37,10 +44,14 @@ struct DestinationFacts: Sendable {
         case (nil, .auto):
             store = response.headers["server"]?.hasPrefix("MinIO") == true ? .minIO : .other
         }
+        let server = store == .minIO ? "MinIO" : response.headers["server"] ?? ""
+        keys =
+            store == .dstorage
+            ? .exact : KeySpace(server: server, isDeclaredExact: connection.settings.hasExactKeys)
     }
 
     func check(source: BucketID, _ options: DestinationOptions) throws(ReplicationError) {
-        guard identity != source.description else {
+        guard place != source.description else {
             throw .failed("the destination is the source bucket itself")
         }
         guard store != .dstorage || options.storageClass == nil else {

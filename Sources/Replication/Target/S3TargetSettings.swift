@@ -16,6 +16,7 @@ package struct S3TargetSettings: Sendable {
             "The remote buckets that rules may use, such as a,b,PREFIX* (default: all)."
         ),
         ("protocol", "Whether to use MinIO's extensions: auto (default), minio or s3."),
+        ("keys", "auto (default), or exact for a store that keeps any two keys apart."),
     ]
     /// Both are required.
     package static let secrets = ["access-key", "secret-key"]
@@ -29,6 +30,7 @@ package struct S3TargetSettings: Sendable {
     let secretKey: String
     let tls: TLSConfiguration?
     let dialect: Dialect
+    let hasExactKeys: Bool
     /// 0: unlimited.
     let bytesPerSecond: Int
     private let bucketPatterns: [String]
@@ -52,6 +54,11 @@ package struct S3TargetSettings: Sendable {
             throw InvalidTarget("the option protocol must be auto, minio or s3")
         }
         self.dialect = dialect
+        let keys = definition.option("keys") ?? "auto"
+        guard ["auto", "exact"].contains(keys) else {
+            throw InvalidTarget("the option keys must be auto or exact")
+        }
+        hasExactKeys = keys == "exact"
         route = S3Route(endpoint: endpoint, region: region)
         accessKey = try Self.secret("access-key", of: definition)
         secretKey = try Self.secret("secret-key", of: definition)
