@@ -157,6 +157,46 @@ struct ChangeLogTests {
         #expect(try drain().map(\.version) == [pending])
     }
 
+    @Test func `a rule that is put back catches up, but not on what preceded it`() throws {
+        try bucket.apply(bucket.make.raiseRules(to: FeatureVersion.integrity))
+        try bucket.set(.enabled)
+        try bucket.put("existing")
+        try replicate { $0.kinds = .max }
+        let (edited, deleted) = (try bucket.put().version, try bucket.put().version)
+        #expect(try drain().count == 2)
+        try replicate { ($0.kinds, $0.prefix) = (.max, Data("other".utf8)) }
+        try bucket.update(version: edited) { $0.tags = VersionedBucket.tags("t") }
+        try bucket.delete(version: deleted)
+        let added = try bucket.put("new").version
+        #expect(try drain().isEmpty && list().consumers[0].progress.hasSkipped_p)
+        try replicate { $0.kinds = .max }
+        #expect(try drain().map(\.version) == [edited, added, deleted])
+        #expect(try !list().consumers[0].progress.hasSkipped_p)
+    }
+
+    @Test func `deletions beyond the queue limit are found by a scan`() throws {
+        try bucket.apply(bucket.make.raiseRules(to: FeatureVersion.integrity))
+        try bucket.set(.enabled)
+        try replicate { $0.kinds = .max }
+        for _ in 0..<400 { try bucket.delete(version: bucket.put().version) }
+        #expect(try drain().count { $0.kind == .delete } == 400)
+        #expect(try list().consumers[0].progress.gap == 0)
+    }
+
+    @Test func `a recheck makes versions pending at once, and needs feature version 5`() throws {
+        try bucket.set(.enabled)
+        try replicate()
+        let version = try bucket.put().version
+        #expect(try drain().count == 1)
+        try control(.recheck)
+        #expect(try state(version).status == .completed)
+        try bucket.apply(bucket.make.raiseRules(to: FeatureVersion.integrity))
+        try control(.recheck)
+        #expect(try state(version).status == .pending)
+        #expect(try drain().map(\.isResync) == [true])
+        #expect(try state(version).status == .completed && !bucket.usage().settings.isResyncing)
+    }
+
     @Test func `the last changes of a deleted bucket are delivered`() throws {
         try set([spec(1)])
         try bucket.put()

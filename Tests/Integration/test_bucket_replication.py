@@ -149,7 +149,7 @@ class Basics(ReplicationCase):
     def test_a_refused_object_does_not_stop_the_rest(self):
         self.create()
         self.replicate()
-        refused, after = self.put("minio//refuses"), self.put("next")
+        refused, after = self.put("n" * 256), self.put("next")
         self.drain(failed=2)
         self.assertEqual((self.status(refused), self.status(after)), ("FAILED", "COMPLETED"))
         self.assertIn("XMinioInvalidObjectName", self.failures())
@@ -304,6 +304,7 @@ class Faults(ReplicationCase):
         self.s3.put_object_tagging(**version, Tagging=TAGS)
         self.s3.put_object_retention(**version, Retention=governance(1))
         self.assert_equal()
+        self.command("replication", "verify", self.name, "--deep")
 
 
 class OtherStore(ReplicationCase):
@@ -327,6 +328,17 @@ class OtherStore(ReplicationCase):
         self.drain()
         sides = record(self.s3, self.name), record(self.remote, self.copies["seaweed"])
         self.assertEqual(*([(each["Key"], each["bytes"], each.get("tags")) for each in side] for side in sides))
+        self.command("replication", "verify", self.name, "--deep")
+
+    def test_keys_that_seaweedfs_merges(self):
+        self.add_target("merging")
+        self.create(["merging"])
+        self.replicate()
+        kept, refused = ["a", "a/b", "b/c"], ["/a", "b//c", "b\\c", "b/../a", "a.versions/x", ".uploads/x", "data/"]
+        for key in kept + refused:
+            self.put(key, key.encode())
+        self.drain(failed=len(refused))
+        self.assertEqual(sorted(keys(self.remote, self.copies["merging"])), kept)
 
 
 @needs_vault
@@ -361,6 +373,7 @@ class Encrypted(ReplicationCase):
             self.assertEqual([entry["bytes"] for entry in record(self.remote, copy)], expected)
             for key in ("one", "parts"):
                 self.assertIn(MinIO.KMS_KEY, self.remote.head_object(Bucket=copy, Key=key)["SSEKMSKeyId"])
+        self.command("replication", "verify", self.name, "--deep")
 
     def test_a_customer_key_is_refused(self):
         self.create(["minio"])

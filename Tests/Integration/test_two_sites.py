@@ -23,6 +23,9 @@ from vault_server import VaultServer, needs_vault
 GUIDE = (Path(__file__).parents[2] / "docs/operate/failover.md").read_text()
 POLICY, RULES = re.findall(r"(?s)```json\n(.*?)```", GUIDE)
 LATER = datetime.datetime(2200, 1, 1, tzinfo=datetime.timezone.utc)
+# What the guide had before it replicated deletions, and clusters still store.
+OLD_POLICY = re.sub(r'"s3:(DeleteObjectVersion|List\w+|GetObject\w*)"', '"s3:PutObject"', POLICY)
+OLD_RULES = RULES.replace(":mirror:", ":replication:")
 
 
 def raw(site):
@@ -83,17 +86,25 @@ class SitesCase(ClusterCase):
         key = json.loads(run(site, "key", "create", "--policy", file, "--json").stdout)
         return {"access-key": key["id"], "secret-key": key["secret"]}
 
-    def link(self, source, destination, document=POLICY):
+    def link(self, source, destination, document=POLICY, rules=RULES):
         """The target has the bucket's name."""
         add_target(source, self.name, "s3", destination.endpoint, secrets=self.peer_key(destination, document))
-        rules = json.loads(RULES.replace("peer", self.name).replace("photos", self.name))
-        source.s3().put_bucket_replication(Bucket=self.name, ReplicationConfiguration=rules)
+        self.put_rules(source, rules)
 
-    def link_both(self, document=POLICY):
+    def put_rules(self, site, rules=RULES, **changes):
+        rules = json.loads(rules.replace("peer", self.name).replace("photos", self.name))
+        rules["Rules"][0].update(changes)
+        site.s3().put_bucket_replication(Bucket=self.name, ReplicationConfiguration=rules)
+
+    def link_both(self, document=POLICY, rules=RULES):
         for site in self.sites:
             self.enable_lock(site)
-        self.link(self.east, self.west, document)
-        self.link(self.west, self.east, document)
+        self.link(self.east, self.west, document, rules)
+        self.link(self.west, self.east, document, rules)
+
+    def replication(self, site, action, *flags, code=0):
+        done = run(site, "replication", action, self.name, *flags, *(["--timeout", "90s"] if action == "wait" else []), code=code)
+        return done.stdout + done.stderr
 
     def put(self, site, key="k", body=b"data", **options):
         where = {"Bucket": self.name, "Key": key}
@@ -130,6 +141,8 @@ class TwoWay(SitesCase):
             self.put(site)
             site.s3().delete_object(**self.where)
         self.link_both()
+        # West's first scan includes the replicas that have arrived by then.
+        before = self.assert_converged(3)
         self.put(self.east, "empty", b"")
         self.put(self.east, "a/../ü ?+%//", os.urandom(100_000), ChecksumAlgorithm="SHA1")
         described = self.put(
@@ -138,15 +151,17 @@ class TwoWay(SitesCase):
         )
         self.upload(self.west, "parts", {2: 5 << 20, 7: 10}, ChecksumAlgorithm="SHA256", Tagging="x=1")
         self.upload(self.west, "empty part", {1: 0})
-        self.assertEqual(self.assert_converged(8), [6, 4])
+        self.assertEqual(self.assert_converged(8), [before[0] + 3, before[1] + 2])
         statuses = [site.s3().head_object(**described)["ReplicationStatus"] for site in self.sites]
         self.assertEqual(statuses, ["COMPLETED", "REPLICA"])
 
         self.west.s3().put_object_legal_hold(**described, LegalHold={"Status": "ON"})
         self.east.s3().delete_object_tagging(**described)
-        self.assertEqual(self.assert_converged(8), [7, 5])
+        self.assertEqual(self.assert_converged(8), [before[0] + 4, before[1] + 3])
         head = self.east.s3().head_object(**described)
         self.assertEqual((head["ObjectLockLegalHoldStatus"], head.get("TagCount")), ("ON", None))
+        for site in self.sites:
+            self.assertIn("10 compared", self.replication(site, "verify", "--deep"))
 
     def test_concurrent_changes_converge_without_loops(self):
         self.link_both()
@@ -164,24 +179,40 @@ class TwoWay(SitesCase):
             list(pool.map(change, [site.s3(attempts=1) for site in self.sites * 2]))
         self.assertEqual(self.assert_converged(25), [29, 28])
 
-    def test_version_deletes_only_when_asked_for(self):
-        self.link_both(POLICY.replace('"s3:DeleteObject"', '"s3:DeleteObject*"'))
-        kept, removed = self.put(self.east), self.put(self.east)
+    def make_and_undo_mistakes(self):
+        good = self.put(self.east, body=b"good")
+        bad = self.put(self.west, body=b"bad")
+        self.assert_converged(2)
         marker = {**self.where, "VersionId": self.east.s3().delete_object(**self.where)["VersionId"]}
         self.assert_converged(2)
-        self.east.s3().delete_object(**kept)
-        self.west.s3().put_object_tagging(**kept, **tagging("west"))
-        for site in self.sites:
-            wait_drained(site, "replication", self.name)
-        self.assertEqual([("k", kept["VersionId"]) in contents(site, self.name) for site in self.sites], [False, True])
+        for version in (marker, bad):
+            self.east.s3().delete_object(**version)
+        return good
 
-        path = f"/{self.name}?replication"
-        rules = re.sub(b"<DeleteReplication>.*</DeleteReplication>", b"", raw(self.west).request("GET", path).body)
-        rules = rules.replace(b"</Rule>", b"<DeleteReplication><Status>Enabled</Status></DeleteReplication></Rule>")
-        self.assertEqual(raw(self.west).request("PUT", path, body=rules).status, 200)
-        for version in (kept, removed, marker):
-            self.west.s3().delete_object(**version)
-        self.assert_converged(0)
+    def test_an_undelete_arrives(self):
+        self.link_both()
+        good = self.make_and_undo_mistakes()
+        self.replication(self.east, "wait")
+        self.assertEqual(self.west.s3().head_object(**self.where)["VersionId"], good["VersionId"])
+        self.replication(self.west, "resync")
+        self.assert_converged(1)
+
+    def test_deletions_are_reported_and_kept_unless_asked_for(self):
+        self.link_both(OLD_POLICY, OLD_RULES)
+        good = self.make_and_undo_mistakes()
+        self.replication(self.east, "wait", code=2)
+        self.assertEqual(self.replication(self.east, "failures", code=None).count("remains there"), 2)
+        self.assertEqual(len(contents(self.west, self.name)) - 1, 2)
+        self.replication(self.west, "resync")
+        self.replication(self.west, "wait", code=2)
+        self.assertEqual(self.east.s3().head_object(**self.where)["VersionId"], good["VersionId"])
+        self.assertIn("s3:ListBucketVersions", self.replication(self.east, "verify", code=1))
+
+        # The remedy that the failure names.
+        run(self.east, "target", "update", self.name, secrets=self.peer_key(self.west))
+        self.put_rules(self.east)
+        self.replication(self.east, "retry")
+        self.assert_converged(1)
 
 
 class Failover(SitesCase):

@@ -27,6 +27,21 @@ struct ConfigurationTests {
         }
     }
 
+    @Test func aMirrorReplicatesDeletions() throws {
+        let mirror = "arn:dstorage:mirror::t:copy"
+        let role = "<Role>arn:aws:iam::000000000000:role/mirror/t</Role>"
+        let bucket = BucketInfo(
+            id: BucketID(rawValue: 1), name: "b", created: WallTime(milliseconds: 0), owner: "")
+        for text in [rule(arn: mirror), role + rule(arn: "arn:aws:s3:::copy")] {
+            let parsed = try parse(text)
+            let name = parsed.destinations[0]
+            let spec = try parsed.consumer(for: name, at: ProtoTarget(), of: bucket)
+            #expect(name.target == "t" && spec.rules[0].takes(.delete))
+        }
+        let off = "<DeleteReplication><Status>Disabled</Status></DeleteReplication>"
+        #expect(throws: S3Error.self) { try parse(rule(off, arn: mirror)) }
+    }
+
     @Test func rulesWithoutFilterReplicateMarkersButNoDeletions() throws {
         let parsed = try parse(rule("<Prefix>a</Prefix>") + rule("<Prefix>b</Prefix>"))
         let bucket = BucketInfo(

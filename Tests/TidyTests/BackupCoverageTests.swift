@@ -8,6 +8,7 @@ struct BackupCoverageTests {
         "cluster", "buckets", "users", "access_keys", "documents", "iam", "targets", "deletions",
         "revocations", "heads", "versions", "bodies", "tags", "uploads", "parts", "bucket_usage",
         "version_aliases", "consumers", "consumer_specs", "consumer_documents",
+        "replication_history", "deleted_versions",
     ]
 
     /// By the reason.

@@ -140,7 +140,7 @@ struct DeliverySurvey {
         let (missed, remedy) =
             target.kind == .notification
             ? ("events", "reconcile its receiver with a listing")
-            : ("version deletions", "delete those versions there")
+            : ("version deletions", "find their replicas with `\(command) verify` and delete them")
         let filling =
             "has used \(percent) % of its queue limit, near which events are dropped: restore "
             + "delivery, or run `dstnode target update \(target.name) --queue-limit SIZE`"
