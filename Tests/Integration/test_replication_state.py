@@ -8,7 +8,7 @@ import subprocess
 import pytest
 
 from bucket_record import version_listing
-from cluster import DSTNODE, wait_until
+from cluster import DSTNODE, plain_environment, wait_until
 from replication_case import OFF, ReplicationCase, configure, rule, versioned
 from targets import run
 from test_bucket_replication import TAGS, governance, keys
@@ -101,6 +101,23 @@ class Sites(SitesCase):
         run(self.east, "target", "resume", self.name)
         self.replication(self.east, "wait")
         self.assert_converged(1)
+
+    def test_a_recovered_catalogue_that_lacks_only_a_marker(self):
+        self.west = self.new_site()
+        self.sites = (self.east, self.west)
+        self.west.s3().create_bucket(Bucket=self.name)
+        self.fill()
+        backups, node = self.west.directory / "backups", self.west.nodes[0]
+        run(self.west, "backup", "create", "--to", backups)
+        self.east.s3().delete_object(**self.where)
+        self.replication(self.east, "wait")
+        node.kill()
+        shutil.rmtree(node.data / "coordinator")
+        environment = {**plain_environment(), **node.environment}
+        subprocess.run([DSTNODE, "restore", "--from", backups, "--yes"], env=environment, check=True, timeout=120)
+        self.west.start()
+        self.replication(self.east, "wait")
+        self.assertEqual(keys(self.west.s3(), self.name), ["from west", "k", "k"])
 
     def test_catching_up(self):
         own, replica = self.fill()
@@ -240,6 +257,7 @@ class Stores(ReplicationCase):
             request.url += f"?versionId={head['VersionId']}"
             request.headers["x-minio-source-etag"] = head["ETag"].strip('"')
 
+        s3.delete_object(Bucket=copy, Key="key", VersionId=head["VersionId"])
         s3.meta.events.register_first("before-sign.s3.PutObject", forge)
         s3.put_object(Bucket=copy, Key="key", Body=data[:-1] + bytes([data[-1] ^ 1]))
         self.assertEqual((self.differences(), self.differences("--deep")), ([[]], [[("key", "content")]]))

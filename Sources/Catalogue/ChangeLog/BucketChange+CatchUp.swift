@@ -105,7 +105,7 @@ extension BucketChange {
             // A destination that was added later may be an earlier one under a new name.
             let isDue =
                 known == nil
-                ? rule.takes(.delete) && rule.includesExisting
+                ? rule.takes(.delete) && rule.includesExisting && !deleted.version.isEmpty
                 : rule.followsDeletions && !entry.keepsReplica && (entry.isOwed || scan.isResync)
             if isDue, try find(deleted.key, version: deleted.version) == nil {
                 guard try append(deleted, entry, by: rule, to: queue) else { return false }

@@ -93,6 +93,7 @@ extension BucketChange {
         }
         scan.examined += UInt64(count)
         queue.state.progress.scan = scan
+        range.writer.consumers.markChanged(queue)
         if count > 0 { range.queues.announce(queue) }
         return count
     }

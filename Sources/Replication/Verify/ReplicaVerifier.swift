@@ -51,7 +51,10 @@ struct ReplicaVerifier: Sendable {
             marker = (Array(key.utf8), cursor?.versionId.flatMap { VersionID(anyText: $0) })
         }
         // A key that may not list gets that reason first, since a HEAD cannot tell what it lacks.
-        if cursor == nil { _ = try await bucket.page(prefix: "", after: nil, limit: 1) }
+        if cursor == nil {
+            let text = String(decoding: prefix, as: UTF8.self)
+            _ = try await bucket.page(prefix: text, after: nil, limit: 1)
+        }
         let listing = try await source.page(
             prefix: prefix, after: marker, limit: ReplicationLimits.verifiedVersions)
         let comparison = VersionComparison(
