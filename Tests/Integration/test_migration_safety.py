@@ -12,13 +12,14 @@ from all_in_one import AllInOneCluster
 from cluster import DSTNODE, http_get, s3_client
 from event_receivers import Webhook
 from migration_case import MigrationCase
-from source_stores import MinIO
+from source_stores import MinIO, SourceProxy
 from targets import add_target, run, wait_drained
 from vault_server import VaultServer, needs_vault
 
 pytestmark = pytest.mark.extended
 
 TAGS = {"TagSet": [{"Key": "kept", "Value": "yes"}]}
+RULE = {"ID": "old", "Status": "Enabled", "Filter": {"Prefix": "tmp/"}, "Expiration": {"Days": 30}}
 
 
 def read(s3, bucket, key, **options):
@@ -32,6 +33,10 @@ def read(s3, bucket, key, **options):
 def contents(s3, bucket):
     listed = s3.list_objects_v2(Bucket=bucket).get("Contents", [])
     return {entry["Key"]: read(s3, bucket, entry["Key"]) for entry in listed}
+
+
+def rule_status(s3, bucket):
+    return s3.get_bucket_lifecycle_configuration(Bucket=bucket)["Rules"][0]["Status"]
 
 
 def put(s3, bucket, *keys, body=b"old", **options):
@@ -164,17 +169,13 @@ class TakenUpAgain(SafetyCase):
             self.new.delete_object(Bucket=bucket, Key=key)
         return bucket, {"kept": b"old", "replaced": b"new", "tagged": b"old", "uncopied": b"old", "written": b"new"}
 
-    def restored(self, bucket):
-        """Replaces the bucket by its backup, in a cluster without a running migration."""
-        backups = self.cluster.directory / f"backups-{bucket}"
-        warning = run(self.cluster, "backup", "create", "--with-data", "--to", str(backups)).stderr
-        self.migrate("cancel", "--yes", code=None)
-        for key in contents(self.new, bucket):
-            self.new.delete_object(Bucket=bucket, Key=key)
-        self.new.delete_bucket(Bucket=bucket)
-        environment = {**self.cluster.client_environment(), "ENCRYPTION_KEY": self.cluster.secrets()["ENCRYPTION_KEY"]}
-        subprocess.run([DSTNODE, "backup", "restore", backups, "--bucket", bucket], env=environment, check=True, timeout=300)
-        return warning
+    def back_up(self, backups):
+        """Returns the warnings."""
+        return run(self.cluster, "backup", "create", "--with-data", "--to", backups).stderr
+
+    def restore(self, cluster, *arguments):
+        environment = {**cluster.client_environment(), "ENCRYPTION_KEY": self.cluster.secrets()["ENCRYPTION_KEY"]}
+        subprocess.run([DSTNODE, "backup", "restore", *arguments], env=environment, check=True, timeout=300)
 
     def assert_finishes(self, bucket, expected, notice):
         self.assertIn(notice, self.start("--bucket", bucket, "--dry-run").stdout)
@@ -195,17 +196,54 @@ class TakenUpAgain(SafetyCase):
         del expected["kept"]
         self.assert_finishes(bucket, expected | {"uncopied": b"later", "added": b"old"}, "It continues")
 
-    def test_after_a_restore(self):
+    def test_after_a_restore_into_a_new_cluster(self):
         bucket, expected = self.changed()
-        self.assertIn("a migration is running", self.restored(bucket))
+        self.old.put_bucket_lifecycle_configuration(Bucket=bucket, LifecycleConfiguration={"Rules": [RULE]})
+        self.copy(bucket)
+        backups = self.cluster.directory / "whole-backups"
+        self.assertIn("a migration is running", self.back_up(backups))
         self.cluster.nodes[0].wait_for_log("the backup lacks the objects that the running migration has not copied")
-        self.assert_finishes(bucket, expected, "It continues")
+        other = AllInOneCluster("migration-restored")
+        self.addCleanup(other.close)
+        other.start()
+        self.restore(other, backups)
+        run(other, "hold", "release")
+        s3, there = other.s3(), other.client_environment()
+        self.assertEqual(rule_status(s3, bucket), "Disabled")
+        self.migrate("start", "--from", self.source.url, "--bucket", bucket, **there)
+        self.migrate("finish", **there)
+        self.assertEqual((contents(s3, bucket), rule_status(s3, bucket)), (expected, "Enabled"))
+
+    def test_deletes_bind_although_nothing_was_copied(self):
+        bucket = self.source_bucket()
+        self.paused(bucket)
+        put(self.old, bucket, "deleted", "kept")
+        self.new.delete_object(Bucket=bucket, Key="deleted")
+        self.migrate("cancel", "--yes")
+        self.copy(bucket)
+        self.assertEqual(list(contents(self.new, bucket)), ["kept"])
+
+    def test_without_a_record_the_operator_is_told_that_deleted_objects_return(self):
+        bucket, expected = self.changed()
+        put(self.old, bucket, "unreadable")
+        proxy = SourceProxy(self.source.url)
+        self.addCleanup(proxy.close)
+        proxy.fail(f"/{bucket}/unreadable", 403, "AccessDenied")
+        self.start("--bucket", bucket, url=proxy.url)
+        self.migrate("finish", "--accept-failures")
+        returned = dict.fromkeys(["deleted", "deleted-uncopied", "unreadable"], b"old")
+        self.assert_finishes(bucket, expected | returned, "objects that were deleted here return")
 
     def test_after_a_restore_of_a_finished_one(self):
         bucket, expected = self.changed()
         self.migrate("finish")
         self.new.delete_object(Bucket=bucket, Key="kept")
-        self.restored(bucket)
+        backups = self.cluster.directory / "backups"
+        self.back_up(backups)
+        for key in contents(self.new, bucket):
+            self.new.delete_object(Bucket=bucket, Key=key)
+        self.new.delete_bucket(Bucket=bucket)
+        self.restore(self.cluster, backups, "--bucket", bucket)
         self.old.delete_object(Bucket=bucket, Key="uncopied")
         put(self.old, bucket, "added")
         del expected["kept"]
@@ -215,8 +253,7 @@ class TakenUpAgain(SafetyCase):
         bucket = self.source_bucket(locked=True)
         until = datetime.now(timezone.utc) + timedelta(days=9)
         put(self.old, bucket, "first", ObjectLockMode="COMPLIANCE", ObjectLockRetainUntilDate=until)
-        rule = {"ID": "old", "Status": "Enabled", "Filter": {"Prefix": "tmp/"}, "Expiration": {"Days": 30}}
-        self.old.put_bucket_lifecycle_configuration(Bucket=bucket, LifecycleConfiguration={"Rules": [rule]})
+        self.old.put_bucket_lifecycle_configuration(Bucket=bucket, LifecycleConfiguration={"Rules": [RULE]})
         self.source.mc("anonymous", "set", "download", f"source/{bucket}")
         self.copy(bucket)
         self.migrate("cancel", "--yes")
@@ -225,7 +262,7 @@ class TakenUpAgain(SafetyCase):
         self.copy(bucket)
         self.migrate("finish")
         self.assertEqual(list(contents(self.new, bucket)), ["first", "second"])
-        self.assertEqual(self.new.get_bucket_lifecycle_configuration(Bucket=bucket)["Rules"][0]["Status"], "Enabled")
+        self.assertEqual(rule_status(self.new, bucket), "Enabled")
         self.assertEqual(http_get(self.cluster.nodes[0].address, f"/{bucket}/first")[0], 403)
 
     def test_another_source_is_refused(self):

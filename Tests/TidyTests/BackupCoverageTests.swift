@@ -8,7 +8,7 @@ struct BackupCoverageTests {
         "cluster", "buckets", "users", "access_keys", "documents", "iam", "targets", "deletions",
         "revocations", "heads", "versions", "bodies", "tags", "uploads", "parts", "bucket_usage",
         "version_aliases", "consumers", "consumer_specs", "consumer_documents",
-        "replication_history", "deleted_versions",
+        "replication_history", "deleted_versions", "changed_keys", "overrides",
     ]
 
     /// By the reason.
@@ -27,7 +27,6 @@ struct BackupCoverageTests {
         ],
         "the job of a migration, which the restore reports as interrupted": [
             "migration", "migration_buckets", "migration_settings", "migration_failures",
-            "changed_keys", "overrides",
         ],
         "scratch space, in no catalogue": [
             "runs", "entries", "unclaimed_bodies", "loose_bodies", "unclaimed_uploads",

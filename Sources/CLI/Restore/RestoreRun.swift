@@ -58,7 +58,7 @@ struct RestoreRun {
         }
         if bucket.hasRestore { try skip(partial: name) }
         _ = try plan.documents(try system.documents(of: bucket.id))
-        let new = plan.destination(of: bucket, random: 0)
+        let new = plan.destination(of: try interrupted(bucket).bucket, random: 0)
         let reply = try await client.change(.reserve(new), of: source.id)
         hasBegun = true
         return reply.buckets.filter { $0.name == new.name }
@@ -94,7 +94,8 @@ struct RestoreRun {
             }
             guard index >= start else { continue }
             if case .bucket(let bucket) = record.kind {
-                record.bucket = plan.destination(of: bucket, random: .random(in: 1 ... .max))
+                record.bucket = plan.destination(
+                    of: try interrupted(bucket).bucket, random: .random(in: 1 ... .max))
             }
             batch.records.append(record)
             bytes += try record.serializedData().count
@@ -106,6 +107,10 @@ struct RestoreRun {
             (batch, bytes) = (.with { $0.first = UInt64(index + 1) }, 0)
             progress.show("restoring users, keys and names: \(index + 1) of \(records.count)")
         }
+    }
+
+    private func interrupted(_ bucket: ProtoBucket) throws -> RestoredMigration {
+        try RestoredMigration(bucket, documents: try system.documents(of: bucket.id))
     }
 
     private mutating func skip(partial name: String) throws {
@@ -150,7 +155,7 @@ struct RestoreRun {
             hasBegun = plan.isWhole
             return try skip(partial: old.name)
         }
-        let documents = try plan.documents(try system.documents(of: old.id))
+        let documents = try plan.documents(try interrupted(old).documents)
         let state = try await client.step(.open(content.settings), in: new)
         var fill = BucketFill(
             source: source, transfer: transfer, plan: plan, allowsDamage: allowsDamage, bucket: new,
@@ -187,7 +192,8 @@ struct RestoreRun {
         if old.migration == .active {
             note(
                 "\(new.name) was being migrated, and has only the objects copied until then. "
-                    + "`dstnode migrate start` from the same source continues the migration.")
+                    + "Its imported lifecycle rules are disabled. `dstnode migrate start` from the "
+                    + "same source continues the migration.")
         }
         if plan.isWhole, content.undelivered > 0 {
             note(
@@ -197,7 +203,9 @@ struct RestoreRun {
         if !plan.isWhole, !content.consumers.isEmpty {
             note("The notification and replication rules of \(old.name) were not restored.")
         }
-        if !plan.isWhole, documents.contains(where: { $0.kind == .lifecycle }) {
+        if !plan.isWhole, old.migration != .active,
+            documents.contains(where: { $0.kind == .lifecycle })
+        {
             note("The lifecycle rules of \(new.name) apply from now on, by the original dates.")
         }
     }

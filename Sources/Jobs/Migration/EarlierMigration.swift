@@ -8,7 +8,7 @@ import S3
 
 /// What a bucket that exists here means for a migration that is about to take it.
 struct EarlierMigration {
-    /// The bucket holds data, from the same source or from clients.
+    /// The bucket keeps its data, and its record of clients' changes.
     var resumes = false
     /// As the earlier migration left them; empty if they are unknown.
     var appliedSettings = Data()
@@ -17,31 +17,39 @@ struct EarlierMigration {
 
     /// - Throws: A permanent fault if the bucket holds data that has nothing to do with the source.
     init(of bucket: BucketInfo, _ source: SourceBuckets, _ context: MigrationContext) async throws {
-        resumes = try await !context.objects.isEmpty(bucket.id)
+        let isEmpty = try await context.objects.isEmpty(bucket.id)
         guard bucket.migration != .none else {
-            if resumes { throw MigrationPreflight.holdsData(bucket.name) }
+            if !isEmpty { throw MigrationPreflight.holdsData(bucket.name) }
             return
         }
         let origin = try await context.origin(of: bucket.name)
+        let settings = try await context.objects.importSettings(of: bucket.id)
         appliedSettings = origin.applied
+        // A bucket that was emptied after the end is meant for a new copy.
+        let isUntouched = settings.pastMigration.changesLeft == ImportBounds.laterChangesMax
+        if !isEmpty || isUntouched { resumes = try await Self.matches(bucket, origin, source) }
         guard resumes else {
+            if !isEmpty { throw MigrationPreflight.holdsData(bucket.name, from: "another source") }
             notice = "The bucket was empty, so what was deleted here is copied again."
             return
-        }
-        var row = ProtoMigrationBucket()
-        (row.name, row.id) = (bucket.name, bucket.id.rawValue)
-        // A migration gives a new bucket the source's date.
-        row.sourceCreatedMs =
-            origin.url.isEmpty ? bucket.created.milliseconds : origin.sourceCreatedMs
-        guard try await source.matches(row) ?? (origin.url == source.store.url) else {
-            throw MigrationPreflight.holdsData(bucket.name, from: "another source")
         }
         guard context.canResume else {
             let feature = "Taking up the migration of bucket \(bucket.name) again"
             let refusal = S3Error.needsVersion(FeatureVersion.integrity, for: feature)
             throw MigrationFault(.permanent, refusal.message)
         }
-        notice = Self.notice(try await context.objects.importSettings(of: bucket.id))
+        notice = Self.notice(settings)
+    }
+
+    private static func matches(
+        _ bucket: BucketInfo, _ origin: ProtoMigrationOrigin, _ source: SourceBuckets
+    ) async throws -> Bool {
+        var row = ProtoMigrationBucket()
+        (row.name, row.id) = (bucket.name, bucket.id.rawValue)
+        // A migration gives a new bucket the source's date.
+        row.sourceCreatedMs =
+            origin.url.isEmpty ? bucket.created.milliseconds : origin.sourceCreatedMs
+        return try await source.matches(row) ?? (origin.url == source.store.url)
     }
 
     private static func notice(_ settings: ProtoBucketSettings) -> String {

@@ -99,7 +99,7 @@ extension MigrationJob {
 
     /// Carries over what an earlier migration has left.
     ///
-    /// - Returns: Whether the bucket holds data.
+    /// - Returns: Whether it continues that migration.
     private func takeUp(
         _ bucket: BucketInfo, _ settings: SourceSettings, _ source: SourceBuckets
     ) async throws -> Bool {

@@ -3,7 +3,6 @@ import Foundation
 import Messages
 import ObjectStore
 import S3
-import S3Lifecycle
 
 /// Gives a bucket the source's settings, except those that a client has changed here.
 package struct SettingsSync: Sendable {
@@ -57,25 +56,16 @@ package struct SettingsSync: Sendable {
     ///
     /// - Returns: `applied`, by which a later migration enables them again.
     package func disableLifecycle(of bucket: BucketInfo, applied: Data) async throws -> Data {
-        let change = try await change(try await current(bucket)) { bucket in
-            // Without a record, the rules may be the source's.
+        var result = applied
+        _ = try await change(try await current(bucket)) { bucket in
+            result = applied
             guard let document = bucket.content(of: .lifecycle),
-                applied.isEmpty
-                    || SettingsDigests.digest(document)
-                        == SettingsDigests(stored: applied)[.lifecycle]
+                let disabled = try DisabledLifecycle(document, applied: applied)
             else { return DocumentChange() }
-            var rules = try LifecycleConfiguration(document: document).rules
-            for index in rules.indices { rules[index].isEnabled = false }
-            let disabled = LifecycleConfiguration(rules: rules).document
-            return disabled.count <= LifecycleConfiguration.bytesMax
-                ? .put(.lifecycle, disabled) : .delete(.lifecycle)
+            result = disabled.applied
+            return disabled.document.map { .put(.lifecycle, $0) } ?? .delete(.lifecycle)
         }
-        guard change.put[.lifecycle] != nil || change.delete.contains(.lifecycle) else {
-            return applied
-        }
-        var digests = SettingsDigests(stored: applied)
-        digests[.lifecycle] = SettingsDigests.digest(change.put[.lifecycle])
-        return digests.stored
+        return result
     }
 
     func digests(of bucket: BucketInfo) async throws -> SettingsDigests {

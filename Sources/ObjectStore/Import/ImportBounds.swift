@@ -29,6 +29,7 @@ package enum ImportBounds {
     static let requestLanes = 4
 
     /// The catalogue's limits.
+    package static let laterChangesMax: UInt32 = 1_000_000
     private static let headBytesMax = 32 << 10
     private static let tagsMax = 10
 

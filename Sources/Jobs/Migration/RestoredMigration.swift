@@ -1,0 +1,25 @@
+import Foundation
+import Messages
+import Migration
+
+/// A bucket of a backup, as a cancellation of its running migration would leave it: lifecycle rules
+/// must not act on an incomplete history. Pure.
+package struct RestoredMigration {
+    package private(set) var bucket: ProtoBucket
+    package private(set) var documents: [ProtoDocument]
+
+    package init(_ bucket: ProtoBucket, documents: [ProtoDocument]) throws {
+        (self.bucket, self.documents) = (bucket, documents)
+        guard bucket.migration == .active,
+            let index = documents.firstIndex(where: { $0.kind == .lifecycle }),
+            let disabled = try DisabledLifecycle(
+                Array(documents[index].content), applied: bucket.migrationOrigin.applied)
+        else { return }
+        if bucket.hasMigrationOrigin { self.bucket.migrationOrigin.applied = disabled.applied }
+        if let document = disabled.document {
+            self.documents[index].content = Data(document)
+        } else {
+            self.documents.remove(at: index)
+        }
+    }
+}
