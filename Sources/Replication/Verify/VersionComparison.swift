@@ -156,7 +156,7 @@ struct VersionComparison: Sendable {
                 return nil
             }
         }
-        return "it is current here; there, the \(latest.isMarker ? "delete marker" : "version") "
-            + "\(latest.id.prefix(128)) is"
+        let kind = latest.isMarker ? "delete marker" : "version"
+        return "the \(kind) \(latest.id.prefix(128)) is current there"
     }
 }
