@@ -227,7 +227,10 @@ package final class AccessStore: Sendable {
         }
         guard bucket.isConfigured else { return BucketAccess(bucket) }
         let version = DocumentVersion(timeline: timeline, revision: bucket.documentsRevision)
-        return try await buckets.value(of: bucket.id, atLeast: version)
+        var access = try await buckets.value(of: bucket.id, atLeast: version)
+        // A migration marks the bucket without changing its documents, so the cache misses that.
+        access?.info.migration = bucket.migration
+        return access
     }
 
     /// Commits what `plan` returns, on the very revision that it saw, and returns when every

@@ -9,7 +9,7 @@ import S3Lifecycle
 /// A property throws 503 only if its own stored document does not parse, so that the root key can
 /// still replace that document.
 package struct BucketAccess: Sendable {
-    package let info: BucketInfo
+    package internal(set) var info: BucketInfo
     /// A user's name.
     package let owner: String
     let revision: UInt64

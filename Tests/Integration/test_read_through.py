@@ -257,3 +257,14 @@ class ManyKeys(PausedMigration):
         self.migrate("finish")
         self.source.kill()
         self.assert_same("many", expected=seen)
+
+
+class ConfiguredBucket(MigrationCase):
+    def test_a_bucket_with_cached_settings_reads_through(self):
+        bucket = self.bucket(self.source_bucket())
+        self.new.put_bucket_tagging(Bucket=bucket, Tagging=TAGS)
+        self.assertEqual(object_listing(self.new, bucket), [])
+        self.start("--interval", "1h", "--wait")
+        self.migrate("pause")
+        self.old.put_object(Bucket=bucket, Key="late", Body=b"late")
+        self.assertEqual(self.new.get_object(Bucket=bucket, Key="late")["Body"].read(), b"late")
