@@ -1,0 +1,80 @@
+"""Random client operations among random operator steps, compared with a model after each step.
+
+MODEL_SEED is the first seed of the `Many` classes, and MODEL_SEEDS their count.
+"""
+
+import collections
+import os
+import unittest
+
+import pytest
+
+from model_run import Run
+from source_stores import MinIO, needs_sources
+
+FIRST_SEED = int(os.environ.get("MODEL_SEED", "1"))
+SEEDS = range(FIRST_SEED, FIRST_SEED + int(os.environ.get("MODEL_SEEDS", "200")))
+
+
+def with_seeds(seeds):
+    def add_tests(case):
+        for seed in seeds:
+            setattr(case, f"test_seed_{seed:03}", lambda self, seed=seed: self.check(seed))
+        return case
+
+    return add_tests
+
+
+@needs_sources
+class ModelCase(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.minio, cls.counts = MinIO(), collections.Counter()
+        cls.addClassCleanup(cls.minio.close)
+        cls.client = cls.minio.start().client()
+
+    @classmethod
+    def tearDownClass(cls):
+        print("\nmodel coverage:", ", ".join(f"{name} {count}" for name, count in sorted(cls.counts.items())))
+
+    def check(self, seed):
+        run, has_passed = Run(seed, self.minio, self.client), False
+        try:
+            run.play()
+            has_passed = True
+        finally:
+            run.close(keep=not has_passed)
+            self.counts.update(run.counts)
+            if not has_passed:
+                repeat = f"MODEL_SEED={seed} MODEL_SEEDS=1 scripts/test integration test_model.Many"
+                print(*run.log, f"seed {seed} failed; repeat it with: {repeat}", sep="\n")
+
+
+@with_seeds([1, 2])
+class Few(ModelCase):
+    pass
+
+
+# Four classes, because pytest runs each class in one process.
+@pytest.mark.extended
+@with_seeds(SEEDS[0::4])
+class Many1(ModelCase):
+    pass
+
+
+@pytest.mark.extended
+@with_seeds(SEEDS[1::4])
+class Many2(ModelCase):
+    pass
+
+
+@pytest.mark.extended
+@with_seeds(SEEDS[2::4])
+class Many3(ModelCase):
+    pass
+
+
+@pytest.mark.extended
+@with_seeds(SEEDS[3::4])
+class Many4(ModelCase):
+    pass
