@@ -107,7 +107,9 @@ class MigrationChecks(ChecksCase):
         self.assertEqual((report["buckets"], report["total"], report["fits"]), ({bucket: counts}, counts, True))
         self.assertAlmostEqual(report["space"]["storage"]["neededBytes"], 100_000, delta=1_000)
         self.assertGreater(report["space"]["coordinator"]["neededBytes"], 100)
-        self.assertEqual(subjects(report, bucket), ["lifecycle", "multipart uploads", "quota", "storage class", "versioning"])
+        self.assertEqual(
+            subjects(report, bucket),
+            ["keys under gone/", "lifecycle", "multipart uploads", "quota", "storage class", "versioning"])
         self.assertEqual(subjects(self.dry_run(self.source_bucket("empty")), "empty"), [])
         self.assertEqual(subjects(report, ""), ["CORS", "unlisted keys"])
         self.assertLessEqual(set(proxy.methods), {"GET", "HEAD"})
