@@ -20,7 +20,7 @@ enum ReplicationLimits {
     static let turnPause = Duration.milliseconds(5)
     /// Folders that are known not to be keys at a store.
     static let folders = 4_096
-    /// Without a recent replica, so many versions are examined to find a few that a store must have.
+    /// Without a recent replica, so many versions are examined for a few that a store must have.
     static let sampled = 32
     static let witnesses = 4
 

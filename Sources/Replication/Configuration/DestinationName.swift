@@ -30,8 +30,9 @@ package struct DestinationName: Hashable, Sendable {
         else {
             throw .invalidArgument(
                 "Bucket", arn,
-                "A destination is arn:dstorage:replication::TARGET:BUCKET, the same with mirror for "
-                    + "replication, or arn:aws:s3:::BUCKET with a Role that ends in role/TARGET.")
+                "A destination is arn:dstorage:replication::TARGET:BUCKET, "
+                    + "arn:dstorage:mirror::TARGET:BUCKET, or arn:aws:s3:::BUCKET "
+                    + "with a Role that ends in role/TARGET.")
         }
         (target, bucket) = (String(name), String(fields[5]))
     }

@@ -2,8 +2,8 @@ import Core
 import ObjectStore
 import Synchronization
 
-/// Refuses a version that a store would merge with another key, or that would hide another key or be
-/// hidden by one. It asks the store, which may hold keys that this site no longer has.
+/// Refuses a version that a store would merge with another key, or that would hide another key or
+/// be hidden by one. It asks the store, which may hold keys that this site no longer has.
 final class KeyGuard: Sendable {
     private struct Name: Hashable {
         let bucket: String

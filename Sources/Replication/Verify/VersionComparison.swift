@@ -105,7 +105,7 @@ struct VersionComparison: Sendable {
         let size = replica.headers["content-length"].flatMap { UInt64($0) } ?? 0
         guard size == head.size else { return "\(head.size) bytes here, \(size) there" }
         let etag = ETag.withoutQuotes(replica.headers["etag"] ?? "")
-        // Encryption changes an ETag, and another store computes its own from the parts that it got.
+        // Encryption changes an ETag, and another store computes its own from its parts.
         let isClear = !replica.headers.has("x-amz-server-side-encryption") && !head.hasCustomerKey
         let isDigest = head.partCount == 0 && !head.hasOrigin && !head.replication.isReplica
         let isKept =
