@@ -110,13 +110,10 @@ class Bucket:
     def detach(self):
         self.versions = {name: replace(version, follows_source=False) for name, version in self.versions.items()}
 
-    def resume(self, source, was_finished, has_replicated):
-        """A migration starts again. Replication has made its record of deletions incomplete."""
-        if was_finished or has_replicated:
-            self.detach()
-            self.overridden &= set() if has_replicated else source.versions.keys()
-        if not self.versions and was_finished:
-            self.overridden = set()
+    def adopt(self, source):
+        """A migration starts again without a complete record of changes: all that is here stays."""
+        self.detach()
+        self.overridden &= source.versions.keys()
 
     def possible_copies(self, source, name):
         """The states in which an interrupted migration may leave a name; None stands for no version."""

@@ -5,7 +5,7 @@ import subprocess
 from collections import namedtuple
 
 from cluster import DSTNODE
-from model_clients import NOT_IN_MINIO, refused
+from model_clients import NOT_IN_MINIO, ObjectClient, refused
 from model_stores import CODED_BYTES_MIN, Store, expect
 from replication_case import rule, versioned
 from test_two_sites import POLICY, RULES
@@ -81,11 +81,33 @@ class Migration(Steps):
             if self.migrate("start", "--from", self.run.minio.url, "--bucket", self.photos, codes=(1, 2)).returncode == 2:
                 self.migrate("cancel", "--yes", *TIMEOUT)
             Replication(self.run).remove_rule()
-        for here, source in self.pairs():
-            has_replicated = self.state.has_replicated and here is self.state.buckets["photos"]
-            here.resume(source, self.state.migration == "finished", has_replicated)
-        self.state.has_replicated = False
+        adopted = []
+        for bucket, (here, source) in zip(MIGRATED, self.pairs(), strict=True):
+            has_replicated = self.state.has_replicated and bucket == "photos"
+            if has_replicated or self.state.migration == "finished":
+                here.adopt(source)
+                adopted += [bucket] if has_replicated or not here.versions else []
         self.migrate_start()
+        for bucket in adopted:
+            self.delete_again(bucket)
+
+    def delete_again(self, bucket):
+        """As `start` warns, deleted versions may return to a bucket that is empty or has replicated."""
+        here, source = self.state.buckets[bucket], self.run.source.state.buckets[bucket]
+        deleted = sorted(here.overridden - here.versions.keys(), key=lambda name: source.versions[name].time)
+        returned = [name for name in deleted if self.site.read(bucket, *name)]
+        here.overridden -= set(returned)
+        here.follow(source)
+        client = ObjectClient(self.run, self.site, bucket)
+        for name in returned:
+            self.run.counts["deleted_again"] += 1
+            if not here.versions[name].is_locked:
+                client.remove(here.versions[name])
+            elif self.run.peer:
+                # The peer remembers the deletion, and would refuse this version for ever.
+                self.run.retire(self.run.peer)
+                Replication(self.run).forget_peer()
+                self.run.peer = None
 
     def migrate_pause(self):
         self.migrate("pause")
@@ -147,13 +169,13 @@ class Replication(Steps):
     def configure(self, site, rules):
         if rules:
             site.s3.put_bucket_replication(Bucket=self.photos, ReplicationConfiguration={"Role": "", "Rules": rules})
+            site.state.has_replicated = True
         else:
             site.s3.delete_bucket_replication(Bucket=self.photos)
 
     def set_rule(self, site, status):
         self.configure(site, self.rules(status))
         site.state.rule = status
-        site.state.has_replicated |= bool(status)
 
     def point(self, site, other):
         """Makes `other` the target `peer` of `site`."""
@@ -167,10 +189,26 @@ class Replication(Steps):
 
     def wait(self, site, other):
         done = site.run("replication", "wait", self.photos, *TIMEOUT, code=None)
+        if done.returncode == 2 and self.lift_stale_holds(site, other):
+            done = site.run("replication", "wait", self.photos, *TIMEOUT, code=None)
         if done.returncode:
             failures = site.run("replication", "failures", self.photos, code=None).stdout
             raise AssertionError(f"{site.title}: wait exited with {done.returncode}: {done.stdout}{done.stderr}{failures}")
         other.state.buckets["photos"].receive(site.state.buckets["photos"])
+
+    def lift_stale_holds(self, site, other):
+        """A hold's removal is not sent once its version is deleted, so the peer refuses the deletion."""
+        model, lifted = site.state.buckets["photos"], False
+        for failure in site.admin("GET", f"replication/{self.photos}/failures")["failures"]:
+            name = failure["key"], failure["versionId"]
+            if failure["change"] == "delete" and name in model.removed and name in self.run.released:
+                where = {"Bucket": self.photos, "Key": name[0], "VersionId": name[1]}
+                other.s3.put_object_legal_hold(**where, LegalHold={"Status": "OFF"})
+                self.run.counts["stale_hold_lifted"] += 1
+                lifted = True
+        if lifted:
+            site.admin("POST", f"replication/{self.photos}/retry")
+        return lifted
 
     def add_peer(self):
         self.run.peer = peer = self.run.new_site().start()
@@ -208,7 +246,7 @@ class Replication(Steps):
         self.run.check(self.run.peer)
 
     def wait_without_rule(self):
-        if self.site.run("replication", "wait", self.photos, *TIMEOUT, code=None).returncode == 0:
+        if command(self.site, {}, "replication", "wait", self.photos, *TIMEOUT, codes=(0, 1, 2)).returncode == 0:
             self.run.peer.state.buckets["photos"].receive(self.state.buckets["photos"])
             self.run.check(self.run.peer)
 
