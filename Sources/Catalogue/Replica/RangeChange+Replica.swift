@@ -159,6 +159,7 @@ extension BucketChange {
         }
         try logRemoval(.delete, of: old, isFromPeer: true)
         try remove(removable)
+        try recordLocalChange(old.key, overriding: .version(old.id))
         return nil
     }
 

@@ -56,6 +56,10 @@ struct EarlierMigration {
         if settings.knowsChanges {
             return "It continues. What clients have written or deleted here stays so."
         }
+        if settings.pastMigration.changesLeft > 0 {
+            return "It continues. What clients have written or deleted here stays so. The bucket "
+                + "has replicated, so only what the source has gained is copied."
+        }
         if settings.pastMigration.finishedMs != 0 {
             return "It had finished. Everything here stays, and only what the source has gained "
                 + "since is copied. An older version that is missing here counts as deleted."

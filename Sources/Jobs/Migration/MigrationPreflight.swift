@@ -122,6 +122,12 @@ struct MigrationPreflight: Sendable {
             if let bucket = try await context.bucket(named: name) {
                 try Self.check(bucket, belongsTo: request.owner)
                 _ = try await EarlierMigration(of: bucket, source, context)
+                if context.follower.state.targetsRevision != 0,
+                    try await context.objects.consumerDocument(.replication, of: bucket.id) != nil
+                {
+                    return "Bucket \(name) has a replication configuration. Delete that, and put "
+                        + "it again after the migration."
+                }
             }
             return nil
         } catch {
