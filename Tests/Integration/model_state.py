@@ -93,7 +93,7 @@ class Bucket:
     def suspect_folders(self):
         """Of a source: the objects that may hide keys, for all that a migration can know."""
         keys = {key for key, _ in self.past}
-        empty = {key for (key, _), states in self.past.items() if any(state.body == b"" for state in states)}
+        empty = {key for (key, _), states in self.past.items() if any(not state.body for state in states)}
         return {key + "/" for key in keys if key in empty or any(other.startswith(key + "/") for other in keys)}
 
     def follow(self, source):

@@ -50,7 +50,7 @@ class ModelCase(unittest.TestCase):
                 print(*run.log, f"seed {seed} failed; repeat it with: {repeat}", sep="\n")
 
 
-@with_seeds([1, 2])
+@with_seeds([2, 16])
 class Few(ModelCase):
     pass
 
