@@ -191,7 +191,9 @@ struct ReadThroughTests {
         #expect(
             outcomes.map { $0.map(\.isDeleteMarker) }
                 == [locked, .success(false), locked, .success(false), .success(true)])
-        #expect(!source.takeRequests().contains { $0.kind == .read })
+        // Only the version that has become current is copied.
+        #expect(source.takeRequests().count { $0.kind == .read } == 1)
+        #expect(try await fixture.storedCount() == 2)
         source.state.withLock { $0.outage = .unavailable("down") }
         await expectUnavailable { try await fixture.service.delete(fixture.address("k", held)) }
     }
