@@ -78,8 +78,8 @@ package struct SourceSettings: Sendable {
             "MinIO has one setting for all buckets, cors_allow_origin, which allows every origin "
             + "by default. Put a CORS configuration on each bucket that browsers use."
         let unlisted =
-            "MinIO hides the keys under a/ while the key a has a version or delete marker. They are "
-            + "copied if clients read or list them here. If applications write both, rename a "
+            "MinIO hides the keys under a/ while the key a has a version or delete marker. They "
+            + "are copied if clients read or list them here. If applications write both, rename a "
             + "before finishing."
         return [
             MigrationOmission(bucket: "", subject: "CORS", reason: reason),

@@ -9,7 +9,7 @@ import S3Client
 import Synchronization
 
 extension RemoteBucket {
-    /// MinIO's HEAD of an encrypted folder object has the encrypted ETag, unlike its GET and listing.
+    /// MinIO's HEAD of an encrypted folder object has the encrypted ETag, unlike its GET.
     private static let encryptedETagLength = 96
 
     func head(_ key: ObjectKey, version: VersionID?) async throws(SourceError) -> SourceObject {

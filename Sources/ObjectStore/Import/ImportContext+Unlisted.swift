@@ -23,7 +23,7 @@ extension ImportContext {
         return listed
     }
 
-    /// What a listing would show of a hidden key: the current version, and those whose ids are known.
+    /// What a listing would show of a hidden key: the current version, and those with known ids.
     /// A version that cannot be read is left out.
     package func lookUpHidden(
         _ name: [UInt8], versions: [Data], stored: [ProtoListedVersion]

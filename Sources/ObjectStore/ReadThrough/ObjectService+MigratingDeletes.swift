@@ -104,7 +104,8 @@ extension ObjectService {
                 }
                 group.addTask {
                     do throws(ObjectStoreError) {
-                        return (key, .success(try await both.uncover(key, deleting: versions)))
+                        let id = try await both.uncover(key, deleting: versions)
+                        return (key, .success(id))
                     } catch { return (key, .failure(error)) }
                 }
             }

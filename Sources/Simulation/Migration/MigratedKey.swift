@@ -36,7 +36,7 @@ struct MigratedKey {
     var source: [Version] = []
     var local: [Version] = []
     var overridden: Set<VersionID?> = []
-    /// The source's versions that a delete here has made current. They outlive their deletion there.
+    /// The source's versions that a delete here has made current. They stay if it deletes them.
     var uncovered: [Version] = []
     /// What clients see if a request of unknown outcome takes effect. The key then gets no changes.
     var alternative: [Version]?
