@@ -84,6 +84,19 @@ class HiddenKeys(SafetyCase):
         self.assertEqual(self.failed_keys(), ["lake/warehouse/"])
         self.assertIn("backup create --with-data", self.migrate("finish", "--accept-hidden-keys").stdout)
 
+    def test_a_lone_delete_marker_and_an_empty_partition_are_suspect(self):
+        bucket = self.source_bucket()
+        self.old.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
+        put(self.old, bucket, "day=1", body=b"")
+        put(self.old, bucket, "reports/1", "deleted")
+        version = put(self.old, bucket, "reports")
+        for key in ("reports", "deleted"):
+            self.old.delete_object(Bucket=bucket, Key=key)
+        self.old.delete_object(Bucket=bucket, Key="reports", VersionId=version)
+        self.copy(bucket)
+        self.migrate("finish", code=2)
+        self.assertEqual(sorted(self.failed_keys()), ["day=1/", "reports/"])
+
     def test_a_folder_object_reveals_its_keys(self):
         bucket, keys = self.source_bucket(), ["f", "f/", "f/1", "f/a", "f/sub/b", "g"]
         put(self.old, bucket, *keys, body=b"")

@@ -107,12 +107,16 @@ struct SourceKeys: Sendable {
         return history
     }
 
-    /// Some tools mark a folder with an empty object of its name.
+    /// Some tools mark a folder with an empty object of its name, and replicating the deletion of a
+    /// folder's name leaves a delete marker without a version.
     private static func looksLikeFolder(_ history: KeyHistory) -> Bool {
         func isLetter(_ byte: UInt8) -> Bool { byte >= 0x80 || (0x61...0x7A).contains(byte | 0x20) }
         let name: ArraySlice<UInt8> = history.key.split(separator: UInt8.slash).last ?? []
-        return history.source.contains { !$0.isMarker && $0.size == 0 }
-            && name.count >= 3 && name.first.map(isLetter) == true
+        let versions = history.source.filter { !$0.isMarker }
+        guard versions.isEmpty || versions.contains(where: { $0.size == 0 }), name.count >= 3
+        else { return false }
+        if name.contains(UInt8(ascii: "=")) { return !name.contains(UInt8(ascii: ".")) }
+        return name.first.map(isLetter) == true
             && name.allSatisfy { isLetter($0) || "-_ ".utf8.contains($0) }
     }
 
