@@ -252,7 +252,7 @@ class Replication(Steps):
 
     def resync(self):
         """From either site. The peer may lack the latest changes, and must not undo them."""
-        site = self.random.choice((self.site, self.run.peer))
+        site = self.random.choice((self.site if self.state.rule == "Enabled" else self.run.peer, self.run.peer))
         self.run.note(f"from {site.title}")
         site.run("replication", "resync", self.photos)
         self.settle()
