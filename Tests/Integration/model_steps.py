@@ -78,21 +78,20 @@ class Migration(Steps):
     def migrate_start_again(self):
         if self.state.rule:
             self.run.note("not while it has a rule")
-            if self.migrate("start", "--from", self.run.minio.url, "--bucket", self.photos, codes=(1, 2)).returncode == 2:
-                self.migrate("cancel", "--yes", *TIMEOUT)
+            self.migrate("start", "--from", self.run.minio.url, "--bucket", self.photos, codes=(1,))
             Replication(self.run).remove_rule()
         adopted = []
         for bucket, (here, source) in zip(MIGRATED, self.pairs(), strict=True):
             has_replicated = self.state.has_replicated and bucket == "photos"
             if has_replicated or self.state.migration == "finished":
                 here.adopt(source)
-                adopted += [bucket] if has_replicated or not here.versions else []
+                adopted += [] if here.versions else [bucket]
         self.migrate_start()
         for bucket in adopted:
             self.delete_again(bucket)
 
     def delete_again(self, bucket):
-        """As `start` warns, deleted versions may return to a bucket that is empty or has replicated."""
+        """As `start` warns, deleted versions may return to a bucket that is empty."""
         here, source = self.state.buckets[bucket], self.run.source.state.buckets[bucket]
         deleted = sorted(here.overridden - here.versions.keys(), key=lambda name: source.versions[name].time)
         returned = [name for name in deleted if self.site.read(bucket, *name)]

@@ -227,6 +227,30 @@ class TakenUpAgain(SafetyCase):
         self.migrate("finish", **there)
         self.assertEqual((contents(s3, bucket), rule_status(s3, bucket)), (expected, "Enabled"))
 
+    def test_a_version_that_a_peer_has_deleted_stays_deleted(self):
+        bucket = self.source_bucket(versioned=True)
+        version = put(self.old, bucket, "kept", "deleted")
+        self.copy(bucket)
+        self.migrate("cancel", "--yes")
+        peer = AllInOneCluster("migration-peer")
+        self.addCleanup(peer.close)
+        peer.start().s3().create_bucket(Bucket=bucket)
+        peer.s3().put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
+        rule = {
+            "Status": "Enabled", "Prefix": "", "ExistingObjectReplication": {"Status": "Enabled"},
+            "Destination": {"Bucket": f"arn:dstorage:mirror::peer:{bucket}"}}
+        for site, other in ((self.cluster, peer), (peer, self.cluster)):
+            add_target(site, "peer", "s3", other.endpoint, secrets={"access-key": other.access_key, "secret-key": other.secret_key})
+            site.s3().put_bucket_replication(Bucket=bucket, ReplicationConfiguration={"Role": "", "Rules": [rule]})
+            run(site, "replication", "wait", bucket)
+        peer.s3().delete_object(Bucket=bucket, Key="deleted", VersionId=version)
+        run(peer, "replication", "wait", bucket)
+        self.assertIn("has a replication configuration", self.start("--bucket", bucket, code=1).stderr)
+        self.new.delete_bucket_replication(Bucket=bucket)
+        self.copy(bucket)
+        self.migrate("finish")
+        self.assertEqual(list(contents(self.new, bucket)), ["kept"])
+
     def test_deletes_bind_although_nothing_was_copied(self):
         bucket = self.source_bucket()
         self.paused(bucket)
