@@ -46,6 +46,15 @@ struct PeerDestination: ReplicationDestination {
         let replica = ProtoReplica.with {
             ($0.head.etag, $0.head.size) = (record.etag, record.size)
         }
+        // The edit's own record finds no version any more. A later hold at the peer still wins.
+        if record.holdLiftedMs != 0 {
+            var lifted = replica
+            (lifted.head.legalHold, lifted.head.replication.legalHoldMs) = (
+                .off, record.holdLiftedMs
+            )
+            let response = try await update(version, of: key, to: lifted)
+            if response.fault?.code != "NoSuchVersion" { try Self.check(response) }
+        }
         request.body = .bytes(try replica.serializedBytes())
         try await send(request)
     }

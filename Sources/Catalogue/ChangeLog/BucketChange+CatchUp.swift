@@ -66,6 +66,11 @@ extension BucketChange {
             entry.keepsReplica =
                 rule.map { !($0.takes(.delete) || $0.includesReplicaEdits && mayBeThere) } ?? true
             entry.isOwed = !entry.keepsReplica && !isFromPeer
+            if version.state.legalHold == .off,
+                !state.isReplica || rule?.includesReplicaEdits == true
+            {
+                entry.holdLiftedMs = state.legalHoldMs
+            }
             if entry.isOwed, let queue {
                 if let current {
                     entry.isOwed = try !append(deleted, entry, by: current, to: queue)
@@ -135,6 +140,7 @@ extension BucketChange {
         (record.version, record.etag, record.size) = (deleted.version, deleted.etag, deleted.size)
         (record.isMarker, record.remoteVersion) = (deleted.isMarker, entry.remoteVersion)
         (record.rule, record.isUnrequested) = (rule.id, !rule.takes(.delete))
+        record.holdLiftedMs = entry.holdLiftedMs
         return try range.queues.append(record, to: queue) != nil
     }
 

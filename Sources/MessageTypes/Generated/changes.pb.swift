@@ -455,6 +455,12 @@ package nonisolated struct ProtoChangeRecord: @unchecked Sendable {
     set {_uniqueStorage()._isUnrequested = newValue}
   }
 
+  /// replication, DELETE: as in DeletedVersion
+  package var holdLiftedMs: Int64 {
+    get {_storage._holdLiftedMs}
+    set {_uniqueStorage()._holdLiftedMs = newValue}
+  }
+
   /// Both only for events, since feature version 5.
   package var clock: UInt64 {
     get {_storage._clock}
@@ -734,6 +740,9 @@ package nonisolated struct ProtoDeletedVersion: Sendable {
     package var isOwed: Bool = false
 
     package var remoteVersion: String = String()
+
+    /// when a client lifted its legal hold, which may not have arrived
+    package var holdLiftedMs: Int64 = 0
 
     package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1524,7 +1533,7 @@ nonisolated extension ProtoEventMetadata: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension ProtoChangeRecord: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ChangeRecord"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}sequence\0\u{1}nonce\0\u{1}kind\0\u{1}key\0\u{1}version\0\u{1}size\0\u{1}etag\0\u{3}time_ms\0\u{1}rule\0\u{1}requester\0\u{3}is_versioned\0\u{3}is_marker\0\u{3}is_from_peer\0\u{3}remote_version\0\u{3}is_scanned\0\u{3}is_resync\0\u{1}failure\0\u{3}first_sequence\0\u{3}is_unrequested\0\u{2}\u{b}clock\0\u{1}metadata\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}sequence\0\u{1}nonce\0\u{1}kind\0\u{1}key\0\u{1}version\0\u{1}size\0\u{1}etag\0\u{3}time_ms\0\u{1}rule\0\u{1}requester\0\u{3}is_versioned\0\u{3}is_marker\0\u{3}is_from_peer\0\u{3}remote_version\0\u{3}is_scanned\0\u{3}is_resync\0\u{1}failure\0\u{3}first_sequence\0\u{3}is_unrequested\0\u{3}hold_lifted_ms\0\u{2}\u{a}clock\0\u{1}metadata\0")
 
   fileprivate class _StorageClass {
     var _sequence: UInt64 = 0
@@ -1546,6 +1555,7 @@ nonisolated extension ProtoChangeRecord: SwiftProtobuf.Message, SwiftProtobuf._M
     var _failure: String = String()
     var _firstSequence: UInt64 = 0
     var _isUnrequested: Bool = false
+    var _holdLiftedMs: Int64 = 0
     var _clock: UInt64 = 0
     var _metadata: ProtoEventMetadata? = nil
 
@@ -1577,6 +1587,7 @@ nonisolated extension ProtoChangeRecord: SwiftProtobuf.Message, SwiftProtobuf._M
       _failure = source._failure
       _firstSequence = source._firstSequence
       _isUnrequested = source._isUnrequested
+      _holdLiftedMs = source._holdLiftedMs
       _clock = source._clock
       _metadata = source._metadata
     }
@@ -1616,6 +1627,7 @@ nonisolated extension ProtoChangeRecord: SwiftProtobuf.Message, SwiftProtobuf._M
         case 17: try { try decoder.decodeSingularStringField(value: &_storage._failure) }()
         case 18: try { try decoder.decodeSingularUInt64Field(value: &_storage._firstSequence) }()
         case 19: try { try decoder.decodeSingularBoolField(value: &_storage._isUnrequested) }()
+        case 20: try { try decoder.decodeSingularInt64Field(value: &_storage._holdLiftedMs) }()
         case 30: try { try decoder.decodeSingularUInt64Field(value: &_storage._clock) }()
         case 31: try { try decoder.decodeSingularMessageField(value: &_storage._metadata) }()
         default: break
@@ -1687,6 +1699,9 @@ nonisolated extension ProtoChangeRecord: SwiftProtobuf.Message, SwiftProtobuf._M
       if _storage._isUnrequested != false {
         try visitor.visitSingularBoolField(value: _storage._isUnrequested, fieldNumber: 19)
       }
+      if _storage._holdLiftedMs != 0 {
+        try visitor.visitSingularInt64Field(value: _storage._holdLiftedMs, fieldNumber: 20)
+      }
       if _storage._clock != 0 {
         try visitor.visitSingularUInt64Field(value: _storage._clock, fieldNumber: 30)
       }
@@ -1721,6 +1736,7 @@ nonisolated extension ProtoChangeRecord: SwiftProtobuf.Message, SwiftProtobuf._M
         if _storage._failure != rhs_storage._failure {return false}
         if _storage._firstSequence != rhs_storage._firstSequence {return false}
         if _storage._isUnrequested != rhs_storage._isUnrequested {return false}
+        if _storage._holdLiftedMs != rhs_storage._holdLiftedMs {return false}
         if _storage._clock != rhs_storage._clock {return false}
         if _storage._metadata != rhs_storage._metadata {return false}
         return true
@@ -2050,7 +2066,7 @@ nonisolated extension ProtoDeletedVersion: SwiftProtobuf.Message, SwiftProtobuf.
 
 nonisolated extension ProtoDeletedVersion.Destination: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = ProtoDeletedVersion.protoMessageName + ".Destination"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}consumer\0\u{3}keeps_replica\0\u{3}is_owed\0\u{3}remote_version\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}consumer\0\u{3}keeps_replica\0\u{3}is_owed\0\u{3}remote_version\0\u{3}hold_lifted_ms\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2062,6 +2078,7 @@ nonisolated extension ProtoDeletedVersion.Destination: SwiftProtobuf.Message, Sw
       case 2: try { try decoder.decodeSingularBoolField(value: &self.keepsReplica) }()
       case 3: try { try decoder.decodeSingularBoolField(value: &self.isOwed) }()
       case 4: try { try decoder.decodeSingularStringField(value: &self.remoteVersion) }()
+      case 5: try { try decoder.decodeSingularInt64Field(value: &self.holdLiftedMs) }()
       default: break
       }
     }
@@ -2080,6 +2097,9 @@ nonisolated extension ProtoDeletedVersion.Destination: SwiftProtobuf.Message, Sw
     if !self.remoteVersion.isEmpty {
       try visitor.visitSingularStringField(value: self.remoteVersion, fieldNumber: 4)
     }
+    if self.holdLiftedMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.holdLiftedMs, fieldNumber: 5)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -2088,6 +2108,7 @@ nonisolated extension ProtoDeletedVersion.Destination: SwiftProtobuf.Message, Sw
     if lhs.keepsReplica != rhs.keepsReplica {return false}
     if lhs.isOwed != rhs.isOwed {return false}
     if lhs.remoteVersion != rhs.remoteVersion {return false}
+    if lhs.holdLiftedMs != rhs.holdLiftedMs {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
