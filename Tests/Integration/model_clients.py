@@ -152,8 +152,6 @@ class ObjectClient:
         value = choose(version)
         response, event = send(self.where(version.key, version.id if self.is_versioned else None), value)
         self.model.edit(version.name, attribute, value, self.run.tick())
-        if attribute == "hold" and not value:
-            self.run.released.add(version.name)
         if attribute != "tags":
             self.run.contested.add(version.name)
         self.done(response, f"ObjectCreated:{event}", version.key, f"{version.id} {value}")

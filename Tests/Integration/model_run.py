@@ -41,7 +41,6 @@ class Run:
         # Versions that were locked or deleted, and those of them that `active` has not heard of.
         self.contested, self.unsettled = set(), set()
         # Versions whose legal hold has been lifted.
-        self.released = set()
         self.directory = Path(tempfile.mkdtemp(prefix="dst-model-", dir=scratch()))
         self.webhook = Webhook().start()
 

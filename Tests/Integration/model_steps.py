@@ -188,26 +188,10 @@ class Replication(Steps):
 
     def wait(self, site, other):
         done = site.run("replication", "wait", self.photos, *TIMEOUT, code=None)
-        if done.returncode == 2 and self.lift_stale_holds(site, other):
-            done = site.run("replication", "wait", self.photos, *TIMEOUT, code=None)
         if done.returncode:
             failures = site.run("replication", "failures", self.photos, code=None).stdout
             raise AssertionError(f"{site.title}: wait exited with {done.returncode}: {done.stdout}{done.stderr}{failures}")
         other.state.buckets["photos"].receive(site.state.buckets["photos"])
-
-    def lift_stale_holds(self, site, other):
-        """A hold's removal is not sent once its version is deleted, so the peer refuses the deletion."""
-        model, lifted = site.state.buckets["photos"], False
-        for failure in site.admin("GET", f"replication/{self.photos}/failures")["failures"]:
-            name = failure["key"], failure["versionId"]
-            if failure["change"] == "delete" and name in model.removed and name in self.run.released:
-                where = {"Bucket": self.photos, "Key": name[0], "VersionId": name[1]}
-                other.s3.put_object_legal_hold(**where, LegalHold={"Status": "OFF"})
-                self.run.counts["stale_hold_lifted"] += 1
-                lifted = True
-        if lifted:
-            site.admin("POST", f"replication/{self.photos}/retry")
-        return lifted
 
     def add_peer(self):
         self.run.peer = peer = self.run.new_site().start()

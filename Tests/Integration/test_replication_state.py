@@ -61,6 +61,25 @@ class Sites(SitesCase):
         # Without `wait`, and without a write.
         wait_until("it is filled", lambda: len(keys(self.west.s3(), self.name)) == 2, 90)
 
+    def test_a_deletion_lifts_the_hold_before_it_but_not_a_later_one(self):
+        def hold(site, version, status):
+            site.s3().put_object_legal_hold(**version, LegalHold={"Status": status})
+
+        self.link_both()
+        versions = [self.put(self.east, key) for key in ("freed", "held again")]
+        for version in versions:
+            hold(self.east, version, "ON")
+        self.assert_converged(2)
+        for site in self.sites:
+            run(site, "target", "pause", self.name)
+        for version in versions:
+            hold(self.east, version, "OFF")
+            self.east.s3().delete_object(**version)
+        hold(self.west, versions[1], "ON")
+        run(self.east, "target", "resume", self.name)
+        run(self.east, "replication", "wait", self.name, code=2)
+        self.assertEqual(keys(self.west.s3(), self.name), ["held again"])
+
     def test_a_disk_that_is_rolled_back(self):
         old, _ = self.fill()
         data = self.west.nodes[0].data
