@@ -40,7 +40,6 @@ class Run:
         self.changes = []
         # Versions that were locked or deleted, and those of them that `active` has not heard of.
         self.contested, self.unsettled = set(), set()
-        # Versions whose legal hold has been lifted.
         self.directory = Path(tempfile.mkdtemp(prefix="dst-model-", dir=scratch()))
         self.webhook = Webhook().start()
 

@@ -189,9 +189,6 @@ class Check:
         """Resumes a target at a new address, with its stored secrets."""
         queued = wait_until("the queue's status", lambda: delivery_status(self.cluster, kind, target=target))
         self.test.assertEqual(queued["total"]["backlog"], len(self.stored["events"]))
-        self.test.assertEqual([queue["needsReview"] for queue in queued["queues"]], [True])
-        notes = wait_until("the status", lambda: json.loads(run(self.cluster, "status", "--json", code=None).stdout)["notes"])
-        self.test.assertIn(f"review the {kind} rules of bucket {QUEUED} for target {target}", " ".join(notes))
         run(self.cluster, "target", "update", target, "--url", url, "--keep-secrets", gateway=self.gateway)
         run(self.cluster, "target", "resume", target, gateway=self.gateway)
         total = wait_drained(self.cluster, kind, target=target)
@@ -214,7 +211,11 @@ class Check:
             self.test.assertTrue(is_signed(request, self.stored["signing_secrets"][target]))
 
     def replicate(self):
-        """Only once."""
+        """Only once, and with this release."""
+        for kind in ("notification", "replication"):
+            self.test.assertEqual({queue["needsReview"] for queue in delivery_status(self.cluster, kind, QUEUED)["queues"]}, {True})
+            note = f"review the {kind} rules of bucket {QUEUED}"
+            wait_until(note, lambda note=note: note in run(self.cluster, "status", code=None).stdout)
         with closing(replica_store()) as store:
             remote = store.start().s3()
             versioned(remote, QUEUED)

@@ -21,10 +21,12 @@ import features_v4
 import stored_v4
 from cluster import DSTNODE, Cluster, http_get, wait_until
 from content import MIB
+from event_receivers import Webhook
 from first_release import FirstReleaseChecks
 from fragments import coded_chunks, inspect
 from key_rotation import rotate_encryption_key
 from raw_s3 import RawS3
+from targets import add_target, subscribe
 from writers import Writers, verify
 
 NEW = DSTNODE
@@ -140,6 +142,19 @@ class RollingUpgrade(UpgradeCase):
         for check in self.checks:
             check.run()
 
+    def check_event_format(self, has_version_5):
+        """Of a rule that a new gateway has put."""
+        s3 = self.cluster.s3(gateway=-1)
+        with Webhook() as hook:
+            name = f"format-{hook.port}"
+            s3.create_bucket(Bucket=name)
+            subscribe(s3, name, add_target(self.cluster, name, hook.type, hook.url, gateway=-1)["arn"])
+            s3.put_object(Bucket=name, Key="k")
+            event = wait_until("the event", hook.events)[0]["Records"][0]["s3"]["object"]
+            s3.put_bucket_notification_configuration(Bucket=name, NotificationConfiguration={})
+            self.succeed("target", "remove", name, binary=NEW, gateway=-1)
+        self.assertEqual(("contentType" in event, int(event["sequencer"][:16], 16) > 0), (has_version_5, has_version_5))
+
     def check_unfinalized(self):
         """A new gateway offers exactly the features of the previous release."""
         if FROM_FIRST_RELEASE:
@@ -148,6 +163,7 @@ class RollingUpgrade(UpgradeCase):
         self.check_features()
         if HAS_VERSION_4:
             features_v4.assert_accepted(self, self.cluster)
+            self.check_event_format(has_version_5=False)
         else:
             features_v4.assert_refused(self, self.cluster)
         for command in (("hold", "set"), ("hold", "release"), ("fsck",)):
@@ -201,6 +217,7 @@ class RollingUpgrade(UpgradeCase):
                 queues.deliver_events("late")
                 queues.replicate()
             features_v4.assert_accepted(self, cluster)
+            self.check_event_format(has_version_5=True)
             self.check_null_version(OLD_OBJECT, OLD_BODY)
             writers.wait_for(10)
             self.check_old_gateway_refused(cluster.node("g2"))
