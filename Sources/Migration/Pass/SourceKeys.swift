@@ -113,7 +113,8 @@ struct SourceKeys: Sendable {
         func isLetter(_ byte: UInt8) -> Bool { byte >= 0x80 || (0x61...0x7A).contains(byte | 0x20) }
         let name: ArraySlice<UInt8> = history.key.split(separator: UInt8.slash).last ?? []
         let versions = history.source.filter { !$0.isMarker }
-        guard versions.isEmpty || versions.contains(where: { $0.size == 0 }), name.count >= 3
+        let isLoneMarker = versions.isEmpty && history.local.allSatisfy { $0.isMarker }
+        guard isLoneMarker || versions.contains(where: { $0.size == 0 }), name.count >= 3
         else { return false }
         if name.contains(UInt8(ascii: "=")) { return !name.contains(UInt8(ascii: ".")) }
         return name.first.map(isLetter) == true
