@@ -212,7 +212,8 @@ ADMIN_OPERATIONS = """
     GET /notifications/failures, GET /notifications/{id}/failures
     GET /replication/failures, GET /replication/{id}/failures
     POST /notifications/clear, POST /notifications/{id}/clear, POST /replication/clear, POST /replication/{id}/clear
-    POST /replication/resync, POST /replication/{id}/resync
+    POST /replication/resync, POST /replication/{id}/resync, POST /replication/{id}/verify
+    GET /replication/confirm, GET /replication/{id}/confirm
     GET /settings, POST /settings
     GET /erasure, POST /erasure, POST /erasure/pause, POST /erasure/resume, POST /erasure/rate
     GET /encryption, GET /encryption/ring, POST /encryption/adopt

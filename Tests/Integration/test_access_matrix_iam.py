@@ -49,6 +49,7 @@ VIEWER = """
     GET /erasure, GET /migration, GET /settings, GET /encryption, GET /users, GET /users/{id}/limits, GET /keys
     GET /keys/{id}/policy, GET /buckets, GET /buckets/{id}, GET /backups, POST /backups/authenticate, GET /tokens
     GET /notifications/status, GET /notifications/{id}/status, GET /replication/status, GET /replication/{id}/status
+    GET /replication/confirm, GET /replication/{id}/confirm
 """
 # POST /settings and POST /backups/{id}/finish are an operator's only with certain bodies.
 OPERATOR = VIEWER + """
