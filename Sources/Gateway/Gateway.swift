@@ -54,7 +54,7 @@ package final class Gateway: Service {
         /// Whether to read the backup records in the background, for ``backupStatus``.
         package var monitorsBackups = false
         package var backupSchedule: BackupSchedule?
-        /// Names the secrets that a restore needs and that only the data directory is known to hold.
+        /// Names the secrets that a restore needs, if only the data directory holds them.
         package var secretsWarning: String?
         package var http = HTTPOptions()
         package var audit: AuditLog?

@@ -103,7 +103,7 @@ extension BucketChange {
 
     /// It never falls, and is not behind any version that the bucket has received from a peer.
     private func tickEventClock() -> UInt64 {
-        let time = max(range.writer.registers[.eventClock], HybridClock.now(at: range.clocks))
+        let time = max(range.writer.registers[.eventClock], HybridClock.reading(at: range.clocks))
         range.writer.registers[.eventClock] = time
         return UInt64(max(time, usage?.lastSequence ?? 0))
     }

@@ -12,10 +12,10 @@ enum HybridClock {
 
     /// The random step makes a tie between two sites rare.
     static func next(after last: Int64, at clocks: CommandClocks, random: UInt64) -> Int64 {
-        max(last, now(at: clocks)) + 1 + Int64(random & 0x1FF)
+        max(last, reading(at: clocks)) + 1 + Int64(random & 0x1FF)
     }
 
-    static func now(at clocks: CommandClocks) -> Int64 {
+    static func reading(at clocks: CommandClocks) -> Int64 {
         let time = min(clocks.leader > 0 ? clocks.earlier : clocks.proposer, timeMax)
         return Int64(VersionID.importedSequenceEnd) + time << timeShift
     }
