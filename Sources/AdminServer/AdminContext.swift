@@ -29,7 +29,7 @@ package struct AdminContext: JobContext {
     package let logger: Logger
     /// The region that buckets are reported to be in.
     package let region: String
-    /// What a restore needs from this node's data directory, for whoever takes a backup.
+    /// Warns that a restore needs secrets from this node's data directory.
     let secretsWarning: String?
 
     package init(
