@@ -48,6 +48,8 @@ class Rights(WebIdentityCase):
             (self.user(use), copy, "dstorage:UseTarget"), (self.bob, other, "not open to your account"),
             (self.user(use, secret), other, "s3:GetObject"),
             (self.user(allow("*"), denied), photos, "s3:PutObject"), (self.user(allow("*"), denied), copy, "s3:PutObject"),
+            (self.user(use, statement("Deny", "s3:PutObjectTagging", whole(other))), other, "s3:PutObjectTagging"),
+            (self.user(use, statement("Deny", "s3:GetObjectVersionTagging", whole(self.name))), other, "VersionTagging"),
         ):
             with self.subTest(reason), self.fails("AccessDenied", reason):
                 self.replicate(s3, destination)

@@ -76,12 +76,41 @@ struct RuleAuthorTests: IdentityFixture {
         #expect(try !sends(key(of: "bob"), bucketPolicy: [configurer]))
     }
 
+    @Test(arguments: ["StringEquals s3:VersionId v1", "StringLike s3:VersionId v?x*"])
+    func `a condition on the version counts for every version`(condition: String) throws {
+        let versions = deny("s3:*Version", on: "\(pail)/a/*", when(condition))
+        #expect(try !sends(user(allow("s3:*"), versions)))
+        #expect(try sends(user(allow("s3:*"), versions), "b/"))
+        let others = when(condition.replacing("String", with: "StringNot"))
+        let reader = allow("s3:GetObjectVersion", on: "*", others)
+        #expect(try !sends(user(allow("s3:ListBucket"), allow("s3:GetObject"), reader)))
+        var expirer = try author(user(allow("s3:*"), versions))
+        let all = RuleAuthor.Keys(prefix: "".utf8)
+        #expect((try? expirer.requireNoDenial(of: [.deleteObjectVersion], on: all)) == nil)
+        try expirer.requireNoDenial(of: [.deleteObject], on: all)
+    }
+
+    @Test func `a bucket policy binds an author who cannot replace it`() throws {
+        func expires(_ caller: Authorizer) throws -> Bool {
+            let kept = deny("s3:DeleteObject", on: "\(pail)/*", to("*"))
+            var author = try author(caller, bucketPolicy: [kept])
+            let all = RuleAuthor.Keys(prefix: "".utf8)
+            return (try? author.requireNoDenial(of: [.deleteObject], on: all)) != nil
+        }
+        #expect(try !expires(user(allow("s3:PutLifecycleConfiguration"))))
+        #expect(try expires(user(allow("s3:*"))))
+        #expect(try expires(key(of: "alice")))
+    }
+
     @Test func `a rule does not write or decrypt what its author is denied`() throws {
         var limited = try author(user(allow(), deny("s3:Put*", on: "arn:aws:s3:::photos/a/*")))
         let (all, other) = (RuleAuthor.Keys(prefix: "".utf8), RuleAuthor.Keys(prefix: "b/".utf8))
         #expect((try? limited.requireNoDenial(of: [.putObject], on: all, in: "photos")) == nil)
         try limited.requireNoDenial(of: [.putObject], on: other, in: "photos")
         try limited.requireNoDenial(of: [.putObject], on: all)
+        let tagged = deny("s3:PutObject", on: "*", when("StringEquals s3:RequestObjectTag/a b"))
+        var tagger = try author(user(allow(), tagged))
+        #expect((try? tagger.requireNoDenial(of: [.putObject], on: all, in: "photos")) == nil)
         try limited.requireDecrypting()
         try author(user(allow(), deny("*", on: pail))).requireDecrypting()
         for denial in [

@@ -39,10 +39,14 @@ extension S3Request {
         let reads: [PolicyAction] =
             [.getObject, .getObjectVersion, .getObjectTagging]
             + (hasLock ? [.getObjectRetention, .getObjectLegalHold] : [])
-        for keys in Set(spec.rules.map(\.keys)) { try author.requireReading(keys, by: reads) }
+        for keys in Set(spec.rules.map(\.keys)) {
+            try author.requireReading(keys, by: reads)
+            try author.requireNoDenial(of: [.getObjectVersionTagging], on: keys)
+        }
+        let writes: [PolicyAction] = RuleAuthor.writes.dropLast(hasLock ? 0 : 2)
         for bucket in author.isRestricted ? try await mirrors().sorted() : [] {
             for rule in spec.rules {
-                try author.requireNoDenial(of: rule.writes, on: rule.keys, in: bucket)
+                try author.requireNoDenial(of: writes + rule.deletions, on: rule.keys, in: bucket)
             }
         }
         spec.isAuthorized = true
@@ -78,11 +82,11 @@ extension AccessGrant {
 extension ProtoChangeRule {
     fileprivate var keys: RuleAuthor.Keys { RuleAuthor.Keys(prefix: prefix, suffix: suffix) }
 
-    /// What a replication rule does at its destination.
-    fileprivate var writes: [PolicyAction] {
-        let deletions: [(ProtoChangeKind, PolicyAction)] = [
+    /// What a replication rule deletes at its destination.
+    fileprivate var deletions: [PolicyAction] {
+        let all: [(ProtoChangeKind, PolicyAction)] = [
             (.deleteMarker, .deleteObject), (.delete, .deleteObjectVersion),
         ]
-        return [.putObject] + deletions.filter { kinds & $0.0.bit != 0 }.map(\.1)
+        return all.filter { kinds & $0.0.bit != 0 }.map(\.1)
     }
 }

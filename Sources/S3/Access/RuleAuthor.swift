@@ -16,6 +16,11 @@ package struct RuleAuthor {
 
     /// The right to name a target in a rule. Its resource is the target's ARN.
     package static let useTarget: String = "dstorage:UseTarget"
+    /// What a replica takes at its destination. The last two apply only with object lock.
+    package static let writes: [PolicyAction] = [
+        .putObject, .putObjectTagging, .putObjectVersionTagging, .putObjectRetention,
+        .putObjectLegalHold,
+    ]
     /// Policy evaluations for one configuration.
     private static let decisionsMax: Int = 10_000
 
@@ -63,28 +68,34 @@ package struct RuleAuthor {
         }
         let policies: [Policy] = authorizer.ownPolicies + (rules.policy.map { [$0] } ?? [])
         for action in actions {
-            for resource in try samples(of: keys, in: bucket, for: action, policies) {
+            for (resource, reader) in try samples(of: keys, in: bucket, for: action, policies) {
                 // Without the tags, a decision that depends on them is `nil`.
-                let decision: AccessDecision? = authorizer.decide(
+                let decision: AccessDecision? = reader.decide(
                     action, on: resource, in: rules, object: .stored(nil, tags: nil))
                 guard decision?.isAllowed == true else { throw Self.refusal(action, on: resource) }
             }
         }
     }
 
-    /// No `Deny` in the author's own policies may cover one of the keys.
+    /// No `Deny` in the author's own policies may cover one of the keys, nor one in the bucket's
+    /// policy, unless the author may replace that.
     ///
     /// - Parameter other: The bucket that the rule changes, if that is not its own.
     package mutating func requireNoDenial(
         of actions: [PolicyAction], on keys: Keys, in other: String? = nil
     ) throws(S3Error) {
         guard isRestricted else { return }
-        let policies: [Policy] = authorizer.ownPolicies
+        var policies: [Policy] = authorizer.ownPolicies
+        let (name, whole) = (other ?? bucket, PolicyResource(bucket: bucket))
+        if name == bucket, let policy = rules.policy,
+            !authorizer.decision(.putBucketPolicy, on: whole, in: rules).isAllowed
+        {
+            policies.append(policy)
+        }
         for action in actions {
-            for resource in try samples(of: keys, in: other ?? bucket, for: action, policies) {
-                for policy in policies {
-                    guard case .deny = policy.evaluate(action, on: resource, in: authorizer.context)
-                    else { continue }
+            for (resource, caller) in try samples(of: keys, in: name, for: action, policies) {
+                for statement in policies.lazy.flatMap(\.statements)
+                where statement.mayDeny(action, on: resource, in: caller.context) {
                     throw Self.refusal(action, on: resource)
                 }
             }
@@ -106,9 +117,10 @@ package struct RuleAuthor {
 
     /// Keys that stand for all selected ones: a short and a long one that only an `Allow` for all
     /// of them matches, and one for each resource that a `Deny` names or an `Allow` leaves out.
+    /// Each comes with the author as it would name each of ``versionIDs(for:_:budget:)``.
     private mutating func samples(
         of keys: Keys, in bucket: String, for action: PolicyAction, _ policies: [Policy]
-    ) throws(S3Error) -> [PolicyResource] {
+    ) throws(S3Error) -> [(PolicyResource, Authorizer)] {
         let start: [UInt8] = PolicyResource(bucket: bucket, key: keys.prefix).path
         var paths: [[UInt8]] = [1, Limits.objectKeyBytesMax].map {
             start + [UInt8](repeating: $0 == 1 ? Wildcard.filler : 1, count: $0) + keys.suffix
@@ -127,7 +139,13 @@ package struct RuleAuthor {
                 paths.append(path)
             }
         }
-        decisionCount += paths.count
+        var callers: [Authorizer] = [authorizer]
+        for id in versionIDs(for: action, policies, budget: &budget) {
+            var caller: Authorizer = authorizer
+            caller.context.overrides[.versionID] = id
+            callers.append(caller)
+        }
+        decisionCount += paths.count * callers.count
         guard decisionCount <= Self.decisionsMax, !budget.isExhausted else {
             throw S3Error(
                 .accessDenied,
@@ -135,7 +153,26 @@ package struct RuleAuthor {
                     + "ask an administrator to put them.")
         }
         let keyStart: Int = bucket.utf8.count + 1
-        return paths.map { PolicyResource(bucket: bucket, key: Array($0.dropFirst(keyStart))) }
+        return paths.flatMap { path in
+            let resource = PolicyResource(bucket: bucket, key: Array(path.dropFirst(keyStart)))
+            return callers.map { (resource, $0) }
+        }
+    }
+
+    /// Ids that stand for all versions: those that conditions name, and one that they do not.
+    private func versionIDs(
+        for action: PolicyAction, _ policies: [Policy], budget: inout MatchBudget
+    ) -> Set<String> {
+        guard action.withVersion == action else { return [] }
+        var ids: Set<String> = []
+        for statement in policies.flatMap(\.statements) where statement.actions.contains(action) {
+            for condition in statement.conditions where condition.key == .versionID {
+                ids.insert("\u{1}")
+                ids.formUnion(
+                    condition.examples(for: action, in: authorizer.context, budget: &budget))
+            }
+        }
+        return ids
     }
 
     private static func refusal(_ action: PolicyAction, on resource: PolicyResource) -> S3Error {
@@ -148,6 +185,27 @@ package struct RuleAuthor {
 }
 
 extension PolicyStatement {
+    /// Of what a rule writes, these are whatever the author gives its objects.
+    private static let objectKeys: Set<ConditionKey> = [
+        .requestObjectTag, .requestObjectTagKeys, .lockMode, .retainUntilDate,
+        .remainingRetentionDays, .legalHold, .storageClass, .websiteRedirectLocation,
+    ]
+
+    /// Conditions on an object's tags, locks or metadata are taken to hold.
+    fileprivate func mayDeny(
+        _ action: PolicyAction, on resource: PolicyResource, in context: PolicyContext
+    ) -> Bool {
+        guard isDeny, actions.contains(action) else { return false }
+        let writes: Bool = RuleAuthor.writes.contains(action)
+        var (wider, budget) = (self, MatchBudget())
+        wider.conditions.removeAll {
+            $0.key == .existingObjectTag
+                ? action.seesExistingTags : writes && Self.objectKeys.contains($0.key)
+        }
+        return wider.mismatch(action, on: resource, in: context, budget: &budget) == nil
+            || budget.isExhausted
+    }
+
     /// Conditions on the key or its context are taken to hold.
     fileprivate func mayDeny(kmsAction action: [UInt8], in context: PolicyContext) -> Bool {
         var budget = MatchBudget()

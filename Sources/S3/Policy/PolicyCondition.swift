@@ -53,6 +53,19 @@ struct PolicyCondition: Sendable {
         }
     }
 
+    /// For each of its text values, a text that matches it.
+    func examples(for action: PolicyAction, in context: PolicyContext, budget: inout MatchBudget)
+        -> [String]
+    {
+        var texts: [String] = []
+        for case .pattern(let pattern) in operands {
+            let resolved = pattern.resolved(for: action, in: context, budget: &budget)
+            guard let text = resolved?.example(startingWith: [], endingWith: []) else { continue }
+            texts.append(String(decoding: text, as: UTF8.self))
+        }
+        return texts
+    }
+
     /// Adds one of the policy's values.
     mutating func add(_ text: String, offset: Int, hasVariables: Bool) throws(JSONError) {
         let operand: Operand?
