@@ -165,6 +165,8 @@ package struct PartitionPlanner: Sendable {
             $0.begin = (plan.begin + atOnce).map { .of($0.partition, next: $0.nodes) }
             $0.commit = atOnce.map { UInt32($0.partition.rawValue) }
             $0.cancel = cancel.map { UInt32($0.rawValue) }
+            // A renewed partition has lost what it held, and only a census names those objects.
+            $0.isIncomplete = !renew.isEmpty
         }
         return (Change(command: command, putOff: plan.putOff), target)
     }
