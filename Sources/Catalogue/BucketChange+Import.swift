@@ -22,22 +22,24 @@ extension BucketChange {
         try range.imports.record(bucket, version.key, overriding: .version(version.id))
     }
 
-    func detach(_ version: StoredVersion?) throws(SQLiteError) {
-        guard let version, version.isImported, !version.state.origin.isEdited else { return }
+    /// A version that was edited during an earlier migration has lost its override.
+    private func detach(_ version: StoredVersion) throws(SQLiteError) {
         var head = try decode(ProtoObjectHead.self, version.head)
         try detach(version, head: &head)
         try updateRow(version, head: head, modified: version.modifiedMs)
     }
 
     /// After a delete by version id, the version that has become current must outlive its expiry
-    /// at the source, where it is still noncurrent.
+    /// at the source, where it is still noncurrent. A delete marker keeps following the source.
     func keepUncovered(by target: ProtoDeleteTarget, deleted: StoredVersion?) throws(SQLiteError) {
         guard recordsChanges, range.writer.rules >= FeatureVersion.integrity else { return }
+        var uncovered: StoredVersion?
         if target.hasUncovered {
-            try detach(find(target.key, version: target.uncovered))
+            uncovered = try find(target.key, version: target.uncovered)
         } else if !isMigrating, deleted?.isCurrent == true {
-            try detach(find(target.key))
+            uncovered = try find(target.key)
         }
+        if let uncovered, uncovered.isImported, !uncovered.isMarker { try detach(uncovered) }
     }
 
     /// Logs the deletion of a version that only the source has. Call it before that is recorded.
@@ -45,14 +47,20 @@ extension BucketChange {
         guard isMigrating, target.hasUncopied, range.writer.rules >= FeatureVersion.integrity,
             try !range.imports.isOverridden(bucket, target.key, id: target.uncopied.version)
         else { return }
+        var listed = target.uncopied
+        listed.key = target.key
+        try logRemoval(.delete, of: standIn(for: listed))
+    }
+
+    /// Describes a version that has no row here, for the log of its deletion.
+    func standIn(for listed: ProtoListedVersion, isReplica: Bool = false) -> StoredVersion {
         var head = ProtoObjectHead()
-        (head.version, head.etag) = (target.uncopied.version, target.uncopied.etag)
-        let version = StoredVersion(
-            bucket: bucket, key: target.key, position: 0, noncurrentMs: 0,
-            size: Int64(clamping: target.uncopied.size), modifiedMs: target.uncopied.modifiedMs,
-            etag: head.etag, kind: target.uncopied.isMarker ? .marker : .inline, bodyRow: nil,
-            head: encode(head), body: nil, state: .with { $0.version = head.version })
-        try logRemoval(.delete, of: version)
+        (head.version, head.etag) = (listed.version, listed.etag)
+        return StoredVersion(
+            bucket: bucket, key: listed.key, position: 0, noncurrentMs: 0,
+            size: Int64(clamping: listed.size), modifiedMs: listed.modifiedMs, etag: listed.etag,
+            kind: listed.isMarker ? .marker : .inline, bodyRow: nil, head: encode(head), body: nil,
+            state: .with { ($0.version, $0.replication.isReplica) = (listed.version, isReplica) })
     }
 
     /// Records a version as if a client had just written, edited or deleted it.

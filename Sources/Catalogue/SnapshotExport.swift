@@ -19,6 +19,11 @@ package struct SystemExport {
         try StoredDocuments.read(.bucket(bucket), on: connection)
     }
 
+    /// The running or last one; empty if there has been none.
+    package func migration() throws -> ProtoMigration {
+        try Self.ask(.getMigration(.init()), connection).migration.migration
+    }
+
     /// Each comes after what it refers to, and bucket names are taken before any client can sign
     /// in. A restore resumes by a record's number, so the order must stay the same.
     package func records() throws -> [ProtoRestoredRecord] {

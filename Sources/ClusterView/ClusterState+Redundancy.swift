@@ -42,6 +42,13 @@ extension ClusterState {
         allPlaces.contains { !$0.nodes.allSatisfy(mayRespond) }
     }
 
+    /// A node that is down or gone, of a partition with too few nodes left to read from.
+    package var nodeWithUnreadableData: NodeID? {
+        allPlaces.first { !$0.nodes.isEmpty && !$0.redundancy(counting: mayRespond).isReadable }?
+            .nodes.filter { !mayRespond($0) }
+            .max { nodes[$0]?.membership == .left && nodes[$1]?.membership != .left }
+    }
+
     /// A suspect node counts: within seconds it is up again, or down.
     private func mayRespond(_ node: NodeID) -> Bool {
         isActive(node) && (liveness[node]?.state == .up || liveness[node]?.state == .suspect)

@@ -6,10 +6,12 @@ extension ProtoMigration {
 
     /// Keys and folders that clients have read, and that the source hides from its listing.
     package func hidden(in bucket: String) -> [ProtoVersionName] {
-        hiddenNames.filter { $0.bucket == bucket }.map { hidden in
-            .with { ($0.key, $0.version) = (hidden.name, hidden.version) }
-        }
+        hiddenNames.filter { $0.bucket == bucket }.map(\.versionName)
     }
+}
+
+extension ProtoHiddenName {
+    package var versionName: ProtoVersionName { .with { ($0.key, $0.version) = (name, version) } }
 }
 
 /// Bounds of a migration's records in the system range.

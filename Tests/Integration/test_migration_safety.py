@@ -1,7 +1,9 @@
 """What a migration from a real MinIO must not lose, revive or allow: hidden keys, undeletes, restarts and rights."""
 
 import json
+import os
 import re
+import shutil
 import subprocess
 from datetime import datetime, timedelta, timezone
 
@@ -9,7 +11,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from all_in_one import AllInOneCluster
-from cluster import DSTNODE, http_get, s3_client
+from cluster import DSTNODE, http_get, s3_client, wait_until
 from event_receivers import Webhook
 from migration_case import MigrationCase
 from source_stores import MinIO, SourceProxy
@@ -118,8 +120,72 @@ class HiddenKeys(SafetyCase):
         self.assertEqual(
             contents(self.new, bucket), {"w": b"new", "w/changed": b"new", "w/sub/1": b"old", "w/sub/2": b"new"})
 
+    def test_the_versions_of_a_hidden_key_keep_their_order(self):
+        bucket = self.source_bucket(versioned=True)
+        put(self.old, bucket, "w")
+        self.paused(bucket)
+        older = {key: put(self.old, bucket, key) for key in ("w/tagged", "w/uncovered", "w/deleted")}
+        marker = self.old.delete_object(Bucket=bucket, Key="w/deleted")["VersionId"]
+        newer = {key: put(self.old, bucket, key, body=b"new") for key in older}
+        self.new.put_object_tagging(Bucket=bucket, Key="w/tagged", VersionId=older["w/tagged"], Tagging=TAGS)
+        with self.refused("InvalidRequest"):
+            self.new.delete_object(Bucket=bucket, Key="w/uncovered", VersionId=newer["w/uncovered"])
+        self.assertEqual(read(self.new, bucket, "w/uncovered", VersionId=older["w/uncovered"]), b"old")
+        self.assertEqual(read(self.new, bucket, "w/deleted", VersionId=marker), "MethodNotAllowed")
+        for key in ("w/uncovered", "w/deleted"):
+            self.new.delete_object(Bucket=bucket, Key=key, VersionId=newer[key])
+        expected = {"w/tagged": b"new", "w/uncovered": b"old", "w/deleted": "NoSuchKey"}
+        self.assertEqual({key: read(self.new, bucket, key) for key in expected}, expected)
+        self.migrate("finish", "--accept-hidden-keys")
+        self.assertEqual({key: read(self.new, bucket, key) for key in expected}, expected)
+        self.assertEqual(read(self.new, bucket, "w/deleted", VersionId=marker), "MethodNotAllowed")
+
+
+class LostCopies(SafetyCase):
+    @classmethod
+    def make_cluster(cls):
+        cluster = AllInOneCluster("lost-copies", REPLICATION_FACTOR=1, REQUIRE_MOUNTS="false")
+        cluster.nodes[0].environment["DATA_PATHS"] = f"{cluster.directory}/disk{{1...3}}"
+        return cluster
+
+    def test_finish_copies_again_what_a_disk_has_lost(self):
+        bucket, data = self.source_bucket(), os.urandom(300_000)
+        plain, tagged = ([f"{name}-{number}" for number in range(40)] for name in ("plain", "tagged"))
+        put(self.old, bucket, *plain, *tagged, body=data)
+        self.copy(bucket)
+        for key in tagged:
+            self.new.put_object_tagging(Bucket=bucket, Key=key, Tagging=TAGS)
+        self.cluster.kill_all()
+        shutil.rmtree(self.cluster.directory / "disk3")
+        (self.cluster.directory / "disk3").mkdir()
+        self.cluster.start()
+
+        def lost_node():
+            nodes = json.loads(run(self.cluster, "status", "--json", code=None).stdout)["nodes"]
+            return next((node["id"] for node in nodes if node.get("membership") == "lost"), None)
+
+        lost = wait_until("the disk is marked lost", lost_node)
+        self.assertIn(f"node remove {lost} --force", self.migrate("finish", "--timeout", "3s", code=1).stderr)
+        run(self.cluster, "node", "remove", lost, "--force")
+        self.migrate("finish", code=2)
+        failed = self.failed_keys()
+        self.assertTrue(failed and set(failed) < set(tagged), failed)
+        put(self.new, bucket, *failed, body=data)
+        self.migrate("finish")
+        self.assertEqual(contents(self.new, bucket), dict.fromkeys(plain + tagged, data))
+
 
 class ClientChanges(SafetyCase):
+    def test_an_uncovered_delete_marker_follows_the_source(self):
+        bucket = self.source_bucket(versioned=True)
+        put(self.old, bucket, "key")
+        marker = self.old.delete_object(Bucket=bucket, Key="key")["VersionId"]
+        self.paused(bucket)
+        self.new.delete_object(Bucket=bucket, Key="key", VersionId=put(self.new, bucket, "key", body=b"new"))
+        self.old.delete_object(Bucket=bucket, Key="key", VersionId=marker)
+        self.migrate("finish")
+        self.assertEqual(read(self.new, bucket, "key"), b"old")
+
     def test_a_version_that_a_client_depends_on_survives_its_expiry(self):
         bucket, expiring = self.source_bucket(versioned=True), {}
 
@@ -226,6 +292,32 @@ class TakenUpAgain(SafetyCase):
         self.migrate("start", "--from", self.source.url, "--bucket", bucket, **there)
         self.migrate("finish", **there)
         self.assertEqual((contents(s3, bucket), rule_status(s3, bucket)), (expected, "Enabled"))
+
+    def test_a_restore_remembers_the_hidden_keys_that_clients_have_read(self):
+        bucket, backups = self.source_bucket(), self.cluster.directory / "hidden-backups"
+        put(self.old, bucket, "w/sales/1", "w/sales/2", "w/top", "w")
+        self.paused(bucket)
+        self.assertEqual([read(self.new, bucket, key) for key in ("w/sales/1", "w/top")], [b"old"] * 2)
+        self.back_up(backups)
+        other = AllInOneCluster("migration-hidden")
+        self.addCleanup(other.close)
+        self.restore(other.start(), backups, "--bucket", bucket)
+        there = other.client_environment()
+        self.migrate("start", "--from", self.source.url, "--bucket", bucket, **there)
+        self.migrate("finish", code=2, **there)
+        self.migrate("finish", "--accept-hidden-keys", **there)
+        self.assertEqual(list(contents(other.s3(), bucket)), ["w", "w/sales/1", "w/sales/2", "w/top"])
+
+    def test_copies_that_were_edited_before_the_finish_stay_visible_and_are_verified(self):
+        bucket = self.source_bucket(versioned=True)
+        version = put(self.old, bucket, "kept", "expired")
+        self.copy(bucket)
+        self.new.put_object_tagging(Bucket=bucket, Key="expired", Tagging=TAGS)
+        self.old.delete_object(Bucket=bucket, Key="expired", VersionId=version)
+        self.migrate("finish")
+        self.copy(bucket)
+        self.assertEqual(contents(self.new, bucket), {"expired": b"old", "kept": b"old"})
+        self.assertEqual(json.loads(self.migrate("verify", "--deep", "--json").stdout)["comparedBytes"], len(b"old"))
 
     def test_a_version_that_a_peer_has_deleted_stays_deleted(self):
         bucket = self.source_bucket(versioned=True)

@@ -155,7 +155,8 @@ private struct Run {
         var local = changes[key] ?? Changes()
         local.remove(id)
         changes[key] = local
-        guard wasCurrent, local.written.isEmpty, let next = visible(key, nil) else { return }
+        guard wasCurrent, local.written.isEmpty, let next = visible(key, nil), next.bytes != nil
+        else { return }
         local.remove(next.id)
         local.edited.append(next)
         changes[key] = local

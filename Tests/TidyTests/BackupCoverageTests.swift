@@ -25,7 +25,7 @@ struct BackupCoverageTests {
         "queued changes: the restore reports them, and a scan finds pending versions": [
             "changes", "dropped_queues",
         ],
-        "the job of a migration, which the restore reports as interrupted": [
+        "the job of a migration: the restore interrupts it, and keeps only its hidden names": [
             "migration", "migration_buckets", "migration_settings", "migration_failures",
         ],
         "scratch space, in no catalogue": [

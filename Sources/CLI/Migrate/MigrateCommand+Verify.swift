@@ -87,7 +87,9 @@ extension MigrateCommand {
             var lines = ["Compared \(compared(report)) in \(buckets): \(result)."]
             if report.localChanges > 0 {
                 let changes = MigrationFindings.counted(report.localChanges, "change")
-                lines.append("Not compared: \(changes) that clients made here.")
+                lines.append(
+                    "Not compared: \(changes) that clients made here, or that a repeated start "
+                        + "has taken for theirs.")
             }
             guard count > 0 else { return lines }
             lines.append(

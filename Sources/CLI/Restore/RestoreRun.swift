@@ -110,7 +110,9 @@ struct RestoreRun {
     }
 
     private func interrupted(_ bucket: ProtoBucket) throws -> RestoredMigration {
-        try RestoredMigration(bucket, documents: try system.documents(of: bucket.id))
+        try RestoredMigration(
+            bucket, documents: try system.documents(of: bucket.id),
+            migration: try system.migration())
     }
 
     private mutating func skip(partial name: String) throws {

@@ -103,9 +103,10 @@ enum CatalogueAccess {
             .usage, .walk, .listDamaged, .getBucketUsage, .checkQuota, .getBucketSettings,
             .listVersions, .getConversionQueue, .walkConversion, .findOverrides, .listChangedKeys:
             [.gateway]
-        case .listConsumers, .readChanges, .getConsumerDocument, .getReplicationItem: [.gateway]
-        case .listGarbage, .listRepairs, .listFences, .findUnnamed, .listStaleUploads, .getCensus,
-            .findQueued, nil:
+        case .listConsumers, .readChanges, .getConsumerDocument, .getReplicationItem, .getCensus:
+            [.gateway]
+        case .listGarbage, .listRepairs, .listFences, .findUnnamed, .listStaleUploads, .findQueued,
+            nil:
             []
         }
     }

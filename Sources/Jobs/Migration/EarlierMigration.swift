@@ -12,6 +12,8 @@ struct EarlierMigration {
     var resumes = false
     /// As the earlier migration left them; empty if they are unknown.
     var appliedSettings = Data()
+    /// Hidden keys that clients had read, if a restore has come in between.
+    var hiddenNames: [ProtoVersionName] = []
     /// For the operator.
     var notice = ""
 
@@ -24,7 +26,7 @@ struct EarlierMigration {
         }
         let origin = try await context.origin(of: bucket.name)
         let settings = try await context.objects.importSettings(of: bucket.id)
-        appliedSettings = origin.applied
+        (appliedSettings, hiddenNames) = (origin.applied, origin.hiddenNames.map(\.versionName))
         // A bucket that was emptied after the end is meant for a new copy.
         let isUntouched = settings.pastMigration.changesLeft == ImportBounds.laterChangesMax
         if !isEmpty || isUntouched { resumes = try await Self.matches(bucket, origin, source) }

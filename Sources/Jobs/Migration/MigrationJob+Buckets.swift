@@ -106,6 +106,8 @@ extension MigrationJob {
         let earlier = try await EarlierMigration(of: bucket, source, context)
         guard bucket.migration != .none else { return false }
         if !earlier.resumes { try await objects.endImport(bucket.id, migration: migration.id) }
+        try await context.sources.remember(
+            hidden: earlier.hiddenNames, in: bucket, migration: migration.id)
         var record = try await context.catalogue.settings(of: bucket.name)
         record.bucket = bucket.name
         if record.applied.isEmpty { record.applied = earlier.appliedSettings }
@@ -120,7 +122,7 @@ extension MigrationJob {
         guard past.needsAdoption else { return }
         let target = BucketImport(
             bucket: bucket, migration: migration.id, source: source.store.bucket(bucket.name),
-            hidden: migration.hidden(in: bucket.name))
+            hidden: try await context.sources.hiddenNames(in: bucket))
         try await BucketAdoption(objects: objects, target, finishedMs: past.finishedMs).run()
     }
 

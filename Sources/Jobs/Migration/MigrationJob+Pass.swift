@@ -32,6 +32,10 @@ extension MigrationJob {
         + "Rename the objects that have a folder's name at the source, and run "
         + "`dstnode migrate finish --accept-hidden-keys`"
 
+    private static let lostMeanwhile =
+        "more objects are damaged than the last pass knew of: run `dstnode fsck`, and then "
+        + "`dstnode migrate finish` again"
+
     /// Begins or continues it. Throws if some bucket must be tried again.
     func pass(_ source: SourceBuckets, _ attempts: inout BucketAttempts) async throws {
         journal.update { $0.beginPass(request: migration.request, at: context.clocks.wall) }
@@ -92,12 +96,50 @@ extension MigrationJob {
         var options = BucketPass.Options(
             concurrency: migration.effectiveConcurrency, isThorough: migration.phase == .lastPass)
         options.failsSuspects = migration.phase == .lastPass && !migration.acceptsHiddenKeys
+        let unreadable: [ProtoDamagedObject] = try await unreadableVersions(in: bucket.id)
+        for lost in unreadable {
+            options.unreadable[Array(lost.address.key), default: []].insert(lost.address.version)
+        }
         let observer = JournalObserver(journal: journal, start: start)
         try await BucketPass(objects: context.objects, target, options: options, observer: observer)
             .run(after: Array(start.cursor))
         if options.failsSuspects, record.hasMoreHiddenNames_p, checked.hidesKeys {
             throw MigrationFault(.permanent, Self.tooManyHiddenNames)
         }
+        guard migration.phase == .lastPass else { return }
+        // A pass that continues may be past the versions that were found damaged since it began.
+        let began: Int64 = journal.ledger.progress.pass.startedMs
+        let met = Set(unreadable.filter { start.cursor.isEmpty || $0.foundMs <= began })
+        let unlisted: UInt64 = try await census(of: bucket.id)?.unrecorded ?? 0
+        if try await !met.isSuperset(of: unreadableVersions(in: bucket.id)) || unlisted > 0 {
+            throw MigrationFault(.permanent, Self.lostMeanwhile)
+        }
+    }
+
+    /// The last pass waits until that list is complete, because the source is retired after it.
+    private func unreadableVersions(in bucket: BucketID) async throws -> [ProtoDamagedObject] {
+        if migration.phase == .lastPass {
+            let state = context.follower.state
+            if let node = state.nodeWithUnreadableData {
+                throw MigrationFault(
+                    .cluster,
+                    "copied data may be unavailable: start storage node "
+                        + "\(state.nodes[node]?.label ?? node.description). If its data is lost, "
+                        + "run `dstnode node remove \(node) --force`, and it is copied again")
+            }
+            if let census = try await census(of: bucket),
+                census.request < state.censusAlarm || census.unverified > 0
+            {
+                throw MigrationFault(.cluster, "a census is checking whether copies are missing")
+            }
+        }
+        return try await context.objects.unreadableVersions(in: bucket)
+    }
+
+    /// - Returns: `nil` while coordinators of release 0.3.0 may refuse that query from a gateway.
+    private func census(of bucket: BucketID) async throws -> ProtoCensusRecord? {
+        guard context.follower.state.featureVersion >= FeatureVersion.integrity else { return nil }
+        return try await context.objects.lastCensus(of: bucket)
     }
 
     /// Adds the buckets that have appeared, and drops those that went before they were opened.

@@ -44,7 +44,8 @@ extension ProtoMigration {
     ) throws(S3Error) {
         if let text = conflict(with: request) { throw S3Error(.invalidRequest, text) }
         if !isActive {
-            let hidden = self.source.url == source.url ? hiddenNames : []
+            // A cancelled migration may be taken up under another address of its source.
+            let hidden = phase == .cancelled || self.source.url == source.url ? hiddenNames : []
             self = .with { [revision] in
                 $0.hiddenNames = hidden
                 ($0.id, $0.revision, $0.startedMs) = (newID, revision, now.milliseconds)

@@ -83,6 +83,14 @@ final class MigrationSources: ImportDirectory {
         }
     }
 
+    func hiddenNames(in bucket: BucketInfo) async throws(ObjectStoreError) -> [ProtoVersionName] {
+        do {
+            return try await migration().hidden(in: bucket.name)
+        } catch {
+            throw .slowDown(MigrationFault(error).text)
+        }
+    }
+
     func store(of migration: ProtoMigration) throws -> SourceStore {
         let source = migration.source
         return try shared.withLock {

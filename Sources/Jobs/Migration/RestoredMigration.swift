@@ -8,8 +8,18 @@ package struct RestoredMigration {
     package private(set) var bucket: ProtoBucket
     package private(set) var documents: [ProtoDocument]
 
-    package init(_ bucket: ProtoBucket, documents: [ProtoDocument]) throws {
+    /// - Parameter migration: The backup's record, whose hidden keys a later migration must copy.
+    package init(
+        _ bucket: ProtoBucket, documents: [ProtoDocument],
+        migration: @autoclosure () throws -> ProtoMigration
+    ) throws {
         (self.bucket, self.documents) = (bucket, documents)
+        if bucket.hasMigrationOrigin {
+            let known = Set(bucket.migrationOrigin.hiddenNames)
+            self.bucket.migrationOrigin.hiddenNames += try migration().hiddenNames.filter {
+                $0.bucket == bucket.name && !known.contains($0)
+            }
+        }
         guard bucket.migration == .active,
             let index = documents.firstIndex(where: { $0.kind == .lifecycle }),
             let disabled = try DisabledLifecycle(

@@ -1,4 +1,5 @@
 import Core
+import Foundation
 import ObjectStore
 import Synchronization
 
@@ -11,6 +12,8 @@ package struct BucketPass: Sendable {
         package var isThorough: Bool
         /// Count each folder whose keys the source may hide as a failure.
         package var failsSuspects = false
+        /// By key, the ids of stored versions that have lost their data.
+        package var unreadable: [[UInt8]: Set<Data>] = [:]
 
         package init(concurrency: Int = 32, isThorough: Bool = false) {
             (self.concurrency, self.isThorough) = (concurrency, isThorough)
@@ -64,7 +67,9 @@ package struct BucketPass: Sendable {
             var collected = 0
             while let history = try await histories.next() {
                 try await observer.charge(bytes: 0)
-                let isUpToDate = KeyCopy.isUpToDate(history, isThorough: options.isThorough)
+                let isUpToDate =
+                    options.unreadable[history.key] == nil
+                    && KeyCopy.isUpToDate(history, isThorough: options.isThorough)
                 if !isUpToDate { await lanes.acquire() }
                 while collected < ended.value.withLock({ $0 })
                     || ledger.versions > 2 * ImportBounds.versionsPerKeyMax,
@@ -122,7 +127,7 @@ package struct BucketPass: Sendable {
             let counts = PassCounts(outcome)
             sum.value.withLock { $0 += counts }
             observer.count(counts)
-        }.run(history)
+        }.run(history, unreadable: options.unreadable[history.key] ?? [])
         return sum.value.withLock { $0 } + countListed(history)
     }
 }

@@ -87,7 +87,7 @@ struct SourceKeys: Sendable {
         let parent = parents.lastIndex { key[$0.key.count] == .slash }
         if group.versions.isEmpty, parent != nil || !ids.isEmpty {
             group.versions = try await context.lookUpHidden(
-                key, versions: ids.filter { !$0.isEmpty }, stored: stored?.versions ?? [])
+                key, versions: ids, stored: stored?.versions ?? [])
         }
         var history = KeyHistory(key: key, source: group, local: stored)
         guard !group.versions.isEmpty else { return history }

@@ -56,7 +56,11 @@ struct VersionVerifier: Sendable {
                 page.localChanges += 1
                 continue
             }
-            page.versions += outcome.isFirst ? 1 : 0
+            if outcome.isFirst, outcome.pair.isOverridden {
+                page.localChanges += 1
+            } else if outcome.isFirst {
+                page.versions += 1
+            }
             page.comparedBytes += UInt64(outcome.comparedBytes)
             page.differences += differences.map { outcome.pair.finding($0, $1, in: bucket.name) }
         }
@@ -75,8 +79,10 @@ struct VersionVerifier: Sendable {
         page.differences.append(finding)
     }
 
+    /// A copy whose tags or locks a client has edited still has the source's bytes.
     private static func comparableBytes(of pair: VersionPair) -> Int {
-        guard !pair.isOverridden, let local = pair.local, !local.isMarker,
+        guard let local = pair.local, !local.isMarker,
+            !pair.isOverridden || local.hasOrigin && pair.source != nil,
             pair.source.map({ $0.etag == local.etag && $0.size == local.size }) ?? true
         else { return 0 }
         return Int(local.size)
@@ -88,7 +94,7 @@ struct VersionVerifier: Sendable {
             outcome.comparison.add(.notCompared, VersionPair.truncation)
             return outcome
         }
-        outcome.isLocalChange = pair.isOverridden
+        outcome.isLocalChange = pair.isOverridden && range.isEmpty
         if outcome.isLocalChange { return outcome }
         guard let local = pair.local else {
             let noun = pair.source?.isMarker == true ? "the delete marker is " : ""
@@ -97,7 +103,7 @@ struct VersionVerifier: Sendable {
             return outcome
         }
         do {
-            if outcome.isFirst {
+            if outcome.isFirst, !pair.isOverridden {
                 outcome.comparison = try await slice.attempt { try await compare(pair, local) }
             }
             if !range.isEmpty, outcome.comparison.differences.isEmpty {
@@ -115,9 +121,17 @@ struct VersionVerifier: Sendable {
         }
         guard !outcome.comparison.differences.isEmpty else { return outcome }
         // A client may have changed it since it was listed.
-        let name = ProtoVersionName.with { ($0.key, $0.version) = (local.key, pair.id) }
-        outcome.isLocalChange = try await objects.overrides([name], in: bucket.id) == [true]
+        outcome.isLocalChange = try await hasChanged(pair)
         return outcome
+    }
+
+    private func hasChanged(_ pair: VersionPair) async throws -> Bool {
+        guard pair.isOverridden else {
+            let name = ProtoVersionName.with { ($0.key, $0.version) = (Data(pair.key), pair.id) }
+            return try await objects.overrides([name], in: bucket.id) == [true]
+        }
+        let stored = try await objects.storedVersions(of: pair.key, in: bucket.id).versions
+        return !stored.contains { $0.version == pair.id && $0.hasOrigin }
     }
 
     private func compare(

@@ -31,6 +31,9 @@ package protocol ImportDirectory: Sendable {
     func remember(
         hidden names: [ProtoVersionName], in bucket: BucketInfo, migration: UInt64
     ) async throws(ObjectStoreError)
+
+    /// What has been remembered.
+    func hiddenNames(in bucket: BucketInfo) async throws(ObjectStoreError) -> [ProtoVersionName]
 }
 
 extension ImportDirectory {
@@ -40,4 +43,6 @@ extension ImportDirectory {
     ) async throws(ObjectStoreError) {
         throw .source("keys that the source does not list cannot be migrated")
     }
+
+    package func hiddenNames(in bucket: BucketInfo) -> [ProtoVersionName] { [] }
 }

@@ -3,41 +3,48 @@ import Foundation
 import Messages
 
 // A listing may omit versions, so only a HEAD shows that one is gone.
-extension ImportContext {
+extension ObjectSource {
     /// - Parameter version: `nil`: the current one.
     /// - Returns: The entry that a listing should have, with a time in whole seconds.
-    func lookUp(_ key: ObjectKey, version: VersionID?) async throws -> ProtoListedVersion? {
+    func lookUp(
+        _ key: ObjectKey, version: VersionID?
+    ) async throws(SourceError) -> ProtoListedVersion? {
         var listed = ProtoListedVersion()
         listed.key = key.data
         do {
-            let head = try await retrying { try await source.head(key, version: version).head }
+            let head = try await head(key, version: version).head
             (listed.version, listed.modifiedMs) = (version?.data ?? head.version, head.modifiedMs)
             (listed.size, listed.etag) = (head.size, head.etag)
-        } catch SourceError.deleteMarker(let id, let modified) {
+        } catch {
+            if error == .notFound { return nil }
+            guard case .deleteMarker(let id, let modified) = error else { throw error }
             guard id == version ?? id else { return nil }
             (listed.version, listed.modifiedMs) = (id.data, modified.milliseconds)
             listed.isMarker = true
-        } catch SourceError.notFound {
-            return nil
         }
         return listed
     }
+}
 
-    /// What a listing would show of a hidden key: the current version, and those with known ids.
-    /// A version that cannot be read is left out.
-    package func lookUpHidden(
-        _ name: [UInt8], versions: [Data], stored: [ProtoListedVersion]
-    ) async throws -> [ProtoListedVersion] {
+/// A key that the source serves, but leaves out of every listing.
+enum HiddenKey {
+    /// What a listing would show: the current version, and those with known ids. A version that
+    /// cannot be read is left out. Stored ones of the same second keep their order.
+    static func versions<Failure: Error>(
+        of name: [UInt8], named: [Data], stored: [ProtoListedVersion],
+        lookUp: (ObjectKey, VersionID?) async throws(Failure) -> ProtoListedVersion?
+    ) async throws(Failure) -> [ProtoListedVersion] {
         guard let key = try? ObjectKey(name) else { return [] }
         let imported = stored.filter(\.hasOrigin)
-        let ids = (versions + imported.map(\.version)).compactMap { VersionID(bytes: $0) }
+        let ids = (imported.map(\.version) + named.filter { !$0.isEmpty })
+            .compactMap { VersionID(bytes: $0) }
         var (found, seen) = ([ProtoListedVersion](), Set<Data>())
         for id in [VersionID?.none] + ids.map(Optional.some) {
             if let id, seen.contains(id.data) { continue }
             do {
-                guard var entry = try await lookUp(key, version: id),
-                    seen.insert(entry.version).inserted
-                else { continue }
+                let listed = try await lookUp(key, id)
+                if id == nil, listed == nil { return [] }
+                guard var entry = listed, seen.insert(entry.version).inserted else { continue }
                 if let old = imported.first(where: { $0.version == entry.version }) {
                     entry = entry.withPreciseTime(of: old)
                 }
@@ -47,6 +54,20 @@ extension ImportContext {
             }
         }
         return found.prefix(1) + found.dropFirst().sorted { $0.modifiedMs > $1.modifiedMs }
+    }
+}
+
+extension ImportContext {
+    func lookUp(_ key: ObjectKey, version: VersionID?) async throws -> ProtoListedVersion? {
+        try await retrying { try await source.lookUp(key, version: version) }
+    }
+
+    package func lookUpHidden(
+        _ name: [UInt8], versions: [Data], stored: [ProtoListedVersion]
+    ) async throws -> [ProtoListedVersion] {
+        try await HiddenKey.versions(of: name, named: versions, stored: stored) { key, id in
+            try await lookUp(key, version: id)
+        }
     }
 
     /// Those of `known` that the source has, but that `history` lacks on the source's side.

@@ -5,6 +5,11 @@ import Messages
 /// Brings one key up to date for a pass. Each version that differs ends up imported, overridden,
 /// confirmed gone at the source, or reported as failed.
 package struct KeyCopy: Sendable {
+    private static let lost: String =
+        "its copy has lost its data, and is not replaced because it may have been edited here or has "
+        + "a compliance retention: download it from the source and upload it here. Then delete "
+        + "this version, or if it is locked, accept the failure"
+
     private let context: ImportContext
     private let isThorough: Bool
     private let report: @Sendable (ImportOutcome) async throws -> Void
@@ -29,11 +34,13 @@ package struct KeyCopy: Sendable {
 
     /// The caller holds a lane.
     ///
-    /// - Parameter history: From listings of any age.
+    /// - Parameters:
+    ///   - history: From listings of any age.
+    ///   - unreadable: The ids of stored versions that have lost their data.
     /// - Throws: Only errors that end the pass.
-    package func run(_ history: KeyHistory) async throws {
+    package func run(_ history: KeyHistory, unreadable: Set<Data> = []) async throws {
         do {
-            try await converge(history)
+            try await converge(try await removing(unreadable, from: history))
         } catch {
             switch ImportFault.of(error) {
             case .failed(let reason), .stale(let reason):
@@ -41,6 +48,24 @@ package struct KeyCopy: Sendable {
             case nil: throw error
             }
         }
+    }
+
+    /// Clients then read those versions from the source, until they are copied again.
+    private func removing(_ ids: Set<Data>, from history: KeyHistory) async throws -> KeyHistory {
+        var rest = history
+        for old in history.local where old.hasOrigin && ids.contains(old.version) {
+            let step = ImportStep(
+                action: .remove, listed: old, stored: old, sequence: old.origin.sequence)
+            do {
+                if old.origin.isEdited { throw ImportFault.overtaken }
+                _ = try await VersionCopy(context, step).run()
+                rest.local.removeAll { $0.version == old.version }
+            } catch {
+                if ImportFault.of(error) == nil { throw error }
+                try await report(.failed(version: VersionID(bytes: old.version), reason: Self.lost))
+            }
+        }
+        return rest
     }
 
     private func converge(_ first: KeyHistory) async throws {

@@ -8,6 +8,8 @@ struct MergedHistory {
     /// Newest first. Those of the source have an origin. Overridden ones stay as places at which a
     /// listing may continue.
     private var rows: [(version: ProtoListedVersion, isVisible: Bool)]
+    /// The source does not list the key, so it may have further versions.
+    var isPartial: Bool = false
 
     /// - Parameters:
     ///   - source: Newest first.

@@ -30,6 +30,31 @@ extension MigratingBucket {
         try await remember(Set(names).map { name in .with { $0.key = name } })
     }
 
+    /// Of a key that the source does not list, with the versions that a pass would find.
+    ///
+    /// - Returns: `nil` if the source does not have the key.
+    func hiddenHistory(of key: Data) async throws(ObjectStoreError) -> MergedHistory? {
+        guard key.contains(Self.slash), try await source().hidesKeys else { return nil }
+        let names = try await service.importDirectory?.hiddenNames(in: bucket) ?? []
+        let ids: [Data] = names.filter { $0.key == key }.map(\.version)
+        let limit: Int = ObjectStoreLimits.pageEntriesMax
+        let stored = try await storedVersions(of: key, limit: limit)
+        let found = try await HiddenKey.versions(of: Array(key), named: ids, stored: stored) {
+            (key, id) throws(ObjectStoreError) -> ProtoListedVersion? in
+            try await require { source throws(SourceError) -> ProtoListedVersion? in
+                try await source.lookUp(key, version: id)
+            }
+        }
+        if found.isEmpty { return nil }
+        let overridden = try await overridden(among: found.map(\.name))
+        let local = try await storedVersions(of: key, limit: limit)
+        var history = MergedHistory(
+            source: found, local: local.filter { !$0.hasOrigin || $0.origin.isEdited },
+            overridden: overridden)
+        history.isPartial = true
+        return history
+    }
+
     /// For each folder on the path that is also a key, the key or folder directly below it.
     private func hiddenNames(
         on path: [UInt8]

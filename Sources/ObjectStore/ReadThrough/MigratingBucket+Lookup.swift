@@ -86,6 +86,9 @@ extension MigratingBucket {
             visible.showAbsence(
                 isNamed: query.hasVersion,
                 marker: .with { ($0.version, $0.modifiedMs) = (id.data, modified.milliseconds) })
+            if stored.foundID != id.data {
+                try await rememberIfHidden(query.key, version: query.version)
+            }
         case .failure(.unavailable) where need == .optional,
             .failure(.refused) where need == .optional:
             return nil

@@ -5,6 +5,11 @@ import Messages
 // A version that becomes current here by a delete is still noncurrent at the source, whose
 // lifecycle rules may expire it. So it is copied first, and the delete detaches it from the source.
 extension MigratingBucket {
+    private static let unknownVersions: String =
+        "The source of this bucket's migration does not list this key, so the version that would "
+        + "become current is unknown. Read that version by its id first, or delete this one at the "
+        + "source or after the migration."
+
     /// - Returns: The source's version that deleting these makes current. It is stored by then,
     ///   unless it cannot be copied at all.
     func uncover(_ key: Data, deleting ids: Set<Data>) async throws(ObjectStoreError) -> Data? {
@@ -14,7 +19,8 @@ extension MigratingBucket {
             if kept?.hasOrigin == false { return nil }
             let versions = try await self.versions(of: key, stored: stored, deleting: ids)
             guard let current = versions.first, ids.contains(current.version),
-                let next = versions.first(where: { !ids.contains($0.version) }), next.hasOrigin
+                let next = versions.first(where: { !ids.contains($0.version) }), next.hasOrigin,
+                !next.isMarker
             else { return nil }
             if kept?.isSameWrite(as: next) != true || kept?.version != next.version {
                 try await copy(key, next.version)
@@ -35,20 +41,21 @@ extension MigratingBucket {
             && (hasNext || !deleted.contains { $0.isMarker && $0.hasOrigin })
         var lookup = self
         lookup.need = canDoWithout ? .optional : .required
-        let merged: [ProtoListedVersion]
+        let history: MergedHistory
         do {
-            merged = try await lookup.history(of: key).versions
+            history = try await lookup.history(of: key)
         } catch {
             guard canDoWithout, error.isSourceFailure, error != .migrationEnded else { throw error }
             return stored
         }
-        // A hidden key is in no listing.
-        let isListed = merged.contains { $0.hasOrigin && !$0.origin.isEdited }
-        let mayBeHidden = try await source().hidesKeys && key.contains(UInt8(ascii: "/"))
-        return !isListed && mayBeHidden ? stored : merged
+        let versions: [ProtoListedVersion] = history.versions
+        if history.isPartial, !versions.isEmpty, versions.allSatisfy({ ids.contains($0.version) }) {
+            throw .invalidRequest(Self.unknownVersions)
+        }
+        return versions
     }
 
-    private func storedVersions(
+    func storedVersions(
         of key: Data, limit: Int
     ) async throws(ObjectStoreError) -> [ProtoListedVersion] {
         var query = ProtoListVersions()

@@ -11,7 +11,11 @@ extension MigratingBucket {
     func history(of key: Data) async throws(ObjectStoreError) -> MergedHistory {
         // The delimiter spares the source a walk through longer keys.
         let span = ListingSpan(prefix: key, delimiter: Data("/".utf8), last: key)
-        return try await window(span, withVersions: true).entries.first?.history ?? MergedHistory()
+        let entry = try await window(span, withVersions: true).entries.first
+        if entry?.source.isEmpty != false, let hidden = try await hiddenHistory(of: key) {
+            return hidden
+        }
+        return entry?.history ?? MergedHistory()
     }
 
     /// - Returns: A window that ends after `span.after`, and in which every key has its history.

@@ -52,7 +52,7 @@ struct MigratedKey {
         local.removeAll { $0.id == id }
         uncovered.removeAll { $0.id == id }
         overridden.insert(id)
-        guard wasCurrent, local.isEmpty, let next = visible.first,
+        guard wasCurrent, local.isEmpty, let next = visible.first, next.content != nil,
             overridden.insert(next.id).inserted
         else { return }
         uncovered.append(next)

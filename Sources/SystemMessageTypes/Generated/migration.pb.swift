@@ -259,6 +259,9 @@ package nonisolated struct ProtoMigrationOrigin: Sendable {
   /// as in MigrationSettings
   package var applied: Data = Data()
 
+  /// Set by a restore, which leaves out the migration's record, until the bucket is taken up again.
+  package var hiddenNames: [ProtoHiddenName] = []
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -1149,7 +1152,7 @@ nonisolated extension ProtoHiddenName: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoMigrationOrigin: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".MigrationOrigin"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}url\0\u{3}source_created_ms\0\u{1}applied\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}url\0\u{3}source_created_ms\0\u{1}applied\0\u{3}hidden_names\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1160,6 +1163,7 @@ nonisolated extension ProtoMigrationOrigin: SwiftProtobuf.Message, SwiftProtobuf
       case 1: try { try decoder.decodeSingularStringField(value: &self.url) }()
       case 2: try { try decoder.decodeSingularInt64Field(value: &self.sourceCreatedMs) }()
       case 3: try { try decoder.decodeSingularBytesField(value: &self.applied) }()
+      case 4: try { try decoder.decodeRepeatedMessageField(value: &self.hiddenNames) }()
       default: break
       }
     }
@@ -1175,6 +1179,9 @@ nonisolated extension ProtoMigrationOrigin: SwiftProtobuf.Message, SwiftProtobuf
     if !self.applied.isEmpty {
       try visitor.visitSingularBytesField(value: self.applied, fieldNumber: 3)
     }
+    if !self.hiddenNames.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.hiddenNames, fieldNumber: 4)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1182,6 +1189,7 @@ nonisolated extension ProtoMigrationOrigin: SwiftProtobuf.Message, SwiftProtobuf
     if lhs.url != rhs.url {return false}
     if lhs.sourceCreatedMs != rhs.sourceCreatedMs {return false}
     if lhs.applied != rhs.applied {return false}
+    if lhs.hiddenNames != rhs.hiddenNames {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
