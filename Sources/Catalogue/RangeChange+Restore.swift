@@ -49,6 +49,7 @@ extension RangeChange {
         guard var usage = try usageTable?.usage(of: bucket) else { return }
         (usage.settings, usage.lastSequence) = (restored.settings, restored.lastSequence)
         (usage.settings.migration, usage.settings.hasConsumers_p) = (0, false)
+        if writer.rules >= FeatureVersion.integrity { usage.settings.restoredMs = time }
         if writer.rules >= FeatureVersion.integrity, restored.hasPastMigration {
             usage.settings.pastMigration = restored.pastMigration
             state.takesChanges = true

@@ -25,8 +25,11 @@ struct PeerDestination: ReplicationDestination {
             var replica = ProtoReplica(version.item)
             replica.reportsDeletion = true
             let response = try await update(version.id, of: version.key, to: replica)
-            // A deletion there may be on its way here.
-            if isEdit, response.fault?.mentions(ReplicaProtocol.deletedWords) == true { return "" }
+            // A deletion there may be on its way here, unless a lock will refuse it.
+            let isDeleted = response.fault?.mentions(ReplicaProtocol.deletedWords) == true
+            if isEdit, isDeleted, version.legalHold != .on, version.activeRetention == nil {
+                return ""
+            }
             guard response.fault?.code == "NoSuchVersion" else {
                 try Self.check(response)
                 return ""

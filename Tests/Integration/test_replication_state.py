@@ -7,10 +7,11 @@ import subprocess
 
 import pytest
 
+from all_in_one import AllInOneCluster
 from bucket_record import version_listing
 from cluster import DSTNODE, plain_environment, wait_until
-from replication_case import OFF, ReplicationCase, configure, rule, versioned
-from targets import run
+from replication_case import OFF, ON, ReplicationCase, configure, rule, versioned
+from targets import add_target, run
 from test_bucket_replication import TAGS, governance, keys
 from test_two_sites import RULES, SitesCase, tagging
 
@@ -20,6 +21,18 @@ pytestmark = pytest.mark.extended
 def empty(s3, bucket):
     for entry in version_listing(s3, bucket):
         s3.delete_object(Bucket=bucket, Key=entry["Key"], VersionId=entry["VersionId"])
+
+
+def back_up(site):
+    """Returns a function that restores the backup into another site."""
+    backups, key = site.directory / "backups", site.nodes[0].data / "secrets/encryption-key"
+    run(site, "backup", "create", "--to", backups, "--with-data")
+
+    def restore(other):
+        command = [DSTNODE, "backup", "restore", backups, "--work-dir", other.directory]
+        subprocess.run(command, env={**other.client_environment(), "ENCRYPTION_KEY_FILE": str(key)}, check=True, timeout=300)
+
+    return restore
 
 
 class Sites(SitesCase):
@@ -79,6 +92,8 @@ class Sites(SitesCase):
         run(self.east, "target", "resume", self.name)
         run(self.east, "replication", "wait", self.name, code=2)
         self.assertEqual(keys(self.west.s3(), self.name), ["held again"])
+        run(self.west, "target", "resume", self.name)
+        self.replication(self.west, "wait", code=2)
 
     def test_a_disk_that_is_rolled_back(self):
         old, _ = self.fill()
@@ -103,8 +118,7 @@ class Sites(SitesCase):
         after, before = self.fill()
         run(self.east, "target", "pause", self.name)
         self.east.s3().delete_object(**before)
-        backups, key = self.east.directory / "backups", self.east.nodes[0].data / "secrets/encryption-key"
-        run(self.east, "backup", "create", "--to", backups, "--with-data")
+        restore = back_up(self.east)
         self.west.s3().delete_object(**after)
         self.put(self.west, "later")
         self.replication(self.west, "wait")
@@ -112,14 +126,35 @@ class Sites(SitesCase):
 
         self.east = self.new_site()
         self.sites = (self.east, self.west)
-        restore = [DSTNODE, "backup", "restore", backups, "--work-dir", self.east.directory]
-        subprocess.run(restore, env={**self.east.client_environment(), "ENCRYPTION_KEY_FILE": str(key)}, check=True, timeout=300)
+        restore(self.east)
         run(self.west, "target", "update", self.name, "--url", self.east.endpoint, "--keep-secrets")
         # East refuses the version whose deletion it has yet to send.
         self.replication(self.west, "wait", code=2)
         run(self.east, "target", "resume", self.name)
         self.replication(self.east, "wait")
         self.assert_converged(1)
+
+    def test_a_restore_does_not_undo_an_undelete_whose_marker_never_arrived(self):
+        self.east = self.new_site()
+        self.sites = (self.east, self.west)
+        self.east.s3().create_bucket(Bucket=self.name)
+        self.fill()
+        run(self.east, "target", "pause", self.name)
+        marker = self.east.s3().delete_object(**self.where)["VersionId"]
+        restore = back_up(self.east)
+        self.east.s3().delete_object(**self.where, VersionId=marker)
+        run(self.east, "target", "resume", self.name)
+        self.replication(self.east, "wait")
+        self.east.kill_all()
+
+        self.east = self.new_site()
+        self.sites = (self.east, self.west)
+        restore(self.east)
+        run(self.west, "target", "update", self.name, "--url", self.east.endpoint, "--keep-secrets")
+        self.replication(self.west, "wait")
+        run(self.east, "target", "resume", self.name)
+        self.assert_converged(2)
+        self.assertEqual(keys(self.west.s3(), self.name), ["from west", "k"])
 
     def test_a_recovered_catalogue_that_lacks_only_a_marker(self):
         self.west = self.new_site()
@@ -162,8 +197,17 @@ class Sites(SitesCase):
 
 
 class Stores(ReplicationCase):
-    def wait(self, code=0):
-        return run(self.cluster, "replication", "wait", self.name, "--timeout", "90s", code=code)
+    @property
+    def secrets(self):
+        return {"access-key": self.store.access_key, "secret-key": self.store.secret_key}
+
+    def new_site(self):
+        site = AllInOneCluster("site")
+        self.addCleanup(site.close)
+        return site.start()
+
+    def wait(self, code=0, site=None):
+        return run(site or self.cluster, "replication", "wait", self.name, "--timeout", "90s", code=code)
 
     def differences(self, *flags):
         done = run(self.cluster, "replication", "verify", self.name, "--json", *flags, code=None)
@@ -187,6 +231,78 @@ class Stores(ReplicationCase):
                 self.put("c")
             self.wait()
             self.assert_equal()
+
+    def test_a_restored_site_keeps_newer_tags_and_holds(self):
+        old, new = self.new_site(), self.new_site()
+        copies = {name: versioned(self.remote, f"{name}-{self.name}", lock=True) for name in self.TARGETS}
+        for name, protocol in zip(self.TARGETS, ("minio", "s3"), strict=True):
+            add_target(old, name, "s3", self.url, options={"protocol": protocol}, secrets=self.secrets)
+        s3, where = old.s3(), {"Bucket": self.name, "Key": "k"}
+        configure(s3, versioned(s3, self.name, lock=True), *(rule(*pair) for pair in copies.items()))
+        s3.put_object(**where, Body=b"x", Tagging="by=old", ObjectLockLegalHoldStatus="OFF")
+
+        def replicas(site):
+            self.wait(site=site)
+            return {
+                (self.remote.head_object(Bucket=copy, Key="k")["ObjectLockLegalHoldStatus"],
+                 self.remote.get_object_tagging(Bucket=copy, Key="k")["TagSet"][0]["Value"])
+                for copy in copies.values()
+            }
+
+        self.assertEqual(replicas(old), {("OFF", "old")})
+        restore = back_up(old)
+        s3.put_object_legal_hold(**where, LegalHold={"Status": "ON"})
+        s3.put_object_tagging(**where, **tagging("later"))
+        self.assertEqual(replicas(old), {("ON", "later")})
+        old.kill_all()
+        restore(new)
+        for name in self.TARGETS:
+            run(new, "target", "resume", name)
+        self.assertEqual(replicas(new), {("ON", "later")})
+        run(new, "target", "update", "minio", "--url", self.url.replace("127.0.0.1", "localhost"), "--keep-secrets")
+        self.assertEqual(replicas(new), {("ON", "later")})
+        new.s3().put_object_tagging(**where, **tagging("new"))
+        self.assertEqual(replicas(new), {("ON", "new")})
+        run(new, "replication", "resync", self.name)
+        self.assertEqual(replicas(new), {("OFF", "new")})
+
+    def test_a_change_that_was_pending_in_a_backup_lifts_no_later_hold(self):
+        old, new = self.new_site(), self.new_site()
+        copy, s3, where = versioned(self.remote, self.name, lock=True), old.s3(), {"Bucket": self.name, "Key": "k"}
+        add_target(old, "minio", "s3", self.url, secrets=self.secrets)
+        configure(s3, versioned(s3, self.name, lock=True), rule("minio", copy))
+        run(old, "target", "pause", "minio")
+        s3.put_object(**where, Body=b"x", ObjectLockLegalHoldStatus="OFF")
+        restore = back_up(old)
+        s3.put_object_legal_hold(**where, LegalHold={"Status": "ON"})
+        run(old, "target", "resume", "minio")
+        self.wait(site=old)
+        old.kill_all()
+        restore(new)
+        run(new, "target", "resume", "minio")
+        self.wait(code=2, site=new)
+        self.assertEqual(self.remote.head_object(**where)["ObjectLockLegalHoldStatus"], "ON")
+        new.s3().put_object_legal_hold(**where, LegalHold={"Status": "ON"})
+        run(new, "replication", "retry", self.name)
+        self.wait(site=new)
+
+    def test_a_change_from_a_mirror_reaches_the_other_destinations(self):
+        east, west = self.new_site(), self.new_site()
+        for s3 in (self.remote, east.s3(), west.s3()):
+            versioned(s3, self.name, lock=True)
+        add_target(east, "minio", "s3", self.url, secrets=self.secrets)
+        both_ways = rule("peer", self.name, SourceSelectionCriteria={"ReplicaModifications": ON})
+        for site, other, more in ((east, west, [rule("minio", self.name)]), (west, east, [])):
+            add_target(site, "peer", "s3", other.endpoint, secrets={"access-key": other.access_key, "secret-key": other.secret_key})
+            configure(site.s3(), self.name, both_ways, *more, deletes=True)
+        versions = {key: east.s3().put_object(Bucket=self.name, Key=key, Body=b"x")["VersionId"] for key in ("held", "deleted")}
+        self.wait(site=east)
+        west.s3().put_object_legal_hold(Bucket=self.name, Key="held", LegalHold={"Status": "ON"})
+        west.s3().delete_object(Bucket=self.name, Key="deleted", VersionId=versions["deleted"])
+        for site in (west, east, west):
+            self.wait(site=site)
+        self.assertEqual(keys(self.remote, self.name), ["held"])
+        run(east, "replication", "verify", self.name)
 
     def test_catching_up_destroys_no_backup(self):
         self.create()

@@ -94,7 +94,8 @@ struct ReplicationVerify: AsyncParsableCommand {
         }
         return
             "\n\n`dstnode replication failures` lists what was refused, and `dstnode replication "
-            + "resync` sends what is missing. An extra version may be the only copy: look at it "
-            + "before you delete it."
+            + "resync` sends what is missing. It also overwrites tags and locks, which may be newer "
+            + "there after a restore. An extra version may be the only copy: look at it before you "
+            + "delete it."
     }
 }

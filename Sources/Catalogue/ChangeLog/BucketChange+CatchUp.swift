@@ -65,7 +65,9 @@ extension BucketChange {
             (entry.consumer, entry.remoteVersion) = (id, state[id]?.remoteVersion ?? "")
             entry.keepsReplica =
                 rule.map { !($0.takes(.delete) || $0.includesReplicaEdits && mayBeThere) } ?? true
-            entry.isOwed = !entry.keepsReplica && !isFromPeer
+            // A rule that release 0.3.0 has stored deletes no more than it did there.
+            let forwards: Bool = state.forwardsPeerChanges && queue?.spec.isAuthorized == true
+            entry.isOwed = !entry.keepsReplica && (!isFromPeer || forwards)
             if version.state.legalHold == .off,
                 !state.isReplica || rule?.includesReplicaEdits == true
             {
@@ -83,6 +85,19 @@ extension BucketChange {
         }
         guard deleted.destinations.contains(where: { !$0.keepsReplica }) else { return }
         if let dropped = try tables.append(deleted) { try countLoss(of: dropped, in: tables) }
+    }
+
+    /// Keeps a peer's deletion of a version that never arrived, because a restore of that peer
+    /// would send it. The request has no time, by which null versions differ.
+    func logDeletion(ofAbsent sent: ProtoImportVersion) throws(SQLiteError) {
+        guard settings.isReplicated, let tables = replicationTables, !sent.head.version.isEmpty,
+            try !hasDeleted(sent)
+        else { return }
+        var listed = ProtoListedVersion()
+        (listed.key, listed.version) = (sent.key, sent.head.version)
+        (listed.size, listed.etag) = (sent.head.size, sent.head.etag)
+        listed.isMarker = listed.etag.isEmpty
+        try logDeletion(of: standIn(for: listed, isReplica: true), isFromPeer: true, in: tables)
     }
 
     /// Whether a client has deleted this very version, so that another site may not send it back.

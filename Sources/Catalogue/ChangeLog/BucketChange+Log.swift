@@ -14,7 +14,8 @@ extension BucketChange {
     ///
     /// - Parameters:
     ///   - tags: The version's, after the change.
-    ///   - isFromPeer: Another site has replicated the change, so it is not replicated again.
+    ///   - isFromPeer: Another site has replicated the change. It is not replicated again, unless
+    ///     it edits one of this site's own versions.
     func log(
         _ kind: ProtoChangeKind, key: Data, head: inout ProtoObjectHead, tags: ProtoTagSet,
         isFromPeer: Bool = false
@@ -24,6 +25,13 @@ extension BucketChange {
         if isEdit, settings.isReplicated, !isFromPeer {
             head.replication.stamp(kind, at: range.time)
         }
+        var isOwed: Bool = !isFromPeer
+        if isEdit, replicationTables != nil, isOwed || head.replication.forwardsPeerChanges {
+            isOwed = true
+            for index in head.replication.destinations.indices {
+                head.replication.destinations[index].noteEdit(kind)
+            }
+        }
         var record = record(kind, key: key)
         (record.version, record.size, record.etag) = (head.version, head.size, head.etag)
         record.isMarker = kind == .deleteMarker || kind == .expireMarker
@@ -32,7 +40,7 @@ extension BucketChange {
         for queue in try consumers {
             if !queue.isReplication {
                 try notify(queue, of: record, head: record.isMarker ? nil : head)
-            } else if !isFromPeer,
+            } else if isOwed,
                 let rule = queue.spec.replicationRule(
                     for: kind, key: key, tags: tags.tags, state: head.replication)
             {
@@ -44,7 +52,7 @@ extension BucketChange {
                 queued.append(queue.spec.id)
             }
         }
-        guard settings.isReplicated, !isFromPeer else { return }
+        guard settings.isReplicated, isOwed else { return }
         try markSkipped(kind, key: key, head: &head, tags: tags, queued: queued)
     }
 

@@ -118,8 +118,18 @@ extension BucketChange {
         record.rule = try rule(of: queue, for: version.creation, version)?.id ?? ""
         (record.isScanned, record.isResync) = (true, isResync)
         guard let sequence = try range.queues.append(record, to: queue) else { return false }
-        try markPending(version, for: queue, sequence: sequence)
+        var head = try decode(ProtoObjectHead.self, version.head)
+        let restored: UInt32 = restoredEdits(of: version, for: queue)
+        if isResync { head.replication[queue.spec.id]?.noteResync(restored: restored) }
+        try markPending(&head, for: queue, sequence: sequence)
+        try updateRow(version, head: head, modified: version.modifiedMs)
         return true
+    }
+
+    /// None in an operator's resync, which makes the replica equal.
+    private func restoredEdits(of version: StoredVersion, for queue: ConsumerQueue) -> UInt32 {
+        guard settings.restoredMs != 0, queue.state.progress.scan.isRecheck else { return 0 }
+        return version.state.replication.edits(until: settings.restoredMs)
     }
 
     private func isDue(
@@ -146,8 +156,11 @@ extension BucketChange {
         else { return }
         range.queues.noteSkipped(in: queue)
         guard state.status != .skipped || (isResync && state.isStored) else { return }
+        if isResync {
+            state.noteResync(restored: restoredEdits(of: version, for: queue))
+            state.isStored = false
+        }
         (state.status, state.sequence) = (.skipped, 0)
-        if isResync { state.isStored = false }
         var head = try decode(ProtoObjectHead.self, version.head)
         head.replication[queue.spec.id] = state
         try updateRow(version, head: head, modified: version.modifiedMs)

@@ -19,6 +19,38 @@ extension ProtoReplicationState {
         default: break
         }
     }
+
+    /// The bits of the values that have not changed since then.
+    func edits(until time: Int64) -> UInt32 {
+        let times: [(kind: ProtoChangeKind, time: Int64)] = [
+            (.putTags, tagsMs), (.putRetention, retentionMs), (.putLegalHold, legalHoldMs),
+        ]
+        return times.filter { $0.time <= time }.map(\.kind).bits
+    }
+
+    /// A peer's change to one of this site's own versions is owed to its other destinations.
+    var forwardsPeerChanges: Bool { !isReplica && destinations.count > 1 }
+}
+
+// A store without edit times takes whatever it is sent. After a restore, sending an acknowledged
+// value again would undo a later one there, such as a legal hold.
+extension ProtoDestinationState {
+    private var acknowledgedEdits: UInt32 {
+        let all: [ProtoChangeKind] = [.putTags, .putRetention, .putLegalHold]
+        return status == .completed ? all.bits : deliveredEdits
+    }
+
+    /// Call it before the status changes, here and below.
+    mutating func noteEdit(_ kind: ProtoChangeKind) {
+        let edit: ProtoChangeKind = kind == .deleteTags ? .putTags : kind
+        deliveredEdits = acknowledgedEdits & ~edit.bit
+        restoredEdits &= ~edit.bit
+    }
+
+    /// - Parameter restored: The values that a resync may not force on the destination.
+    mutating func noteResync(restored: UInt32) {
+        (deliveredEdits, restoredEdits) = (acknowledgedEdits & restored, restored)
+    }
 }
 
 extension ProtoReplicationScan {

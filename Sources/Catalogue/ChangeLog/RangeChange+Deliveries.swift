@@ -77,7 +77,10 @@ extension BucketChange {
         if ack.failure.isEmpty {
             state.isStored = true
             if !ack.remoteVersion.isEmpty { state.remoteVersion = ack.remoteVersion }
-            if isNewest { (state.status, state.sequence) = (.completed, 0) }
+            if isNewest {
+                (state.status, state.sequence) = (.completed, 0)
+                (state.deliveredEdits, state.restoredEdits) = (0, 0)
+            }
             if replicationTables != nil, !record.isMarker {
                 queue.state.progress.latest = .with {
                     ($0.key, $0.version) = (record.key, record.version)

@@ -64,6 +64,10 @@ extension RangeChange {
             binding.clearAnchor()
             queue.state.progress.clearLatest()
             try beginResync(of: queue, in: change, isRecheck: true)
+            let old = queue.state.progress.binding
+            if !old.place.isEmpty, binding.timeline > old.timeline {
+                try updateSettings(of: change.bucket) { $0.restoredMs = time }
+            }
         }
         queue.state.progress.binding = binding
         queues.announce(queue)

@@ -29,7 +29,9 @@ extension RangeChange {
         } else if sent.action == .put || sent.action == .marker {
             refusal = try add(command, in: &change)
         } else {
-            return sent.action == .remove ? .done : RangeResult(.noSuchVersion)
+            guard sent.action == .remove else { return RangeResult(.noSuchVersion) }
+            try change.logDeletion(ofAbsent: sent)
+            return .done
         }
         try change.finish()
         return refusal ?? .done

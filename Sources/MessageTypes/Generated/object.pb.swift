@@ -688,6 +688,12 @@ package nonisolated struct ProtoDestinationState: Sendable {
   /// its id there, if that differs
   package var remoteVersion: String = String()
 
+  /// Unless completed, bits of PUT_TAGS, PUT_RETENTION and PUT_LEGAL_HOLD. Since feature version 5.
+  package var deliveredEdits: UInt32 = 0
+
+  /// the value is from before a restore, so the replica's may be newer
+  package var restoredEdits: UInt32 = 0
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -1794,7 +1800,7 @@ nonisolated extension ProtoOrigin: SwiftProtobuf.Message, SwiftProtobuf._Message
 
 nonisolated extension ProtoDestinationState: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DestinationState"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}consumer\0\u{1}status\0\u{1}sequence\0\u{3}is_stored\0\u{3}remote_version\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}consumer\0\u{1}status\0\u{1}sequence\0\u{3}is_stored\0\u{3}remote_version\0\u{3}delivered_edits\0\u{3}restored_edits\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1807,6 +1813,8 @@ nonisolated extension ProtoDestinationState: SwiftProtobuf.Message, SwiftProtobu
       case 3: try { try decoder.decodeSingularUInt64Field(value: &self.sequence) }()
       case 4: try { try decoder.decodeSingularBoolField(value: &self.isStored) }()
       case 5: try { try decoder.decodeSingularStringField(value: &self.remoteVersion) }()
+      case 6: try { try decoder.decodeSingularUInt32Field(value: &self.deliveredEdits) }()
+      case 7: try { try decoder.decodeSingularUInt32Field(value: &self.restoredEdits) }()
       default: break
       }
     }
@@ -1828,6 +1836,12 @@ nonisolated extension ProtoDestinationState: SwiftProtobuf.Message, SwiftProtobu
     if !self.remoteVersion.isEmpty {
       try visitor.visitSingularStringField(value: self.remoteVersion, fieldNumber: 5)
     }
+    if self.deliveredEdits != 0 {
+      try visitor.visitSingularUInt32Field(value: self.deliveredEdits, fieldNumber: 6)
+    }
+    if self.restoredEdits != 0 {
+      try visitor.visitSingularUInt32Field(value: self.restoredEdits, fieldNumber: 7)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1837,6 +1851,8 @@ nonisolated extension ProtoDestinationState: SwiftProtobuf.Message, SwiftProtobu
     if lhs.sequence != rhs.sequence {return false}
     if lhs.isStored != rhs.isStored {return false}
     if lhs.remoteVersion != rhs.remoteVersion {return false}
+    if lhs.deliveredEdits != rhs.deliveredEdits {return false}
+    if lhs.restoredEdits != rhs.restoredEdits {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

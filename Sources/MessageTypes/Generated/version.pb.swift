@@ -190,6 +190,9 @@ package nonisolated struct ProtoBucketSettings: Sendable {
   /// a scan with is_resync is in progress
   package var isResyncing: Bool = false
 
+  /// When it was last restored, or replication noticed a new timeline. Since feature version 5.
+  package var restoredMs: Int64 = 0
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -773,7 +776,7 @@ nonisolated extension ProtoGetBucketSettings: SwiftProtobuf.Message, SwiftProtob
 
 nonisolated extension ProtoBucketSettings: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".BucketSettings"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}versioning\0\u{3}is_lock_enabled\0\u{3}default_retention\0\u{1}migration\0\u{3}has_consumers\0\u{3}is_replicated\0\u{3}past_migration\0\u{4}\u{3}has_former_rules\0\u{3}is_resyncing\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}versioning\0\u{3}is_lock_enabled\0\u{3}default_retention\0\u{1}migration\0\u{3}has_consumers\0\u{3}is_replicated\0\u{3}past_migration\0\u{4}\u{3}has_former_rules\0\u{3}is_resyncing\0\u{3}restored_ms\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -790,6 +793,7 @@ nonisolated extension ProtoBucketSettings: SwiftProtobuf.Message, SwiftProtobuf.
       case 7: try { try decoder.decodeSingularMessageField(value: &self._pastMigration) }()
       case 10: try { try decoder.decodeSingularBoolField(value: &self.hasFormerRules_p) }()
       case 11: try { try decoder.decodeSingularBoolField(value: &self.isResyncing) }()
+      case 12: try { try decoder.decodeSingularInt64Field(value: &self.restoredMs) }()
       default: break
       }
     }
@@ -827,6 +831,9 @@ nonisolated extension ProtoBucketSettings: SwiftProtobuf.Message, SwiftProtobuf.
     if self.isResyncing != false {
       try visitor.visitSingularBoolField(value: self.isResyncing, fieldNumber: 11)
     }
+    if self.restoredMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.restoredMs, fieldNumber: 12)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -840,6 +847,7 @@ nonisolated extension ProtoBucketSettings: SwiftProtobuf.Message, SwiftProtobuf.
     if lhs._pastMigration != rhs._pastMigration {return false}
     if lhs.hasFormerRules_p != rhs.hasFormerRules_p {return false}
     if lhs.isResyncing != rhs.isResyncing {return false}
+    if lhs.restoredMs != rhs.restoredMs {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
