@@ -2,6 +2,7 @@
 
 import datetime
 import json
+import time
 from dataclasses import replace
 from urllib.parse import urlencode
 
@@ -15,6 +16,7 @@ from replication_case import rule
 KEYS = ["a/b", "a/b/c", "a-b", "dir/", "dir/x", "with space", "plus+sign", "50%25 %", "ü/日本", PRIVATE + "q"]
 NOT_IN_MINIO = ["x//y", "d/../e"]
 FIRST_RETENTION = datetime.datetime(2100, 1, 1, tzinfo=datetime.timezone.utc)
+PARENT_CACHE_SECONDS = 2
 DENIED = ("AccessDenied", "InvalidAccessKeyId")
 
 
@@ -56,7 +58,9 @@ class ObjectClient:
         if self.is_source:
             # MinIO keeps one null version of a folder, even in a versioned bucket.
             written = {key for key, _ in self.model.past if key.endswith("/") and self.is_versioned}
-            keys = [key for key in keys if key not in (*NOT_IN_MINIO, *written)]
+            # It also gives no time for the delete marker of a hidden key, whose place below a newer version is unknown.
+            deleted = {v.key for v in self.model.listing() if v.is_marker and self.may_be_hidden(v.key)}
+            keys = [key for key in keys if key not in (*NOT_IN_MINIO, *written, *deleted)]
         return self.random.choice(keys)
 
     def done(self, response, event, key, detail):
@@ -66,12 +70,12 @@ class ObjectClient:
 
     def draft(self, key):
         """A version without its id, and the arguments that write it."""
-        time, draw = self.run.tick(), self.random.random
+        tick, draw = self.run.tick(), self.random.random
         size = 0 if key.endswith("/") else self.random.choice((0, 9, 900, 9_000, CODED_BYTES_MIN + 999))
-        version = Version(key, "", time, self.random.randbytes(size), f"t{time}")
+        version = Version(key, "", tick, self.random.randbytes(size), f"t{tick}")
         arguments = {"ContentType": f"text/{version.label}", "Metadata": {"label": version.label}}
         if draw() < 0.3:
-            version = replace(version, tags=(("at", str(time)),))
+            version = replace(version, tags=(("at", str(tick)),))
             arguments["Tagging"] = urlencode(version.tags)
         if self.has_lock and not key.endswith("/") and draw() < 0.2:
             version = replace(version, retention=self.longer_retention(version))
@@ -87,6 +91,19 @@ class ObjectClient:
         self.model.add(version)
         size = "marker" if version.is_marker else f"{len(version.body)} bytes {version.retention or ''}"
         self.done(response, event, version.key, f"{version.id} {size}")
+        if self.is_source:
+            self.await_limits(version.key)
+
+    def may_be_hidden(self, key):
+        return any(key.startswith(other + "/") for other in self.run.keys)
+
+    def await_limits(self, key):
+        """Of hidden keys, as docs/reference/migration.md gives them: only the clock ends these states."""
+        if self.may_be_hidden(key):
+            time.sleep(1 - time.time() % 1)
+        is_parent = any(other.startswith(key + "/") for other in self.run.keys)
+        if is_parent and len(self.model.history(key)) == 1 and self.run.active.state.is_migrating:
+            time.sleep(PARENT_CACHE_SECONDS)
 
     def put(self, key=None, s3=None):
         version, arguments = self.draft(key or self.pick_key())
@@ -130,6 +147,15 @@ class ObjectClient:
         if not version:
             return False
         where = self.where(*version.name)
+        if self.is_hidden(version.key):
+            # No listing leads to these versions, so the cluster knows only those that a client has named.
+            history = self.model.history(version.key)
+            for known in history:
+                self.store.read(self.bucket, *known.name)
+            has_parent = self.run.source.state.buckets[self.bucket].history(version.key.rpartition("/")[0])
+            if history == [version] and has_parent:
+                self.done(None, None, version.key, f"{version.id} is refused")
+                return refused(["InvalidRequest"], self.s3.delete_object, **where)
         if self.random.random() < 0.25:
             response = self.s3.delete_objects(Bucket=where.pop("Bucket"), Delete={"Objects": [where]})
             expect(response.get("Errors"), None, "DeleteObjects")
@@ -138,6 +164,10 @@ class ObjectClient:
         self.model.remove(version.name)
         self.run.contested.add(version.name)
         self.done(response, "ObjectRemoved:Delete", version.key, version.id)
+
+    def is_hidden(self, key):
+        source = self.run.source.state.buckets[self.bucket]
+        return self.store.state.is_migrating and key in source.hidden_keys()
 
     def undelete(self):
         return self.remove(self.pick(lambda version: version.is_marker and version is self.model.current(version.key)))
@@ -287,7 +317,8 @@ class AccessClient:
         else:
             refused(DENIED, self.run.subscribe, s3=s3, bucket=scratch)
         rules = {"Role": "", "Rules": [rule("peer", self.site.names["photos"])]}
-        if not self.site.state.has_target:
+        # Putting a rule checks its destination.
+        if not self.site.state.has_target or (self.run.peer and not self.run.peer.node.is_running):
             return None
         if principal.allows("replicate", "scratch"):
             s3.put_bucket_replication(Bucket=scratch, ReplicationConfiguration=rules)
