@@ -143,6 +143,8 @@ class Conversion(ErasureCase):
         self.put("tail", CHUNK + 5)
         self.put("customer-key", MIB, **CUSTOMER_KEY)
         self.destroy("s1")
+        # Until then, conversion does not wait for the rebuild of the chunks that already have copies.
+        wait_until("s1 is lost", lambda: "down, lost" in self.cluster.dstnode("status").stdout, WAIT_SECONDS, 0.5)
         self.assertEqual(self.finish("set", "off"), {"tail": ["off", "off"], "customer-key": ["off"]})
         self.destroy("s2", "s3")
         self.read_all()

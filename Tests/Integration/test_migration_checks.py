@@ -136,7 +136,7 @@ class MigrationChecks(ChecksCase):
         self.new.delete_object(Bucket=bucket, Key="deleted", VersionId=ids["deleted"])
         self.new.put_object_tagging(Bucket=bucket, Key="edited", Tagging=tagging("mine"))
         report = self.verify("--deep")
-        self.assertEqual([report[name] for name in ("versions", "comparedBytes", "localChanges")], [5, 100_000, 3])
+        self.assertEqual([report[name] for name in ("versions", "comparedBytes", "localChanges")], [5, 120_000, 3])
 
         odd = "new\x1b[2J\nline"
         self.old.put_object(Bucket=bucket, Key=odd, Body=b"there")

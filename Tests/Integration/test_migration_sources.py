@@ -177,7 +177,7 @@ class FromMinIO(PlainBucket, Listings, SourceCase):
     def test_a_history_of_several_pages(self):
         bucket = self.source_bucket(versioned=True)
         for _ in range(1100):
-            self.old.put_object(Bucket=bucket, Key="d/key")
+            self.old.put_object(Bucket=bucket, Key="d/key.txt")
         put_keys(self.old, bucket, ["a", "z"])
         self.start("--bucket", bucket)
         self.migrate("finish")
