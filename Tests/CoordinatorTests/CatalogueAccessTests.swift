@@ -94,10 +94,10 @@ import Wire
             .readParts(.init()), .listUploads(.init()), .usage(.init()), .walk(.init()),
             .listDamaged(.init()), .getBucketUsage(.init()), .checkQuota(.init()),
             .getBucketSettings(.init()), .listVersions(.init()), .getConversionQueue(.init()),
-            .walkConversion(.init()),
+            .walkConversion(.init()), .getCensus(.init()),
         ]
         let ofLeader: [ProtoRangeQuery.OneOf_Kind] = [
-            .listGarbage(.init()), .listRepairs(.init()), .listFences(.init()), .getCensus(.init()),
+            .listGarbage(.init()), .listRepairs(.init()), .listFences(.init()),
             .findQueued(.init()),
             .findUnnamed(.init()), .listStaleUploads(.init()),
         ]
