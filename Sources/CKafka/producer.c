@@ -1,17 +1,27 @@
 #include "CKafka.h"
 
 #include <dlfcn.h>
+#include <errno.h>
 #include <librdkafka/rdkafka.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
+#ifdef __linux__
+#include <linux/memfd.h>
+#include <sys/syscall.h>
+#endif
+
+// The first versions, as rd_kafka_version encodes them, that do not repeat their SCRAM nonce, which
+// Kafka 4 rejects, and that send more than the first certificate of ssl.certificate.pem.
+enum { VERSION_SINGLE_NONCE = 0x02060100, VERSION_PEM_CHAIN = 0x02080000 };
 
 #define FUNCTIONS(F) \
     F(conf_destroy) F(conf_new) F(conf_set) F(conf_set_dr_msg_cb) F(conf_set_error_cb) \
     F(conf_set_log_cb) F(conf_set_opaque) F(destroy) F(err2str) F(last_error) F(metadata) \
     F(metadata_destroy) F(new) F(poll) F(producev) F(purge) F(queue_destroy) F(queue_get_main) \
-    F(queue_yield) F(topic_destroy) F(topic_new)
+    F(queue_yield) F(topic_destroy) F(topic_new) F(version) F(version_str)
 
 static struct {
 #define DECLARE(name) __typeof__(rd_kafka_##name) *name;
@@ -25,7 +35,7 @@ struct dst_kafka {
     // Set during dst_kafka_poll only.
     dst_kafka_report report;
     void *context;
-    bool has_failed;
+    bool has_failed, repeats_nonce;
     char last_error[512];
 };
 
@@ -65,7 +75,44 @@ static void on_error(rd_kafka_t *client, int code, const char *reason, void *opa
     if (code == RD_KAFKA_RESP_ERR__FATAL) kafka->has_failed = true;
     // This summary would replace its cause.
     if (code == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN && kafka->last_error[0]) return;
-    snprintf(kafka->last_error, sizeof kafka->last_error, "%s", reason);
+    // The broker reports a repeated nonce as invalid credentials. The remedy comes first, because
+    // a long error is cut.
+    if (kafka->repeats_nonce && strstr(reason, "SASL authentication error")) {
+        snprintf(
+            kafka->last_error, sizeof kafka->last_error,
+            "SCRAM login failed: check the user and password, and for Kafka 4 upgrade librdkafka "
+            "%s to 2.6.1 or later and restart the gateway: %s",
+            library.version_str(), reason);
+    } else {
+        snprintf(kafka->last_error, sizeof kafka->last_error, "%s", reason);
+    }
+}
+
+// Every version sends the whole chain of a file. `file` must stay open until the client is created.
+static bool set_chain_from_file(
+    rd_kafka_conf_t *conf, const char *chain, int *file, char *error, size_t error_size) {
+#ifdef __linux__
+    *file = (int)syscall(SYS_memfd_create, "client-certificate", MFD_CLOEXEC);
+#else
+    errno = ENOTSUP;
+#endif
+    char path[32];
+    snprintf(path, sizeof path, "/proc/self/fd/%d", *file);
+    if (*file < 0 || dprintf(*file, "%s", chain) < 0 || access(path, R_OK) != 0) {
+        snprintf(
+            error, error_size,
+            "cannot pass the client certificate chain to version %s (%s): install 2.8.0 or later",
+            library.version_str(), strerror(errno));
+        return false;
+    }
+    return library.conf_set(conf, "ssl.certificate.location", path, error, error_size) ==
+           RD_KAFKA_CONF_OK;
+}
+
+static bool would_truncate_chain(const char *name, const char *value) {
+    if (library.version() >= VERSION_PEM_CHAIN || strcmp(name, "ssl.certificate.pem")) return false;
+    const char *first = strstr(value, "-----BEGIN ");
+    return first && strstr(first + 1, "-----BEGIN ");
 }
 
 static rd_kafka_t *new_client(
@@ -76,13 +123,22 @@ static rd_kafka_t *new_client(
     library.conf_set_error_cb(conf, on_error);
     // It would write to stderr, between the node's log lines. Errors also reach on_error.
     library.conf_set_log_cb(conf, NULL);
+    int chain_file = -1;
     for (; count > 0; count--) {
-        const char *value = properties + strlen(properties) + 1;
-        if (library.conf_set(conf, properties, value, error, error_size) != RD_KAFKA_CONF_OK) break;
+        const char *name = properties, *value = name + strlen(name) + 1;
+        if (would_truncate_chain(name, value)) {
+            if (!set_chain_from_file(conf, value, &chain_file, error, error_size)) break;
+        } else if (library.conf_set(conf, name, value, error, error_size) != RD_KAFKA_CONF_OK) {
+            break;
+        }
+        if (strcmp(name, "sasl.mechanisms") == 0 && strstr(value, "SCRAM")) {
+            kafka->repeats_nonce = library.version() < VERSION_SINGLE_NONCE;
+        }
         properties = value + strlen(value) + 1;
     }
     rd_kafka_t *client = count ? NULL : library.new(RD_KAFKA_PRODUCER, conf, error, error_size);
     if (client == NULL) library.conf_destroy(conf);
+    if (chain_file >= 0) close(chain_file);
     return client;
 }
 
