@@ -169,17 +169,23 @@ extension RangeChange {
     /// Call it before the row leaves the queue.
     func unindexRepair(_ row: Int64) throws(SQLiteError) {
         guard writer.rules >= FeatureVersion.recovery else { return }
-        let removed = try connection.statement(
+        // Two statements, because RETURNING needs SQLite 3.35.
+        let indexed = try connection.statement(
             """
-            DELETE FROM repair_index
+            SELECT origin FROM repair_index
             WHERE (chunk, node) = (SELECT chunk, node FROM repairs WHERE row = ?1) AND row = ?1
-            RETURNING origin
             """)
-        removed.bind(1, row)
-        while try removed.step() {
-            if removed.integer(0) == RepairOrigin.finding.rawValue {
+        indexed.bind(1, row)
+        while try indexed.step() {
+            if indexed.integer(0) == RepairOrigin.finding.rawValue {
                 writer.registers[.foundRepairCount] -= 1
             }
         }
+        try connection.statement(
+            """
+            DELETE FROM repair_index
+            WHERE (chunk, node) = (SELECT chunk, node FROM repairs WHERE row = ?1) AND row = ?1
+            """
+        ).bind(1, row).run()
     }
 }

@@ -54,6 +54,7 @@ struct DevCommand: AsyncParsableCommand {
         // process on a port.
         let bases: [NodeBase]
         do {
+            try OldSQLite.check()
             bases = try configurations.map {
                 try NodeBase($0, group: MultiThreadedEventLoopGroup.singleton)
             }
