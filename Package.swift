@@ -341,7 +341,7 @@ let package = Package(
             "NodeAssembly",
             [
                 "AdminAPI", "Audit", "Backup", "CAllocator", "Catalogue", "ChunkStore", "Cloud",
-                "ClusterView", "CSQLite",
+                "CLibCrypto", "ClusterView", "CSQLite",
                 "Coordinator", "Core", "Delivery", "Discovery", "Gateway", "HTTPServer", "Jobs",
                 "Messages", "NodeConfiguration", "S3", "SQLite", "StorageNode", "Telemetry",
                 "Vault", "Wire", lifecycle, logging, nioCore, nioPosix, nioSSL, unixSignals,

@@ -52,7 +52,7 @@ package enum NodeLauncher {
         -> any NodeProcess
     {
         let (configuration, group) = (loaded.configuration, MultiThreadedEventLoopGroup.singleton)
-        try OldSQLite.check()
+        try UnsupportedLibrary.check()
         let disks = try DiskSurvey.forStart(configuration)
         if disks == nil || configuration.isAllInOne && disks?.home == configuration.dataPath {
             try DataPathCheck.run(loaded, logger: logger)

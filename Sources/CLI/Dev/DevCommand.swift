@@ -54,7 +54,7 @@ struct DevCommand: AsyncParsableCommand {
         // process on a port.
         let bases: [NodeBase]
         do {
-            try OldSQLite.check()
+            try UnsupportedLibrary.check()
             bases = try configurations.map {
                 try NodeBase($0, group: MultiThreadedEventLoopGroup.singleton)
             }

@@ -40,7 +40,8 @@ package struct ExitReason: Error, Equatable, CustomStringConvertible {
         case let error as PortListenerError:
             (kind, description) = (error.mayPass ? .passing : .setUp, "\(error)")
         case let error as AllInOneDirectory.Refusal: (kind, description) = (.setUp, "\(error)")
-        case is DataPathCheck.Refusal, is ConsolePort.Failure, is DiskProblem, is OldSQLite:
+        case is DataPathCheck.Refusal, is ConsolePort.Failure, is DiskProblem,
+            is UnsupportedLibrary:
             (kind, description) = (.setUp, "\(error)")
         case let error as NoDiskLeft:
             (kind, description) = (error.needsOperator ? .setUp : .passing, "\(error)")
