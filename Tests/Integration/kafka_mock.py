@@ -1,4 +1,7 @@
-"""librdkafka's mock cluster, which speaks Kafka's protocol on loopback ports. It has no TLS and no SASL."""
+"""librdkafka's mock cluster, which speaks Kafka's protocol on loopback ports. It has no TLS and no SASL.
+
+kafka_scram.py adds SCRAM.
+"""
 
 import ctypes
 from ctypes import POINTER, byref, c_char_p, c_int, c_int64, c_size_t, c_void_p
@@ -22,6 +25,7 @@ class Message(ctypes.Structure):
 class MockCluster:
     def __init__(self, topic):
         self._library, self._topic = ctypes.CDLL("librdkafka.so.1"), topic.encode()
+        self.library_version = self._call("version_str", returns=c_char_p).decode()
         self._owner = self._client(PRODUCER, {})
         self._cluster = self._call("mock_cluster_new", self._owner, BROKERS, returns=Handle)
         self.servers = self._call("mock_cluster_bootstraps", self._cluster, returns=c_char_p).decode()

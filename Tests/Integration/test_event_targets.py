@@ -14,6 +14,7 @@ from certificates import Authority
 from cluster import wait_until
 from event_case import EventCase, key_of
 from event_receivers import Kafka, Nats, Redis, Webhook, is_signed
+from kafka_scram import ScramListeners
 from nats_keys import NKey, operator_mode
 from ports import free_ports
 from targets import wait_drained
@@ -178,6 +179,29 @@ class Details(TargetCase):
         self.assert_probe_fails("certificate verify failed", kafka, *self.trusting, url=url, **settings)
         sasl = {"user": "dst", "sasl-mechanism": "scram-sha-512"}
         self.assert_probe_fails("required by mechanism SCRAM-SHA-512", kafka, options=sasl, secrets=WRONG)
+
+    @pytest.mark.ci
+    def test_kafka_gets_the_whole_client_chain(self):
+        kafka = self.started(Kafka())
+        issued = Authority(self.cluster.directory / "intermediate-ca", self.authority).issue(usage="clientAuth")
+        url = f"kafkas://localhost:{self.tls_proxy(int(kafka.url.rpartition(':')[2]), 'DNS:localhost')}"
+        identity = {"client-certificate": issued.chain.read_text(), "client-key": issued.key.read_text()}
+        self.add(kafka, *self.trusting, url=url, secrets=identity)
+
+    @pytest.mark.ci
+    def test_kafka_4_accepts_scram_or_the_error_names_the_library(self):
+        kafka = self.started(Kafka())
+        login = {"options": {"user": "dst", "sasl-mechanism": "scram-sha-512"}, "secrets": {"password": PASSWORD}}
+        kafka_3, kafka_4 = (self.started(ScramListeners(kafka.mock, PASSWORD, version)) for version in (3, 4))
+        self.assert_delivers(kafka, url=kafka_3.url, **login)
+        version = kafka.mock.library_version
+        if [int(part) for part in version.partition("-")[0].split(".")] >= [2, 6, 1]:
+            self.assert_delivers(kafka, url=kafka_4.url, **login)
+            login["secrets"], reason = WRONG, "Local: [^:]+: sasl_plaintext://.*invalid credentials"
+        else:
+            reason = f"for Kafka 4 upgrade librdkafka {version} to 2.6.1 or later.*invalid credentials"
+        login["options"]["timeout"] = "2s"
+        self.assert_probe_fails(reason, kafka, url=kafka_4.url, **login)
 
     def test_a_broker_with_another_name_or_a_mismatched_key(self):
         redis = self.started(Redis())
