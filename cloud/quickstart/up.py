@@ -274,6 +274,13 @@ class Up:
                 f" `{self._command('up')}` to keep waiting{self._way_back()}"
             )
         say("the cluster is healthy; stored an object and read it back")
+        previous = deployment.served[-1] if deployment.served else chosen
+        if previous.sha256 != chosen.sha256 and previous.release == chosen.release:
+            warn(
+                f"nodes report the same release for {previous.version} and {chosen.version}, so only"
+                " the cloud's own records show that all machines were replaced; to be sure, compare"
+                " the label commit of the metric dst_build_info"
+            )
         earlier = [served for served in deployment.served if served.sha256 != chosen.sha256]
         # A second --rollback must not return to the package that the first one left.
         deployment.served = [chosen] if deployment.is_rollback else [*earlier[-1:], chosen]

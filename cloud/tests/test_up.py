@@ -232,6 +232,13 @@ class UpGoogleTests(EveryCloud, StandInCase):
         self.gateway.report["ranges"] = ranges
         self.up()
 
+    def test_an_upgrade_within_a_release_says_what_it_cannot_check(self) -> None:
+        self.assertNotIn("the same release", self.up(self.package("0.2.0~git1.aaaaaaa")))
+        output = self.up(self.package("0.2.0~git2.bbbbbbb"))
+        self.assertIn("the same release for 0.2.0~git1.aaaaaaa and 0.2.0~git2.bbbbbbb", output)
+        self.assertEqual(self.account["rolled"], FORWARD)
+        self.assertNotIn("the same release", self.up())
+
     def test_only_a_cluster_that_never_formed_starts_over(self):
         self.gateway.report = status_report(gateway=0)
         self.change(launch_error="The zone does not have enough resources")

@@ -67,8 +67,8 @@ class StandInCase(UpCase):
     def version_at(self, url: str) -> str:
         content = self.account["packages"][url].encode("latin-1")
         return next(
-            version
-            for version in ("0.2.0", "0.2.1", "0.2.2")
+            version.partition("~")[0]
+            for version in ("0.2.0", "0.2.1", "0.2.2", "0.2.0~git1.aaaaaaa", "0.2.0~git2.bbbbbbb")
             if content in (package_bytes(version), package_bytes(version, "arm64"))
         )
 
