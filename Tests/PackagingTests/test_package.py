@@ -6,6 +6,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
+import pytest
+
 from cluster import DSTNODE, plain_environment
 from guide import ROOT, blocks
 from machines import call
@@ -13,6 +15,14 @@ from package import package
 
 UNITS = ROOT / "packaging" / "systemd"
 EXPOSURE_MAX = 2.0
+
+
+@pytest.mark.ci
+class Dependencies(unittest.TestCase):
+    def test_supported_systems(self):
+        """every supported system that takes the package has what it depends on"""
+        self.assertIn("libisal2", call("dpkg-deb", "--field", str(package()), "Depends"))
+        call(str(ROOT / "packaging/check-systems"), str(package()))
 
 
 class Package(unittest.TestCase):
@@ -33,24 +43,6 @@ class Package(unittest.TestCase):
             capture_output=True, text=True, timeout=300,
         )
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-
-    def test_dependencies(self):
-        """what it depends on is in Debian 12 and in Ubuntu 22.04"""
-        depends = call("dpkg-deb", "--field", str(package()), "Depends")
-        # Ubuntu 22.04: libc 2.35, sqlite 3.37.2, OpenSSL 3.0.2, libstdc++ 12, ISA-L 2.30.
-        newest = {
-            "libc6": (2, 35), "libsqlite3-0": (3, 37, 2), "libssl3": (3, 0, 2), "libisal2": (2, 30, 0),
-            "libstdc++6": (12,), "libgcc-s1": (12,), "zlib1g": (1, 2, 11), "systemd": (249,),
-        }
-        self.assertIn("libisal2", depends)
-        for entry in depends.split(", "):
-            name, _, rest = entry.strip().partition(" ")
-            if name in ("ca-certificates",):
-                continue
-            self.assertIn(name, newest, f"{entry} is of neither or was never looked at")
-            wanted = re.search(r">= (?:\d+:)?([\d.]+)", rest)
-            version = tuple(int(part) for part in wanted.group(1).split(".")) if wanted else ()
-            self.assertLessEqual(version, newest[name], entry)
 
     def test_no_configuration(self):
         """no configuration and no secret come with it"""

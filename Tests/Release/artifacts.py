@@ -1,11 +1,12 @@
 """Installs the files of a release in new containers, with the commands of docs/deploy/releases.md."""
 
 import contextlib
+import itertools
 import re
 
 from cluster import wait_until
 from engine import CHECKOUT, docker, run
-from images import RUNTIME_IMAGE
+from images import SYSTEM_IMAGES
 
 
 def documented(name):
@@ -36,13 +37,24 @@ def check_tarball_upgrade(test, name):
     def shell(script, **options):
         return run("docker", "exec", "--workdir", "/release", name, "bash", "-ec", script, **options)
 
-    test.assertIn("Intel Corporation", shell("cat /usr/lib/dstnode/copyright.isa-l").stdout)
+    test.assertIn("Intel Corporation", shell("cat /usr/libexec/dstnode/copyright.isa-l").stdout)
     version = shell("dstnode-*/bin/dstnode --version").stdout
-    shell("sh dstnode-*/install")
+    shell("mkdir /usr/lib/dstnode; touch /usr/lib/dstnode/{dstnode,libisal.so.2}")
+    shell("sh dstnode-*/install; test ! -e /usr/lib/dstnode")
     refused = shell("truncate --size 0 dstnode-*/bin/libisal.so.2; sh dstnode-*/install", check=False)
     test.assertEqual(refused.returncode, 1)
     test.assertIn("nothing was replaced", refused.stderr)
     test.assertEqual(shell("dstnode --version").stdout, version)
+
+
+def check_tarball_service(test, name):
+    """Without a booted systemd, so the unit is verified but not started."""
+    script = "apt-get install --yes --no-install-recommends systemd >/dev/null\n" + documented("service")
+    docker("exec", "--workdir", "/release", name, "bash", "-ec", script)
+    docker("exec", name, "cp", "/usr/share/doc/dstnode/examples/all.env", "/etc/dstnode/dstnode.env")
+    docker("exec", name, "systemd-analyze", "verify", "--man=no", "dstnode.service")
+    test.assertEqual(docker("exec", name, "systemctl", "is-enabled", "dstnode"), "enabled")
+    test.assertEqual(docker("exec", name, "stat", "--format=%U", "/var/lib/dstorage"), "dstnode")
 
 
 def check_release(test, directory):
@@ -50,9 +62,10 @@ def check_release(test, directory):
     verified = run("bash", "-ec", documented("verify"), cwd=directory).stdout
     test.assertEqual(verified.count(": OK"), 3, verified)
     test.assertEqual(len(list(directory.iterdir())), 4)
+    run(CHECKOUT / "packaging/check-systems", *directory.glob("*.deb"))
 
-    for kind in ("tarball", "package"):
-        with test.subTest(kind), container(RUNTIME_IMAGE) as name:
+    for kind, system in itertools.product(("tarball", "package"), SYSTEM_IMAGES):
+        with test.subTest(kind, system=system), container(system) as name:
             docker("cp", directory, f"{name}:/release")
             docker("exec", "--workdir", "/release", name, "bash", "-ec", documented(kind))
             check_serves(test, name)
@@ -60,6 +73,7 @@ def check_release(test, directory):
             docker("cp", "--follow-link", f"{name}:{docker('exec', name, 'which', 'dstnode')}", binary)
             test.assertNotIn(".symtab", run("readelf", "--sections", binary).stdout)
             if kind == "tarball":
+                check_tarball_service(test, name)
                 check_tarball_upgrade(test, name)
 
     (archive,) = directory.glob("dstorage-image-*")

@@ -5,7 +5,10 @@ import os
 import engine
 from engine import docker, run
 
-RUNTIME_IMAGE = os.environ.get("RUNTIME_IMAGE", "debian:bookworm-slim")
+# The supported systems on which the tests install a release.
+SYSTEM_IMAGES = (
+    os.environ.get("PACKAGE_IMAGE", "debian:bookworm-slim"), os.environ.get("RUNTIME_IMAGE", "debian:trixie-slim"),
+)
 
 
 def build_image():

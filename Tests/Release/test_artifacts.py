@@ -18,6 +18,8 @@ RELEASE = CHECKOUT / "scripts/release"
 
 
 class Artifacts(unittest.TestCase):
+    seconds_max = 1800
+
     def setUp(self):
         scratch = tempfile.TemporaryDirectory(prefix="dst release ")
         self.addCleanup(scratch.cleanup)
@@ -28,9 +30,22 @@ class Artifacts(unittest.TestCase):
         remove_new_tags(self)
         run(
             RELEASE, "--binary", DSTNODE, "--output", self.output,
-            env={**os.environ, "DPKG_DEB_COMPRESSOR_LEVEL": "0"}, seconds=500,
+            env={**os.environ, "DPKG_DEB_COMPRESSOR_LEVEL": "0"}, seconds=900,
         )
         check_release(self, self.output)
+
+    def test_a_binary_for_newer_systems_is_refused(self):
+        remove_new_tags(self)
+        source, program = self.output.with_name("new.c"), self.output.with_name("new")
+        version = run(DSTNODE, "--version").stdout.strip()
+        source.write_text(
+            f'#include <stdio.h>\n#include <stdlib.h>\nint main(void) {{ arc4random(); puts("{version}"); }}'
+        )
+        run("cc", "-o", program, source)
+        done = run(RELEASE, "--binary", program, "--output", self.output, seconds=900, check=False)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("needs GLIBC_2.36 (arc4random), which is not in Ubuntu 22.04", done.stderr)
+        self.assertEqual(list(self.output.iterdir()), [])
 
     def test_refusals(self):
         """a wrong tag, a used directory and contradictory options are refused before any build"""

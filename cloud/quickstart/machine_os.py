@@ -8,7 +8,7 @@ import re
 from .console import Failure, warn
 
 NAME = "Ubuntu 24.04"
-# Upstream versions, which updates of the release keep. libssl3t64 provides libssl3.
+# As in packaging/systems.json: upstream versions, which updates keep. libssl3t64 provides libssl3.
 VERSIONS = {
     "ca-certificates": "20240203",
     "init-system-helpers": "1.66",
