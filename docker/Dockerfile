@@ -7,8 +7,10 @@
 # Works with BuildKit and with the classic builder. The classic one runs every stage above the one
 # it was asked for, which is why the prebuilt stage comes first and does nothing without its program.
 
+# Debian 12 compiles, so that the binary also fits the older systems of packaging/systems.json. Debian 13
+# runs it, because its librdkafka can log in to Kafka 4.
 ARG BUILD_IMAGE=swift:6.3-bookworm
-ARG RUNTIME_IMAGE=debian:bookworm-slim
+ARG RUNTIME_IMAGE=debian:trixie-slim
 
 # What runs: the shared libraries, a user, a place for the data; no manuals, translations or
 # character set converters. curl is for health checks.
@@ -79,8 +81,8 @@ COPY Package.swift ./
 COPY scripts/lib.sh scripts/
 COPY Sources Sources
 ARG REVISION=unknown
-RUN DST_WITHOUT_TESTS=1 \
-        bash -c '. scripts/lib.sh && DST_COMMIT=$REVISION compile_optimized --product dstnode' \
+RUN DST_WITHOUT_TESTS=1 bash -c \
+        '. scripts/lib.sh && DST_COMMIT=$REVISION compile_optimized --product dstnode --jobs $(jobs_for_memory)' \
     && strip -o /usr/bin/dstnode .build/release/dstnode \
     && rm -rf .build /root/.cache
 

@@ -200,6 +200,21 @@ precompile_headers() {
 # compile_optimized OPTION...: the one configuration of the binary, the image and the tests.
 compile_optimized() { precompile_headers && (cd "$ROOT" && "${OPTIMIZED[@]}" "$@"); }
 
+# jobs_for_memory [ROOT]: one compiler per core, but at most one per 1.5 GiB of the machine's or the
+# container's memory. Docker Desktop gives its VM every core, and only part of the memory.
+jobs_for_memory() {
+    local bytes limit file jobs
+    bytes=$(($(sed -n 's/^MemTotal: *\([0-9]*\) kB$/\1/p' "${1:-}/proc/meminfo") * 1024))
+    for file in "${1:-}"/sys/fs/cgroup/{memory.max,memory/memory.limit_in_bytes}; do
+        [ -r "$file" ] || continue
+        limit=$(<"$file")
+        [ "$limit" = max ] || [ "$limit" -ge "$bytes" ] || bytes=$limit
+    done
+    jobs=$((bytes / (1536 << 20)))
+    [ "$jobs" -le "$(nproc)" ] || jobs=$(nproc)
+    echo $((jobs > 1 ? jobs : 1))
+}
+
 # The release program; its path in DSTNODE.
 build_release() {
     install_build_packages

@@ -4,12 +4,14 @@ import json
 import os
 import shutil
 import subprocess
+import tempfile
 from pathlib import Path
 
 CHECKOUT = Path(__file__).resolve().parents[2]
 # Optional: starts an engine and makes the base images, on a host that reaches no registry.
 HOST_SETUP = CHECKOUT.parent / "shared" / "tools" / "docker-host"
 COMMAND_SECONDS_MAX = 300
+RUNTIME_SUITE = "trixie"
 
 
 class CommandFailed(AssertionError):
@@ -54,7 +56,23 @@ def prepare():
             )
         run(HOST_SETUP, seconds=1200)
         docker("info")
+    if HOST_SETUP.exists():
+        make_runtime_image()
     compose_command()
+
+
+def make_runtime_image():
+    """The Dockerfile's RUNTIME_IMAGE, from Debian's packages, unless the engine has it."""
+    tag = f"debian:{RUNTIME_SUITE}-slim"
+    if run("docker", "image", "inspect", tag, check=False).returncode == 0:
+        return
+    script = (
+        'debootstrap --variant=minbase --include=ca-certificates "$1" "$2"\n'
+        'rm -rf "$2"/var/cache/apt/archives/*.deb "$2"/var/lib/apt/lists/*\n'
+        """tar -C "$2" -c . | docker import --change 'CMD ["bash"]' - "$3" """
+    )
+    with tempfile.TemporaryDirectory(prefix="dst-image-") as scratch:
+        run("bash", "-eo", "pipefail", "-c", script, "-", RUNTIME_SUITE, f"{scratch}/root", tag, seconds=900)
 
 
 def compose_commands():

@@ -66,6 +66,30 @@ class Build(unittest.TestCase):
             swiftc -package-name dstorage -I . -parse-as-library -c User.swift""")
         self.assertTrue((self.scratch / "User.o").exists())
 
+    def test_the_images_build_has_no_more_jobs_than_fit_into_memory(self):
+        (self.scratch / "proc").mkdir()
+        (self.scratch / "sys/fs/cgroup").mkdir(parents=True)
+        for gib, limit, jobs in ((8, "max", 5), (64, "max", 12), (64, 3 << 30, 2), (1, 1 << 62, 1)):
+            (self.scratch / "proc/meminfo").write_text(f"MemTotal:    {gib << 20} kB\nMemFree: 1 kB\n")
+            (self.scratch / "sys/fs/cgroup/memory.max").write_text(f"{limit}\n")
+            self.assertEqual(int(self.shell("nproc() { echo 12; }; jobs_for_memory .")), jobs)
+
+    def test_an_image_is_built_for_the_given_platform_or_not_at_all(self):
+        engine = self.scratch / "docker"
+        engine.write_text('#!/bin/sh\ncase $1 in build) echo "$@" ;; image) echo linux/arm64 ;; esac\n')
+        engine.chmod(0o755)
+        (self.scratch / "arm64").write_bytes(b"\x7fELF".ljust(18, b"\0") + b"\xb7\0")
+        (self.scratch / "arm64").chmod(0o755)
+        build = f"PATH=$PWD:$PATH '{ROOT}/docker/build'"
+        self.assertIn("--platform linux/arm64", self.shell(f"{build} --platform=linux/arm64"))
+        for arguments, message in (
+            ("--platform linux/amd64", "for linux/arm64 instead of linux/amd64"),
+            ("--platform linux/amd64 --program ./arm64", "is not for linux/amd64"),
+            ("--platform linux/amd64,linux/arm64", "takes linux/amd64 or linux/arm64"),
+            ("--platform", "takes linux/amd64 or linux/arm64"),
+        ):
+            self.assertIn(message, self.shell(f"{build} {arguments}", code=1))
+
     def test_a_binary_with_mutations_is_not_packed(self):
         self.shell(f"refuse_mutations '{DSTNODE}'")
         mutated = self.scratch / "dstnode"

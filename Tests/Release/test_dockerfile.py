@@ -45,6 +45,9 @@ class Dockerfile(unittest.TestCase):
             )
         self.addCleanup(docker, "image", "rm", "--no-prune", tag)
         self.assertEqual(docker("run", "--rm", "--network", "none", tag), "abc123 true 0 true 1")
+        # Earlier versions cannot log in to Kafka 4 with SCRAM.
+        kafka = docker("run", "--rm", "--entrypoint", "dpkg-query", tag, "-Wf", "${Version}", "librdkafka1")
+        run("dpkg", "--compare-versions", kafka, "ge", "2.6.1")
 
 
 def write_context(context):
