@@ -1,7 +1,9 @@
 """Releases whose pods run, under the real controllers."""
 
 import json
+import re
 import secrets
+from typing import ClassVar
 
 import pytest
 
@@ -187,9 +189,64 @@ class Scaling(RunningCase):
 
 
 @pytest.mark.extended
+class Repair(RunningCase):
+    BROKEN: ClassVar = {"LOG_LEVEL": "invalid"}
+
+    def setUp(self):
+        super().setUp()
+        self.values |= {"mode": "distributed", "hooks": {"healthTimeoutSeconds": 1}}
+
+    def wait_for_failures(self, *ordinals):
+        wait_until("the pods fail", lambda: all(78 in self.pod(ordinal).exit_codes for ordinal in ordinals))
+
+    def test_all_pods_down(self):
+        """an upgrade repairs a failed installation, and a rollback a cluster with data; rights are temporary"""
+        self.upgrade(settings=self.BROKEN)
+        self.wait_for_failures(0, 1, 2)
+        broken = [self.pod(ordinal) for ordinal in range(3)]
+        with self.assertRaisesRegex(CommandFailed, "after-upgrade"):
+            self.upgrade()
+        self.assertIn("the cluster does not answer. Correct", self.pod("after-upgrade").log.read_text())
+        self.assertFalse(any(pod.deleted.is_set() for pod in broken), "their template has not changed")
+
+        self.upgrade("--wait", settings={})
+        traffic = self.traffic()
+        self.upgrade("--no-hooks", settings=self.BROKEN)
+        self.kubectl("delete", "pod", f"{NAME}-0", f"{NAME}-1")
+        self.wait_for_failures(0, 1, 2)
+        self.helm("rollback", "s3", "--wait", "--timeout=280s")
+        traffic.read_all()
+        self.assertEqual(self.kubectl("get", "roles,rolebindings", "-o", "name").stdout, "")
+
+    def test_without_a_role(self):
+        """the upgrade fails with a command, after which it succeeds"""
+        self.values["hooks"]["createRole"] = False
+        self.upgrade(settings=self.BROKEN)
+        self.wait_for_failures(0, 1, 2)
+        with self.assertRaisesRegex(CommandFailed, f"{NAME}-repair"):
+            self.upgrade("--wait", settings={})
+        self.kubectl(*re.search("try again: kubectl (.*)", self.pod("repair").log.read_text())[1].split())
+        self.upgrade("--wait", settings={})
+        self.traffic().read_all()
+
+    def test_a_serving_cluster_is_left_alone(self):
+        """with one broken pod, the hooks delete nothing, and deleting that pod gives it the new template"""
+        self.upgrade("--wait")
+        self.plane.request("PATCH", f"{self.api}/configmaps/{NAME}-mode", {"data": self.BROKEN})
+        self.kubectl("delete", "pod", f"{NAME}-0")
+        self.wait_for_failures(0)
+        pods, repaired = [self.pod(ordinal) for ordinal in range(3)], {"LOG_LEVEL": "info"}
+        self.assert_hook_refuses("a pod is down", lambda: self.upgrade(settings=repaired))
+        self.assertFalse(any(pod.deleted.is_set() for pod in pods))
+        self.upgrade("--no-hooks", settings=repaired)
+        self.kubectl("delete", "pod", f"{NAME}-0")
+        self.kubectl("rollout", "status", f"statefulset/{NAME}", "--timeout=200s")
+
+
+@pytest.mark.extended
 class Options(RunningCase):
     def test_tls_and_gateways(self):
-        """existing secrets, required TLS, gateways, zones from the API and another user work together"""
+        """existing secrets, required TLS, gateways, zones from the API, a proxy and another user work together"""
         ca, ca_key = create_certificate(self.directory, "ca")
         certificate, key = create_certificate(self.directory, "s3.example.com", "-CA", ca, "-CAkey", ca_key)
         entries = {
@@ -213,7 +270,8 @@ class Options(RunningCase):
             keys=own,
             metrics=own,
             auth=own | {"accessKeyKey": "user", "secretKeyKey": "password"},
-            settings={"S3_REGION": "eu"},
+            # Nothing listens at the proxy.
+            settings={"S3_REGION": "eu"} | dict.fromkeys(("HTTPS_PROXY", "HTTP_PROXY"), f"http://{self.plane.host}:1"),
             tls={"existingSecret": "tls", "caKey": "ca.crt", "required": True},
             podSecurityContext={"runAsUser": 1000680000, "runAsGroup": 0, "fsGroup": 1000680000},
         )
@@ -244,9 +302,11 @@ class Options(RunningCase):
         traffic.read_all()
 
     def test_hook_before_installation(self):
-        """the pre-upgrade hook passes where nothing is installed yet, as Argo CD needs"""
+        """the pre-upgrade hooks pass where nothing is installed yet, as Argo CD needs"""
         values = self.write("values.json", json.dumps(self.values | {"mode": "distributed"}))
-        hooks = self.helm("template", "s3", CHART, "-f", values, "--show-only", "templates/hooks.yaml").stdout
-        (hook,) = (text for text in hooks.split("\n---\n") if "pre-upgrade" in text)
-        self.kubectl("create", "-f", self.write("hook.yaml", hook))
-        self.assertEqual(wait_until("the hook exits", lambda: self.pod("before-upgrade").exit_codes), [0])
+        manifest = self.helm("template", "s3", CHART, "-f", values).stdout
+        hooks = [text for text in manifest.split("\n---\n") if "hook: pre-upgrade" in text]
+        hooks.sort(key=lambda text: int(re.search(r'hook-weight: "(.+)"', text)[1]))
+        self.kubectl("create", "-f", self.write("hooks.yaml", "\n---\n".join(hooks)))
+        for job in "repair", "before-upgrade":
+            self.assertEqual(wait_until("the hook exits", lambda job=job: self.pod(job).exit_codes), [0])

@@ -156,6 +156,7 @@ securityContext:
 serviceAccount:
   create: true
   name: ""
+  # Such as eks.amazonaws.com/role-arn. A change restarts the pods.
   annotations: {}
 
 clusterDomain: cluster.local
@@ -166,6 +167,7 @@ service:
   loadBalancerSourceRanges: []
   annotations: {}
 
+# The controller needs settings of its own: docs/deploy/load-balancer.md.
 ingress:
   enabled: false
   className: ""
@@ -201,8 +203,12 @@ metrics:
 hooks:
   # The limit of a Job, which includes a drain.
   timeoutSeconds: 3600
-  # How long to wait for a pod that is down before refusing the upgrade or failing the test.
+  # How long to wait for a pod that is down before refusing the upgrade or failing the test, and for
+  # any pod before replacing them all.
   healthTimeoutSeconds: 60
+  # A Role, for the time of an upgrade, with which a Job replaces the pods if none is ready. It needs
+  # serviceAccount.create. Without it, such an upgrade fails and prints the command to run.
+  createRole: true
   podLabels: {}
   podAnnotations: {}
   resources:

@@ -15,7 +15,10 @@ have_all_joined() {
         END { exit joined < count }'
 }
 
-copies=$(retry "$CHART_TIMEOUT_SECONDS" replication_factor)
+# Without --wait, every pod may still have to be scheduled and pull its image.
+copies=$(retry $((3 * CHART_HEALTH_SECONDS)) replication_factor) ||
+    fail "the cluster does not answer. Correct the values, or wait for pods that are starting, and upgrade again." \
+        "To see why: kubectl --namespace $CHART_NAMESPACE describe pod $CHART_NAME-0"
 if [ "$copies" -lt "$CHART_COPIES" ]; then
     retry "$CHART_TIMEOUT_SECONDS" admin settings set REPLICATION_FACTOR "$CHART_COPIES"
 else

@@ -48,8 +48,6 @@ erasure_width() {
         awk -F '["+]' '$2 == "profile" && $4 + $5 > most { most = $4 + $5 } END { print most + 0 }'
 }
 
-has_pod() { getent hosts "$CHART_NAME-$1.$CHART_PEERS" >/dev/null; }
-
 if ! retry 5 refresh; then
     if ! has_pod "$CHART_REPLICAS"; then
         echo "the cluster does not answer, and no running pod is deleted: continuing"

@@ -15,6 +15,17 @@ admin() {
     NODE_TYPE=gateway LISTEN_ADDRESS=$CHART_SERVICE TLS_CA_FILE=$ca dstnode "$@"
 }
 
+# kubernetes PATH [CURL OPTION...]
+kubernetes() {
+    local host=$KUBERNETES_SERVICE_HOST api=/etc/dstorage/api
+    if [[ $host == *:* ]]; then host="[$host]"; fi
+    echo "Authorization: Bearer $(<"$api/token")" |
+        curl --silent --show-error --noproxy '*' --max-time 20 --cacert "$api/ca.crt" --header @- "${@:2}" \
+            "https://$host:$KUBERNETES_SERVICE_PORT$1"
+}
+
+has_pod() { getent hosts "$CHART_NAME-$1.$CHART_PEERS" >/dev/null; }
+
 # retry SECONDS COMMAND...
 retry() {
     local deadline=$((SECONDS + $1))

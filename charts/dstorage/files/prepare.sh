@@ -3,11 +3,7 @@
 # when its container restarts.
 
 save_zone() {
-    local host=$KUBERNETES_SERVICE_HOST api=/etc/dstorage/api
-    if [[ $host == *:* ]]; then host="[$host]"; fi
-    echo "Authorization: Bearer $(<"$api/token")" |
-        curl --silent --show-error --fail --max-time 20 --cacert "$api/ca.crt" --header @- \
-            "https://$host:$KUBERNETES_SERVICE_PORT/api/v1/nodes/$POD_HOST?pretty=true" |
+    kubernetes "/api/v1/nodes/$POD_HOST?pretty=true" --fail |
         awk -F '"' -v label="$CHART_ZONE_LABEL" '$2 == label && !seen++ { print $4 }' >/tmp/zone
 }
 

@@ -67,6 +67,14 @@ command:
 {{- end }}
 {{- end -}}
 
+{{- define "dstorage.apiVolume" -}}
+- name: api
+  projected:
+    sources:
+      - serviceAccountToken: {path: token, expirationSeconds: 600}
+      - configMap: {name: kube-root-ca.crt}
+{{- end -}}
+
 {{/* Takes the context, and whether the Secrets may be missing. */}}
 {{- define "dstorage.sharedVolumes" -}}
 {{- $root := first . -}}
@@ -186,11 +194,7 @@ tolerations: {{- toYaml . | nindent 2 }}
   secret: {secretName: {{ include "dstorage.fullname" $root }}-provisioning}
 {{- end }}
 {{- if eq $root.Values.zone.source "node" }}
-- name: api
-  projected:
-    sources:
-      - serviceAccountToken: {path: token, expirationSeconds: 600}
-      - configMap: {name: kube-root-ca.crt}
+{{ include "dstorage.apiVolume" . }}
 {{- end }}
 {{- with $root.Values.extraVolumes }}{{ toYaml . | nindent 0 }}{{ end }}
 {{- end -}}
@@ -207,6 +211,10 @@ It depends on none of mode, replicas, replicationFactor and erasureCoding, so ch
 {{- $labels := set (include "dstorage.selector" . | fromYaml) "app.kubernetes.io/component" $type -}}
 {{- $checksum := list .Values.auth (include "dstorage.provisioning" .) | toJson | sha256sum -}}
 {{- $annotations := dict "checksum/secrets" $checksum "kubectl.kubernetes.io/default-container" "dstorage" -}}
+{{- /* A cloud's webhook injects the identity that these name only into new pods. */ -}}
+{{- with .Values.serviceAccount.annotations -}}
+{{- $_ := set $annotations "checksum/service-account" (toJson . | sha256sum) -}}
+{{- end -}}
 metadata:
   labels: {{- merge $labels .Values.podLabels .Values.commonLabels | toYaml | nindent 4 }}
   annotations: {{- merge $annotations .Values.podAnnotations | toYaml | nindent 4 }}
@@ -258,4 +266,9 @@ spec:
         {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 8 }}{{ end }}
   volumes: {{- include "dstorage.nodeVolumes" $arguments | nindent 4 }}
 {{- end -}}
+{{- end -}}
+
+{{/* By this annotation, the repair Job recognizes the pods that an upgrade would replace. */}}
+{{- define "dstorage.templateChecksum" -}}
+{{- include "dstorage.pod" (list . "all") | fromYaml | toJson | sha256sum -}}
 {{- end -}}

@@ -14,24 +14,5 @@
 {{- end }}
 {{- range $script, $events := $hooks }}
 ---
-apiVersion: batch/v1
-kind: Job
-metadata:
-  {{- include "dstorage.metadata" (list $ (print "-" $script)) | nindent 2 }}
-  annotations:
-    helm.sh/hook: {{ $events }}
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-    helm.sh/hook-output-log-policy: hook-failed
-spec:
-  backoffLimit: 0
-  activeDeadlineSeconds: {{ int $.Values.hooks.timeoutSeconds }}
-  ttlSecondsAfterFinished: 86400
-  template:
-    metadata:
-      labels: {{- include "dstorage.hookLabels" $ | nindent 8 }}
-      annotations: {{- toYaml $.Values.hooks.podAnnotations | nindent 8 }}
-    spec:
-      {{- include "dstorage.hookPod" (list $ $script) | nindent 6 }}
-      {{- /* A hook that the next upgrade replaces must not go on with the old values. */}}
-      terminationGracePeriodSeconds: 1
+{{ include "dstorage.hookJob" (list $ $script $events 0 $.Values.hooks.timeoutSeconds) }}
 {{- end }}

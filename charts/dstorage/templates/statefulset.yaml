@@ -10,13 +10,16 @@ spec:
   serviceName: {{ include "dstorage.fullname" . }}-peers
   # No pod is ready before a quorum runs. Updates still go one pod at a time.
   podManagementPolicy: Parallel
-  updateStrategy: {type: RollingUpdate}
+  # Without a partition, a pod that is deleted out of turn can come back with the old template.
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 0}}
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
     matchLabels:
       {{- include "dstorage.selector" . | nindent 6 }}
       app.kubernetes.io/component: all
-  template: {{- include "dstorage.pod" (list . "all") | nindent 4 }}
+  {{- $pod := include "dstorage.pod" (list . "all") | fromYaml }}
+  {{- $_ := set $pod.metadata.annotations "checksum/template" (include "dstorage.templateChecksum" .) }}
+  template: {{- toYaml $pod | nindent 4 }}
   {{- with include "dstorage.claim" . }}
   volumeClaimTemplates:
     - {{ indent 6 . | trim }}
