@@ -7,6 +7,7 @@ import shutil
 from pathlib import Path
 
 from engine import CHECKOUT, CommandFailed, run
+from manual import examples
 from pod_spec import expand
 from release import CHART, NAME, ReleaseCase
 
@@ -108,6 +109,27 @@ class Values(ReleaseCase):
             self.assertEqual(files, [settings[f"KMS_VAULT_{name}_FILE"] for name in (setting, "CA")])
             self.assertEqual(settings["KMS_VAULT_RING_KEY"], "ring")
 
+    def test_outbound_examples(self):
+        """the manual's CA is mounted where its setting points, and a new role restarts the pods"""
+        private, eks = examples("deploy/kubernetes.md", "Backups, private CAs and proxies")
+        workload = self.render("-f", self.write("private.yaml", private))["StatefulSet", NAME]
+        mounts = [mount["mountPath"] for mount in pod_of(workload)["containers"][0]["volumeMounts"]]
+        self.assertIn(str(Path(variables(workload)["BACKUP_S3_CA_FILE"]).parent), mounts)
+        self.assertIn("HTTPS_PROXY", variables(workload))
+        first, second = (self.render("-f", self.write("eks.yaml", text)) for text in (eks, eks.replace("role/", "role/2")))
+        self.assertIn("eks.amazonaws.com/role-arn", first["ServiceAccount", NAME]["metadata"]["annotations"])
+        self.assertNotEqual(*(objects["StatefulSet", NAME]["spec"]["template"] for objects in (first, second)))
+
+    def test_repair_rights(self):
+        """the repair Job knows the pods' template, and may touch only them and their StatefulSet"""
+        objects = self.render(mode="distributed")
+        annotations = objects["StatefulSet", NAME]["spec"]["template"]["metadata"]["annotations"]
+        self.assertEqual(variables(objects["Job", f"{NAME}-repair"])["CHART_TEMPLATE"], annotations["checksum/template"])
+        self.assertEqual(
+            [(rule["resourceNames"], rule["verbs"]) for rule in objects["Role", f"{NAME}-repair"]["rules"]],
+            [([f"{NAME}-{ordinal}" for ordinal in range(3)], ["get", "delete"]), ([NAME], ["get", "delete"])],
+        )
+
     def test_everything(self):
         """every optional object is valid, numbers keep their digits, and alerts cover only this release"""
         self.define_operator_kind("ServiceMonitor")
@@ -118,6 +140,9 @@ class Values(ReleaseCase):
         self.assertIn(b'"objects": 10000000', base64.b64decode(file))
         self.assertIn(b'"operator"', base64.b64decode(file))
         self.assertEqual(len(objects["Ingress", NAME]["spec"]["rules"]), 2)
+        annotations = objects["Ingress", NAME]["metadata"]["annotations"]
+        for name, value in ("buffer-size", "8k"), ("next-upstream", "off"):
+            self.assertEqual(annotations[f"nginx.ingress.kubernetes.io/proxy-{name}"], value)
 
         monitor = objects["ServiceMonitor", NAME]["spec"]
         scraped = [
