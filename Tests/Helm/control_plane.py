@@ -53,7 +53,7 @@ def free_port(host):
 
 
 class ControlPlane:
-    def __init__(self):
+    def __init__(self, *api_options):
         self.tools = Path(os.environ["KUBERNETES_PREFIX"]) / "bin"
         self.directory = Path(tempfile.mkdtemp(prefix="dst-helm-", dir=scratch()))
         self.logs = Path(os.environ.get("DST_TEST_LOGS", self.directory)) / "helm"
@@ -71,7 +71,7 @@ class ControlPlane:
         )
         self.tls = ssl.create_default_context(cafile=self.certificate)
         self.kubeconfig = self.write_kubeconfig()
-        self.start_api()
+        self.start_api(api_options)
         client = (f"--kubeconfig={self.kubeconfig}", "--leader-elect=false", "--secure-port=0")
         self.start(
             self.tools / "kube-controller-manager",
@@ -85,11 +85,12 @@ class ControlPlane:
         self.add_nodes_and_volumes()
 
     def start(self, program, *arguments):
-        with (self.logs / f"{Path(program).name}.log").open("w") as log:
+        with (self.logs / f"{Path(program).name}.log").open("a") as log:
             self.processes.append(subprocess.Popen([program, *arguments], stdout=log, stderr=log))
         return self.processes[-1]
 
     def close(self):
+        atexit.unregister(self.close)
         for process in reversed(self.processes):
             process.kill()
             process.wait()
@@ -113,7 +114,7 @@ class ControlPlane:
         )
         return path
 
-    def start_api(self):
+    def start_api(self, options):
         etcd = f"http://{self.network}.0.2:{free_port(f'{self.network}.0.2')}"
         self.start(
             self.tools / "etcd",
@@ -142,6 +143,7 @@ class ControlPlane:
             "--disable-admission-plugins=TaintNodesByCondition",
             # On by default from Kubernetes 1.35.
             "--feature-gates=PodTopologyLabelsAdmission=true",
+            *options,
         )
         wait_until("the API server is ready", lambda: self.open("GET", "/readyz").read(), 180, 0.3)
 

@@ -17,6 +17,8 @@ from typing import Any
 from certificates import Certificate
 
 AUDIENCE = "dstorage"
+# Those that both a new Keycloak realm and Entra ID define.
+SCOPES = frozenset({"openid", "profile", "email", "offline_access"})
 
 
 def base64url(data: bytes) -> str:
@@ -25,6 +27,11 @@ def base64url(data: bytes) -> str:
 
 def openssl(*arguments: str, data: bytes = b"") -> bytes:
     return subprocess.run(["openssl", *arguments], input=data, capture_output=True, check=True).stdout
+
+
+def github_subject(owner: tuple[str, int], repository: tuple[str, int], branch: str) -> str:
+    """Of a job in a repository created since 15 July 2026. Takes names with their IDs."""
+    return f"repo:{owner[0]}@{owner[1]}/{repository[0]}@{repository[1]}:ref:refs/heads/{branch}"
 
 
 class TokenIssuer:
@@ -76,6 +83,9 @@ class TokenIssuer:
         """The query that a browser returns with after signing in at this authorization URL."""
         query = dict(urllib.parse.parse_qsl(urllib.parse.urlsplit(url).query))
         assert (query["response_type"], query["code_challenge_method"]) == ("code", "S256"), query
+        if not SCOPES.issuperset(query["scope"].split()):
+            description = f"Invalid scopes: {query['scope']}"
+            return {"error": "invalid_scope", "error_description": description, "state": query["state"]}
         code = secrets.token_hex(8)
         claims = {"aud": query["client_id"], "nonce": query["nonce"], **claims}
         self._codes[code] = query, self.token(**claims)
