@@ -98,6 +98,7 @@ x-gateway-settings: &gateway-settings
   BACKUP_S3_REGION: ${BACKUP_S3_REGION:-}
   BACKUP_S3_ACCESS_KEY: ${BACKUP_S3_ACCESS_KEY:-}
   BACKUP_S3_SECRET_KEY: ${BACKUP_S3_SECRET_KEY:-}
+  BACKUP_S3_CA_FILE: ${BACKUP_S3_CA_FILE:-}
   # vault.yaml mounts a directory for the files.
   KMS_VAULT_AUTH_MOUNT: ${KMS_VAULT_AUTH_MOUNT:-}
   KMS_VAULT_CA_FILE: ${KMS_VAULT_CA_FILE:-}
@@ -121,6 +122,7 @@ x-gateway-settings: &gateway-settings
   TLS_REQUIRED: ${TLS_REQUIRED:-}
   TRUSTED_PROXIES: ${TRUSTED_PROXIES:-}
   SSE_C_ALLOW_HTTP: ${SSE_C_ALLOW_HTTP:-}
+  S3_ALLOW_SIGV2: ${S3_ALLOW_SIGV2:-}
   CONSOLE: ${CONSOLE:-}
   # A file belongs in the gateway's volume: /var/lib/dstorage/audit.log.
   AUDIT_LOG: ${AUDIT_LOG:-}

@@ -129,15 +129,19 @@ package enum BackupLocation: Equatable, Sendable, CustomStringConvertible {
         case .s3(let bucket, let prefix):
             S3Target(
                 location: self, bucket: bucket, prefix: prefix,
-                client: S3Client(self, try .s3(settings, for: self)))
+                client: try S3Client(
+                    self, .s3(settings, for: self), trusting: settings.caCertificates))
         case .gcs(let bucket, let prefix):
             S3Target(
                 location: self, bucket: bucket, prefix: prefix,
-                client: S3Client(self, try .instance(.gcs, settings.instance)))
+                client: try S3Client(
+                    self, .instance(.gcs, settings.instance), trusting: settings.caCertificates))
         case .azure(let host, let container, let prefix):
             AzureTarget(
                 location: self, container: container, prefix: prefix,
-                client: S3Client(self, try .instance(.azureBlob(host), settings.instance)))
+                client: try S3Client(
+                    self, .instance(.azureBlob(host), settings.instance),
+                    trusting: settings.caCertificates))
         }
     }
 }
@@ -149,6 +153,8 @@ package struct S3TargetSettings: Equatable, Sendable, CustomReflectable {
     package var region: String?
     package var accessKey: String?
     package var secretKey: String?
+    /// PEM; trusted besides the system's.
+    package var caCertificates: String?
     /// For targets without an access key.
     package var instance = InstanceIdentitySettings()
 
@@ -165,7 +171,8 @@ package struct S3TargetSettings: Equatable, Sendable, CustomReflectable {
     /// Any one of the three settings rules the role out, so that a forgotten key does not send the
     /// role's session token to another service.
     package var usesInstanceRole: Bool {
-        endpoint == nil && accessKey == nil && secretKey == nil && !instance.isEC2MetadataDisabled
+        endpoint == nil && accessKey == nil && secretKey == nil
+            && (instance.pod.hasAWSRole || !instance.isEC2MetadataDisabled)
     }
 
     package static func isEndpoint(_ text: String) -> Bool { CloudEndpoint(text) != nil }
@@ -174,17 +181,19 @@ package struct S3TargetSettings: Equatable, Sendable, CustomReflectable {
     package var customMirror: Mirror { Mirror(self, children: ["region": region ?? ""]) }
 }
 
-/// How a target reaches its cloud with the identity of this machine.
+/// How a target reaches its cloud with the identity of this pod or machine.
 package struct InstanceIdentitySettings: Equatable, Sendable {
     /// The variables that override the endpoints of clouds.
     let endpoints: [String: String]
     let azureClientID: String?
     let isEC2MetadataDisabled: Bool
+    let pod: PodIdentity
 
     package init(environment: [String: String] = [:], azureClientID: String? = nil) {
         let names = CloudEndpoints.environmentNames + [CloudEndpoints.metadataHostName]
         endpoints = environment.filter { names.contains($0.key) }
         self.azureClientID = azureClientID
+        pod = PodIdentity(environment: environment)
         isEC2MetadataDisabled = environment["AWS_EC2_METADATA_DISABLED"]?.lowercased() == "true"
     }
 }

@@ -41,7 +41,7 @@ extension S3Access {
         }
         let clients = CloudClients(
             shell: CloudShell(endpoints: endpoints), azureClientID: settings.azureClientID)
-        return .identity(StorageIdentity(service, clients: clients))
+        return .identity(StorageIdentity(service, clients: clients, pod: settings.pod))
     }
 
     // MARK: For error messages
@@ -60,10 +60,10 @@ extension S3Access {
     var identityAdvice: String {
         switch service {
         case .s3, nil:
-            "outside EC2, an S3 target needs BACKUP_S3_ENDPOINT, BACKUP_S3_ACCESS_KEY and "
+            "outside EC2 and EKS, an S3 target needs BACKUP_S3_ENDPOINT, BACKUP_S3_ACCESS_KEY and "
                 + "BACKUP_S3_SECRET_KEY"
         case .gcs: "a gs:// target works only on a Google Cloud instance"
-        case .azureBlob: "an Azure target works only on an Azure VM"
+        case .azureBlob: "an Azure target works only on an Azure VM, or on AKS with Workload ID"
         }
     }
 

@@ -3,11 +3,17 @@ import S3Client
 
 extension S3Client {
     /// The client of a target. It throws ``BackupError``.
-    init(_ location: BackupLocation, _ access: S3Access) {
+    init(_ location: BackupLocation, _ access: S3Access, trusting certificates: String? = nil)
+        throws(BackupError)
+    {
+        let tls: ClientTLS?
+        do { tls = try certificates.map(ClientTLS.init(trusting:)) } catch {
+            throw .invalid("BACKUP_S3_CA_FILE holds no valid certificate; use a PEM file")
+        }
         let name = "\(location)" + (access.configuredEndpoint.map { " at \($0)" } ?? "")
         let retries = 0..<BackupLimits.requestAttemptsMax - 1
         self.init(
-            access, transport: TimedTransport(limit: BackupLimits.requestTimeout, tls: nil),
+            access, transport: TimedTransport(limit: BackupLimits.requestTimeout, tls: tls),
             retryPauses: retries.map { BackupLimits.retryPause * (1 << $0) },
             failure: { Self.backupError($0, at: name, access) })
     }
@@ -21,8 +27,12 @@ extension S3Client {
             return refusal("no instance credentials: \(cause); \(access.identityAdvice)")
         case .unreachable(let cause):
             let reason = if case .unreachable(_, let text) = cause { text } else { "\(cause)" }
-            return .unreachable(
-                location: name, reason: "\(reason); check \(access.endpointAdvice) and the network")
+            if reason.contains("_PROXY ") { return .unreachable(location: name, reason: reason) }
+            let advice =
+                reason.contains("certificate")
+                ? "name a private CA in BACKUP_S3_CA_FILE"
+                : "check \(access.endpointAdvice) and the network"
+            return .unreachable(location: name, reason: "\(reason); \(advice)")
         case .refused(let fault):
             if fault.isFull { return .full(location: name) }
             return refusal(

@@ -6,6 +6,7 @@ package struct CloudEndpoints: Sendable, Equatable {
         "DST_AWS_SECRETS_ENDPOINT", "DST_GCP_COMPUTE_ENDPOINT", "DST_GCP_SECRETS_ENDPOINT",
         "DST_AZURE_IMDS_ENDPOINT", "DST_AZURE_ARM_ENDPOINT", "DST_AZURE_VAULT_ENDPOINT",
         "DST_AWS_S3_ENDPOINT", "DST_GCP_STORAGE_ENDPOINT", "DST_AZURE_BLOB_ENDPOINT",
+        "DST_AWS_STS_ENDPOINT",
     ]
     /// Google's own name for its own override: a host, perhaps with a port, without a scheme.
     package static let metadataHostName = "GCE_METADATA_HOST"
@@ -70,6 +71,10 @@ package struct CloudEndpoints: Sendable, Equatable {
     func s3(_ region: String) -> CloudEndpoint {
         overrides["DST_AWS_S3_ENDPOINT"] ?? Self.aws("s3", region)
     }
+    func sts(_ region: String) -> CloudEndpoint {
+        overrides["DST_AWS_STS_ENDPOINT"] ?? Self.aws("sts", region)
+    }
+
     var gcpStorage: CloudEndpoint {
         overrides["DST_GCP_STORAGE_ENDPOINT"]
             ?? CloudEndpoint(isSecure: true, host: "storage.googleapis.com")

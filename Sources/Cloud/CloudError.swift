@@ -15,6 +15,8 @@ package enum CloudError: Error, Equatable, Sendable {
     case ambiguous([Cloud])
     /// The instance has no identity to ask with.
     case noIdentity(Cloud, detail: String)
+    /// The variables or the token that Kubernetes gave the pod cannot be used.
+    case podIdentity(String)
     /// The identity lacks a permission: granting it takes minutes to work.
     case denied(permission: String, detail: String)
     /// The token or the credentials are expired or unknown: fetched anew.
@@ -43,7 +45,7 @@ package enum CloudError: Error, Equatable, Sendable {
             .noCloud, .tooLong, .malformed, .cancelled:
             true
         case .notThisCloud, .ambiguous, .noIdentity, .denied, .refused, .notFound, .foreignLink,
-            .badReference, .badEndpoint:
+            .badReference, .badEndpoint, .podIdentity:
             false
         }
     }
@@ -56,6 +58,7 @@ package enum CloudError: Error, Equatable, Sendable {
         case .late(let host): "late \(host)"
         case .tooLong(let host, _): "too long \(host)"
         case .malformed(let host, let what): "malformed \(host) \(what)"
+        case .podIdentity: "pod identity"
         case .noIdentity(let cloud, _): "no identity \(cloud)"
         case .denied(let permission, _): "denied \(permission)"
         case .credentialsRefused(let service, _): "credentials \(service)"
@@ -97,6 +100,7 @@ extension CloudError: CustomStringConvertible {
         case .ambiguous(let clouds):
             "the metadata services of \(clouds.map(\.title).joined(separator: " and ")) respond; "
                 + "use the provider's name instead of cloud"
+        case .podIdentity(let reason): "the pod's identity cannot be used: \(reason)"
         case .noIdentity(let cloud, let detail): Self.identityAdvice(cloud) + " (\(detail))"
         case .denied(let permission, let detail):
             "the instance's identity lacks \(permission); grant it and allow minutes for it to apply"

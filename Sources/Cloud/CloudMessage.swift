@@ -1,4 +1,5 @@
 import Core
+import S3Base
 
 /// Where a service is: `http://host:port` or `https://host`, without a path.
 package struct CloudEndpoint: Hashable, Sendable, CustomStringConvertible {
@@ -84,6 +85,16 @@ package struct CloudRequest: Sendable, Equatable {
     /// Host and path: a query, a header or a body may hold what nobody should read.
     package var name: String {
         "\(endpoint.authority)\(target.prefix { $0 != "?" })"
+    }
+
+    /// A token does not cover the body, and a bucket with object lock refuses a PUT without a
+    /// digest even if a signature does.
+    package var withContentMD5: CloudRequest {
+        guard method == "PUT", self[header: "content-md5"] == nil else { return self }
+        var request = self
+        request.headers.append(
+            Header(name: "content-md5", value: Base64.encode(Digest.of(body, .md5))))
+        return request
     }
 
     package subscript(header name: String) -> String? {

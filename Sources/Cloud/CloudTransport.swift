@@ -20,17 +20,17 @@ package struct HTTPTransport: CloudTransport {
     /// Takes a response body piece by piece. The next piece is read when it returns.
     package typealias Receiver = @Sendable (ByteBuffer) async throws -> Void
 
-    /// No proxy, no redirects, no decompression, nothing kept between requests but connections.
+    /// No redirects, no decompression, nothing kept between requests but connections.
     /// For as long as the process lives. It starts when it is first used.
     package static let shared = HTTPTransport(connectionsPerHost: 4)
 
     /// `nil`: the system's CAs.
     package var tls: TLSConfiguration?
-    private let client: HTTPClient
+    private let clients: OutboundClient
 
     /// The transport must live as long as the process.
-    package init(_ configuration: HTTPClient.Configuration) {
-        client = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
+    package init(_ configuration: HTTPClient.Configuration, proxies: ProxySettings = .current) {
+        clients = OutboundClient(configuration, proxies: proxies)
     }
 
     /// Like ``shared``, with a connection pool of its own.
@@ -41,7 +41,7 @@ package struct HTTPTransport: CloudTransport {
     package static func configuration(connectionsPerHost: Int) -> HTTPClient.Configuration {
         var configuration = HTTPClient.Configuration(
             redirectConfiguration: .disallow,
-            timeout: .init(connect: .seconds(2)), proxy: nil, decompression: .disabled)
+            timeout: .init(connect: .seconds(2)), decompression: .disabled)
         configuration.httpVersion = .http1Only
         configuration.connectionPool = .init(
             idleTimeout: .seconds(30),
@@ -80,7 +80,8 @@ package struct HTTPTransport: CloudTransport {
         outgoing.tlsConfiguration = tls
         var isReceiving = false
         do {
-            let response = try await client.execute(outgoing, timeout: TimeAmount(limit))
+            let response = try await clients.client(for: request.endpoint).execute(
+                outgoing, timeout: TimeAmount(limit))
             var reply = CloudReply(status: Int(response.status.code))
             for (name, value) in response.headers where reply.headers[name.lowercased()] == nil {
                 reply.headers[name.lowercased()] = value
@@ -133,9 +134,14 @@ package struct HTTPTransport: CloudTransport {
                 .late(request.name)
             case .cancelled: .cancelled
             default:
-                .unreachable(request.endpoint.authority, reason: ConnectionFailure.reason(error))
+                .unreachable(
+                    request.endpoint.authority,
+                    reason: ConnectionFailure.reason(error, reaching: request.endpoint))
             }
-        default: .unreachable(request.endpoint.authority, reason: ConnectionFailure.reason(error))
+        default:
+            .unreachable(
+                request.endpoint.authority,
+                reason: ConnectionFailure.reason(error, reaching: request.endpoint))
         }
     }
 }

@@ -7,8 +7,19 @@ import NIOSSL
 
 /// Describes errors of the HTTP client for operators, without the names of Swift types.
 package enum ConnectionFailure {
+    /// Names the proxy if there is one, since the failure may be its own.
+    package static func reason(
+        _ error: any Error, reaching endpoint: CloudEndpoint
+    ) -> String {
+        guard case .success(let proxy)? = ProxySettings.current.server(for: endpoint) else {
+            return reason(error)
+        }
+        return "\(reason(error)), through the proxy \(proxy.address)"
+    }
+
     package static func reason(_ error: any Error) -> String {
         switch error {
+        case let error as ProxySettings.Invalid: error.description
         case let error as NIOConnectionError:
             error.connectionErrors.last.map { reason($0.error) } ?? "the host name does not resolve"
         case let error as IOError: String(cString: strerror(error.errnoCode)).lowercased()
@@ -31,6 +42,9 @@ package enum ConnectionFailure {
         case .tlsHandshakeTimeout: "the TLS handshake timed out"
         case .deadlineExceeded, .readTimeout: "the request timed out"
         case .remoteConnectionClosed: "the server closed the connection"
+        case .proxyAuthenticationRequired: "the proxy needs other credentials"
+        case .invalidProxyResponse: "CONNECT was refused"
+        case .httpProxyHandshakeTimeout: "CONNECT timed out"
         default: error.shortDescription
         }
     }

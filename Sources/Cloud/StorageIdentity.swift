@@ -2,7 +2,8 @@ import Core
 import S3Base
 import Synchronization
 
-/// Addresses and authorizes requests to a cloud's object storage with this machine's identity.
+/// Addresses and authorizes requests to a cloud's object storage with the identity of this pod, or
+/// else of this machine.
 package final class StorageIdentity: Sendable {
     package enum Service: Sendable, Equatable {
         /// `nil`: the instance's region.
@@ -18,9 +19,11 @@ package final class StorageIdentity: Sendable {
 
     package let service: Service
     private let clients: CloudClients
+    private let pod: PodIdentity
     private let instanceRegion = Mutex<String?>(nil)
 
-    package init(_ service: Service, clients: CloudClients) {
+    package init(_ service: Service, clients: CloudClients, pod: PodIdentity = PodIdentity()) {
+        self.pod = pod
         self.service = service
         self.clients = clients
     }
@@ -37,18 +40,21 @@ package final class StorageIdentity: Sendable {
         func bearer(_ token: BearerToken, _ endpoint: CloudEndpoint, _ more: [(String, String)])
             -> CloudRequest
         {
-            var all = headers + more + [("authorization", "Bearer \(token.text)")]
-            // A token does not cover the body, as a signature does.
-            if method == "PUT" { all.append(("content-md5", Base64.encode(Digest.of(body, .md5)))) }
-            return CloudRequest(method, endpoint, target, headers: all, body: body)
+            let all = headers + more + [("authorization", "Bearer \(token.text)")]
+            return CloudRequest(method, endpoint, target, headers: all, body: body).withContentMD5
         }
         switch service {
         case .s3(let configured):
-            let region = try await region(configured, deadline)
-            let credentials = try await clients.aws.roleCredentials(deadline)
+            let region = try await region(configured ?? pod.awsRegion, deadline)
+            let credentials =
+                pod.hasAWSRole
+                ? try await clients.aws.cachedCredentials { () throws(CloudError) in
+                    try await pod.awsCredentials(region: region, shell, deadline)
+                } : try await clients.aws.roleCredentials(deadline)
             return AWSSigning.sign(
                 CloudRequest(
-                    method, shell.endpoints.s3(region), target, headers: headers, body: body),
+                    method, shell.endpoints.s3(region), target, headers: headers, body: body
+                ).withContentMD5,
                 credentials, region: region, service: "s3", now: shell.clocks.wall)
         case .gcs:
             return bearer(
@@ -56,7 +62,7 @@ package final class StorageIdentity: Sendable {
                 [("date", HTTPDate.format(shell.clocks.wall))])
         case .azureBlob(let host):
             return bearer(
-                try await clients.azure.token(AzureMetadata.storage, deadline),
+                try await azureToken(deadline),
                 shell.endpoints.azureBlob(host),
                 [
                     ("x-ms-version", Self.azureVersion),
@@ -72,6 +78,15 @@ package final class StorageIdentity: Sendable {
         case .gcs: clients.gcp.tokens.forget(GCPMetadata.tokenPath)
         case .azureBlob: clients.azure.tokens.forget(AzureMetadata.storage)
         }
+    }
+
+    private func azureToken(_ deadline: CloudDeadline) async throws(CloudError) -> BearerToken {
+        let (audience, shell) = (AzureMetadata.storage, clients.shell)
+        guard pod.hasAzureIdentity else { return try await clients.azure.token(audience, deadline) }
+        if let known = clients.azure.tokens.token(audience, now: shell.clocks.wall) { return known }
+        let token = try await pod.azureToken(audience, shell, deadline)
+        clients.azure.tokens.keep(token, for: audience)
+        return token
     }
 
     private func region(

@@ -9,6 +9,7 @@ package struct HTTPSettings: Sendable, Equatable {
     package var caFile: String?
     package var trustedProxies: [IPRange] = []
     package var allowsCustomerKeysOverHTTP = false
+    package var allowsSignatureV2 = false
     package var servesConsole = true
     /// Only `NODE_TYPE=all` listens there.
     package var consoleAddress: HostPort?
@@ -24,6 +25,7 @@ package struct HTTPSettings: Sendable, Equatable {
         let proxies = Self.readProxies(&reader)
         let isRequired = reader.flag(.tlsRequired) ?? false
         let allowsCustomerKeys = reader.flag(.customerKeysOverHTTP) ?? false
+        let allowsVersion2 = reader.flag(.signatureV2) ?? false
         let hasConsole = reader.flag(.console) ?? true
         let chain = reader.text(.tlsCertFile)
         let key = reader.text(.tlsKeyFile)
@@ -32,6 +34,7 @@ package struct HTTPSettings: Sendable, Equatable {
         trustedProxies = proxies
         requiresTLS = isRequired
         allowsCustomerKeysOverHTTP = allowsCustomerKeys
+        allowsSignatureV2 = allowsVersion2
         servesConsole = hasConsole
         if hasConsole { consoleAddress = Self.readConsoleAddress(&reader) }
         if let chain, let key {

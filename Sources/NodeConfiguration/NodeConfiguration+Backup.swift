@@ -32,7 +32,7 @@ extension NodeConfiguration {
             keys = reader.hexKeys(.encryptionKey, inFile: layout.path(of: .encryptionKey))
         }
         let access = BackupAccess(
-            s3: readS3Target(&reader, sources), encryptionKeys: keys,
+            s3: readS3Target(&reader, sources, isUsed: true), encryptionKeys: keys,
             vault: reader.vault(isUsed: false))
         guard reader.problems.isEmpty else {
             throw ConfigurationProblems(problems: reader.problems, warnings: reader.warnings)
@@ -50,7 +50,7 @@ extension NodeConfiguration {
             keep: reader.whole(.backupKeep, in: 1...500) ?? 1,
             withData: reader.flag(.backupWithData) ?? false,
             rate: reader.size(.backupRate, min: BackupLimits.rateMin),
-            s3: readS3Target(&reader, sources))
+            s3: readS3Target(&reader, sources, isUsed: role == .gateway))
         guard role == .gateway else { return settings }
         if case .s3 = settings.target, !settings.s3.usesInstanceRole {
             for setting in [Setting.backupS3Endpoint, .backupS3AccessKey, .backupS3SecretKey] {
@@ -80,11 +80,12 @@ extension NodeConfiguration {
     }
 
     private static func readS3Target(
-        _ reader: inout SettingReader, _ sources: ConfigurationSources
+        _ reader: inout SettingReader, _ sources: ConfigurationSources, isUsed: Bool
     ) -> S3TargetSettings {
         var settings = S3TargetSettings(
             endpoint: reader.text(.backupS3Endpoint), region: reader.label(.backupS3Region),
             accessKey: reader.text(.backupS3AccessKey), secretKey: reader.text(.backupS3SecretKey))
+        settings.caCertificates = reader.certificates(.backupS3CAFile, isUsed: isUsed)
         // Discovery reports an invalid client ID.
         settings.instance = InstanceIdentitySettings(
             environment: SettingText.normalized(sources.environment),

@@ -194,6 +194,8 @@ extension Setting {
                 + "instance's region."
         case .backupS3AccessKey: "Access key for BACKUP_S3_ENDPOINT."
         case .backupS3SecretKey: "Secret key for BACKUP_S3_ENDPOINT."
+        case .backupS3CAFile:
+            "PEM certificates to trust for the backup store, besides the system's."
         case .tlsCertFile:
             "PEM file with the certificate chain for HTTPS on the node's port. It is reloaded when it "
                 + "changes. Gateways."
@@ -205,6 +207,9 @@ extension Setting {
         case .trustedProxies:
             "Addresses or CIDR ranges, separated by commas, of the proxies whose X-Forwarded-For "
                 + "and X-Forwarded-Proto headers are believed. Gateways."
+        case .signatureV2:
+            "true accepts Signature Version 2 in the Authorization header, which covers neither the "
+                + "body nor all parameters. Gateways."
         case .customerKeysOverHTTP:
             "true accepts customer-provided encryption keys (SSE-C) in requests that did not come "
                 + "over HTTPS. Gateways."

@@ -78,12 +78,14 @@ package enum Setting: String, CaseIterable, Sendable {
     case backupS3Region = "BACKUP_S3_REGION"
     case backupS3AccessKey = "BACKUP_S3_ACCESS_KEY"
     case backupS3SecretKey = "BACKUP_S3_SECRET_KEY"
+    case backupS3CAFile = "BACKUP_S3_CA_FILE"
     case tlsCertFile = "TLS_CERT_FILE"
     case tlsKeyFile = "TLS_KEY_FILE"
     case tlsRequired = "TLS_REQUIRED"
     case tlsCAFile = "TLS_CA_FILE"
     case trustedProxies = "TRUSTED_PROXIES"
     case customerKeysOverHTTP = "SSE_C_ALLOW_HTTP"
+    case signatureV2 = "S3_ALLOW_SIGV2"
     case console = "CONSOLE"
     case consoleAddress = "CONSOLE_ADDRESS"
     case metricsToken = "METRICS_TOKEN"
@@ -198,7 +200,7 @@ package enum Setting: String, CaseIterable, Sendable {
         case .backupWithData: "false"
         case .backupRate: nil
         case .tlsRequired: "false"
-        case .customerKeysOverHTTP: "false"
+        case .customerKeysOverHTTP, .signatureV2: "false"
         case .console: "true"
         case .auditLog: "stdout"
         case .auditReads: "false"
@@ -215,7 +217,7 @@ package enum Setting: String, CaseIterable, Sendable {
             .tlsCAFile, .trustedProxies, .metricsToken, .auditToken, .backupS3Region, .launchHook,
             .vaultURL, .vaultRingKey, .vaultOldRingKey, .vaultToken, .vaultRoleID, .vaultSecretID,
             .vaultKubernetesRole, .vaultJWTFile, .vaultAuthMount, .vaultNamespace, .vaultCAFile,
-            .kmsDefaultKey,
+            .kmsDefaultKey, .backupS3CAFile,
             .defaultBuckets, .provisionFile, .consoleAddress, .dataPaths,
             .joinTokenSource, .storageTokenTarget, .gatewayTokenTarget, .websiteDomain:
             nil

@@ -12,7 +12,7 @@ extension SettingReader {
         let (endpoint, authentication) = (vaultEndpoint(), vaultAuthentication(isUsed: isUsed))
         let (ringKey, oldRingKey) = (transitKey(.vaultRingKey), transitKey(.vaultOldRingKey))
         let (mount, namespace) = (vaultPath(.vaultMount), vaultPath(.vaultNamespace))
-        let certificates = vaultCertificates(isUsed: isUsed || authentication != nil)
+        let certificates = certificates(.vaultCAFile, isUsed: isUsed || authentication != nil)
         let interval = duration(.vaultCheckInterval, in: .seconds(1)...Duration.seconds(3600))
         if ringKey != nil, ringKey == oldRingKey {
             refuse(.vaultOldRingKey, "is the same as KMS_VAULT_RING_KEY", "remove one of the two")
@@ -111,14 +111,15 @@ extension SettingReader {
         return nil
     }
 
-    private mutating func vaultCertificates(isUsed: Bool) -> String? {
-        guard let path = text(.vaultCAFile), isUsed else { return nil }
+    /// The PEM text of the file that the setting names.
+    mutating func certificates(_ setting: Setting, isUsed: Bool) -> String? {
+        guard let path = text(setting), isUsed else { return nil }
         do {
             let pem = try TextFile.read(path, bytesMax: Self.caBytesMax)
             if VaultSettings.areCertificates(pem) { return pem }
-            refuse(.vaultCAFile, "\(path) holds no certificate", "use a PEM file")
+            refuse(setting, "\(path) holds no certificate", "use a PEM file")
         } catch {
-            refuse(.vaultCAFile, "\(path) \(error.text)", error.advice)
+            refuse(setting, "\(path) \(error.text)", error.advice)
         }
         return nil
     }

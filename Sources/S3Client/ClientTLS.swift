@@ -7,6 +7,10 @@ package struct ClientTLS: Sendable {
 
     package init() {}
 
+    package init(trusting pem: String) throws {
+        privateCAs = try NIOSSLCertificate.fromPEMBytes(Array(pem.utf8))
+    }
+
     package var configuration: TLSConfiguration {
         var configuration = TLSConfiguration.makeClientConfiguration()
         configuration.minimumTLSVersion = .tlsv12

@@ -21,7 +21,7 @@ package final class Download: Sendable {
     /// Callers limit their own concurrency. This is higher, so that none queues behind another.
     private static let connectionsPerHost = 4096
 
-    private static let client: HTTPClient = {
+    private static let clients: OutboundClient = {
         var configuration = HTTPTransport.configuration(connectionsPerHost: connectionsPerHost)
         configuration.timeout.connect = .seconds(10)
         // The library's only way to set a channel option. By default it reads 64 KiB at a time.
@@ -30,7 +30,7 @@ package final class Download: Sendable {
                 minimum: 4 << 10, initial: 16 << 10, maximum: DownloadQueue.bytesMax)
             return $0.setOption(.recvAllocator, value: sizes)
         }
-        return HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
+        return OutboundClient(configuration)
     }()
 
     package let status: Int
@@ -48,8 +48,9 @@ package final class Download: Sendable {
         let request = try HTTPClient.Request(
             url: url, method: method == .get ? .GET : .HEAD,
             headers: HTTPHeaders(headers.map { ($0.name, $0.value) }), tlsConfiguration: tls)
+        let client = try Self.clients.client(for: CloudEndpoint.split(url)?.0)
         let queue = DownloadQueue(idleLimit: idleLimit)
-        queue.watch(Self.client.execute(request: request, delegate: queue))
+        queue.watch(client.execute(request: request, delegate: queue))
         guard case .head(let head) = try await queue.next() else {
             throw HTTPClientError.remoteConnectionClosed
         }

@@ -59,3 +59,10 @@ package struct RemoteFault: Sendable {
 
     package func mentions(_ words: String) -> Bool { message.lowercased().contains(words) }
 }
+
+extension S3Headers {
+    /// Whether these are the headers of a response from Google Cloud Storage.
+    package var isFromCloudStorage: Bool {
+        has("x-guploader-uploadid") || self["server"] == "UploadServer"
+    }
+}

@@ -17,7 +17,7 @@ package enum S3Access: Sendable {
         switch self {
         case .key(let endpoint, let signer):
             return CloudRequest(method, endpoint, target, headers: headers, body: body)
-                .signed(by: signer, now: SystemClocks().wall)
+                .withContentMD5.signed(by: signer, now: SystemClocks().wall)
         case .identity(let identity):
             return try await identity.request(
                 method, target, headers: headers, body: body, within: Self.identityTimeout)

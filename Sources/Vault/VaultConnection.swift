@@ -1,7 +1,6 @@
 import Cloud
 import Core
 import Foundation
-import NIOSSL
 import S3Client
 import Synchronization
 
@@ -27,14 +26,9 @@ final class VaultConnection: Sendable {
         self.transport =
             try transport
             ?? TimedTransport(
-                limit: VaultLimits.requestTime, tls: settings.caCertificates.map(Self.tls),
+                limit: VaultLimits.requestTime,
+                tls: settings.caCertificates.map(ClientTLS.init(trusting:)),
                 http: Self.http)
-    }
-
-    static func tls(trusting pem: String) throws -> ClientTLS {
-        var tls = ClientTLS()
-        tls.privateCAs = try NIOSSLCertificate.fromPEMBytes(Array(pem.utf8))
-        return tls
     }
 
     var outage: VaultError? { state.withLock { $0.outage } }

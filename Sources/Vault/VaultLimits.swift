@@ -10,6 +10,8 @@ package enum VaultLimits {
     package static let retryPause = Duration.seconds(1)
     /// Until credentials that were refused are sent again. Changed ones are sent at once.
     static let loginPause = Duration.seconds(10)
+    /// Between the look-ups of a new token, which a standby may not know yet.
+    static let standbyPauses: [Duration] = [.milliseconds(100), .milliseconds(400), .seconds(1)]
     static let renewalPauseMin = Duration.milliseconds(250)
     static let secretBytesMax = 16 << 10
     /// Enough for a data key under RSA-4096.

@@ -145,8 +145,13 @@ actor VaultSession {
             let token = try reply.decode(Grant.self).auth.token
             guard VaultSecret.isValid(token) else { throw reply.malformed }
             // Otherwise every 403 would look like an expired token, and cause another login.
-            if try await isValid(token) { return token }
-            reason = "issues tokens that may not read \(Self.lookupPath): check the role's policy"
+            for pause in [.zero] + VaultLimits.standbyPauses {
+                guard (try? await Task.sleep(for: pause)) != nil else { break }
+                if try await isValid(token) { return token }
+            }
+            reason =
+                "issues tokens that may not read \(Self.lookupPath): check the role's policy, and "
+                + "that KMS_VAULT_URL is not a standby that lags"
         }
         let error = reply.error(.unauthenticated, reason)
         refusal = (secret, now + VaultLimits.loginPause.wholeMilliseconds, error)

@@ -1,4 +1,5 @@
 import Cloud
+import S3Client
 
 /// Where Vault or OpenBao is, and how to authenticate: the `KMS_VAULT_…` settings.
 package struct VaultSettings: Sendable, Equatable {
@@ -45,6 +46,6 @@ package struct VaultSettings: Sendable, Equatable {
     }
 
     package static func areCertificates(_ pem: String) -> Bool {
-        (try? VaultConnection.tls(trusting: pem))?.privateCAs.isEmpty == false
+        (try? ClientTLS(trusting: pem))?.privateCAs.isEmpty == false
     }
 }

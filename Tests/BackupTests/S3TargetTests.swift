@@ -29,7 +29,7 @@ private final class ScriptedTransport: S3Transport {
         let settings = S3TargetSettings(
             endpoint: "http://127.0.0.1:1", accessKey: "a", secretKey: "s")
         let location = BackupLocation.s3(bucket: "bucket", prefix: "p q")
-        var client = S3Client(location, try .s3(settings, for: location))
+        var client = try S3Client(location, .s3(settings, for: location))
         client.transport = self
         client.retryPauses = client.retryPauses.map { _ in .zero }
         return S3Target(location: location, bucket: "bucket", prefix: "p q", client: client)

@@ -107,6 +107,33 @@ class BackupTargets(ClusterCase):
         location = "gs://my_vault/scheduled"
         wait_until("a valid backup", lambda: self.dstnode("backup", "verify", location), pause=1)
 
+    def test_pod_identities(self):
+        """on EKS and AKS a backup uses the pod's token, and no metadata service"""
+        file = self.cluster.directory / "pod-token"
+        aws, azure = (f"http://{self.fakes[cloud].authority}" for cloud in ("aws", "azure"))
+        closed = f"http://127.0.0.1:{free_ports(1)[0]}"
+        common = {
+            "DST_AWS_IMDS_ENDPOINT": closed, "DST_AZURE_IMDS_ENDPOINT": closed, "DST_AWS_STS_ENDPOINT": aws,
+            "AWS_EC2_METADATA_DISABLED": "true", "AWS_REGION": "eu-west-1",
+        }
+        agent = {"AWS_CONTAINER_CREDENTIALS_FULL_URI": f"{aws}/v1/credentials", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE": str(file)}
+        for cloud, variables in (
+            ("aws", {"AWS_ROLE_ARN": "arn:aws:iam::1:role/backup", "AWS_WEB_IDENTITY_TOKEN_FILE": str(file)}),
+            ("aws", agent),
+            ("azure", {
+                "AZURE_AUTHORITY_HOST": azure + "/", "AZURE_TENANT_ID": "tenant", "AZURE_CLIENT_ID": "client",
+                "AZURE_FEDERATED_TOKEN_FILE": str(file),
+            }),
+        ):
+            location, settings = LOCATIONS[cloud] + "-pod", {**common, **variables}
+            file.write_text("another")
+            self.assertIn("not the pod's token", self.dstnode("backup", "list", location, code=1, **settings))
+            file.write_text("pod-token\n")
+            created = json.loads(self.dstnode("backup", "create", "--to", location, "--json", **settings))
+            self.assertIn(created["id"], self.stored(location, **settings))
+        remote = {**common, **agent, "AWS_CONTAINER_CREDENTIALS_FULL_URI": "http://agent.invalid/v1/credentials"}
+        self.assertIn("nor a local agent", self.dstnode("backup", "list", LOCATIONS["aws"], code=1, **remote))
+
     def test_failures_name_their_remedy(self):
         """a missing permission, another region and a missing identity are explained"""
         for cloud, advice in {
@@ -121,7 +148,7 @@ class BackupTargets(ClusterCase):
         self.assertEqual(self.stored(LOCATIONS["aws"], BACKUP_S3_REGION="us-west-2"), [])
         closed = f"http://127.0.0.1:{free_ports(1)[0]}"
         refusal = self.dstnode(*listing, code=1, DST_AWS_IMDS_ENDPOINT=closed)
-        self.assertIn("outside EC2, an S3 target needs BACKUP_S3_ENDPOINT", refusal)
+        self.assertIn("outside EC2 and EKS, an S3 target needs BACKUP_S3_ENDPOINT", refusal)
         fake.forget()
         for setting in ({"AWS_EC2_METADATA_DISABLED": "true"}, {"BACKUP_S3_ENDPOINT": closed}):
             self.assertIn("BACKUP_S3_SECRET_KEY", self.dstnode(*listing, code=1, **setting))

@@ -67,7 +67,7 @@ def fill_locked(s3, name):
     for size in (0, 100, 20 * KIB):
         s3.put_object(
             **bucket, Key="history", Body=content("history", size), Tagging=f"size={size}", Metadata={"a": "b"},
-            ContentType="text/plain", ChecksumAlgorithm="SHA256",
+            ContentType="text/plain", ChecksumAlgorithm="SHA256", StorageClass="STANDARD_IA",
         )
     locked = s3.put_object(
         **bucket, Key="locked é", Body=content("locked", MIB + 1), ObjectLockLegalHoldStatus="ON",

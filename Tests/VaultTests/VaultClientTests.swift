@@ -132,6 +132,17 @@ struct VaultClientTests {
         #expect(server.count("login") == 1)
     }
 
+    @Test func `a new token that a standby does not know yet is looked up again`() async throws {
+        let lookups = Atomic(0)
+        let server = FakeVault { request in
+            if request.target.hasSuffix("login") { return (200, FakeVault.grant) }
+            guard request.target.hasSuffix("lookup-self") else { return (200, FakeVault.dataKey) }
+            return (lookups.add(1, ordering: .relaxed).newValue < 2 ? 403 : 200, "{}")
+        }
+        #expect(try await server.client(FakeVault.appRole).failure() == nil)
+        #expect(server.count("login") == 1)
+    }
+
     @Test(arguments: [200, 400])
     func `a login that is refused or useless is not repeated at once`(status: Int) async throws {
         let server = FakeVault { ($0.target.hasSuffix("login") ? status : 403, FakeVault.grant) }

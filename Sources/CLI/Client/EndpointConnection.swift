@@ -31,7 +31,8 @@ struct EndpointConnection: S3Transport {
         configuration.timeout = .init(
             connect: TimeAmount(connectTimeout), read: TimeAmount(requestTimeout))
         configuration.connectionPool.retryConnectionEstablishment = false
-        return HTTPTransport(configuration)
+        // A proxy for the outside world would not reach the cluster.
+        return HTTPTransport(configuration, proxies: ProxySettings(environment: [:]))
     }()
 
     /// `http://host:port` or `https://host:port`, without a slash at the end.

@@ -177,6 +177,8 @@ struct SettingFlags: ParsableArguments {
         name: .customLong("backup-s3-secret-key-file"),
         help: "A file with BACKUP_S3_SECRET_KEY. \(Setting.backupS3SecretKey.summary)")
     var backupS3SecretKeyFile: String?
+    @Option(name: .customLong("backup-s3-ca-file"), help: "\(Setting.backupS3CAFile.summary)")
+    var backupS3CAFile: String?
     @Option(name: .customLong("tls-cert-file"), help: "\(Setting.tlsCertFile.summary)")
     var tlsCertFile: String?
     @Option(name: .customLong("tls-key-file"), help: "\(Setting.tlsKeyFile.summary)")
@@ -189,6 +191,8 @@ struct SettingFlags: ParsableArguments {
     var trustedProxies: String?
     @Option(name: .customLong("sse-c-allow-http"), help: "\(Setting.customerKeysOverHTTP.summary)")
     var customerKeysOverHTTP: String?
+    @Option(name: .customLong("s3-allow-sigv2"), help: "\(Setting.signatureV2.summary)")
+    var signatureV2: String?
     @Option(name: .customLong("console"), help: "\(Setting.console.summary)")
     var console: String?
     @Option(help: "\(Setting.consoleAddress.summary)")
@@ -248,7 +252,7 @@ struct SettingFlags: ParsableArguments {
             (.staleUploadsExpiry, staleUploadsExpiry), (.lifecycleDay, lifecycleDay),
             (.lifecycleRate, lifecycleRate), (.customerKeysOverHTTP, customerKeysOverHTTP),
             (.logLevel, logLevel), (.logFormat, logFormat), (.console, console),
-            (.consoleAddress, consoleAddress),
+            (.consoleAddress, consoleAddress), (.signatureV2, signatureV2),
             (.discoveryDNSNames, discoveryDNSNames), (.discoveryDNSServer, discoveryDNSServer),
             (.discoveryPort, discoveryPort), (.discoveryAzureClientID, discoveryAzureClientId),
             (.lifecycle, lifecycle), (.upgradeFinalizeAfter, upgradeFinalizeAfter),
@@ -258,7 +262,7 @@ struct SettingFlags: ParsableArguments {
             (.backupWithData, backupWithData), (.backupRate, backupRate),
             (.backupKeep, backupKeep), (.backupS3Endpoint, backupS3Endpoint),
             (.backupS3Region, backupS3Region), (.backupS3AccessKey, backupS3AccessKey),
-            (.backupS3SecretKey, backupS3SecretKeyFile),
+            (.backupS3SecretKey, backupS3SecretKeyFile), (.backupS3CAFile, backupS3CAFile),
             (.tlsCertFile, tlsCertFile), (.tlsKeyFile, tlsKeyFile), (.tlsRequired, tlsRequired),
             (.tlsCAFile, tlsCAFile), (.trustedProxies, trustedProxies),
             (.metricsToken, metricsTokenFile), (.auditLog, auditLog), (.auditReads, auditReads),

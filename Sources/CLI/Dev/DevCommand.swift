@@ -18,8 +18,8 @@ struct DevCommand: AsyncParsableCommand {
             (20GB for each storage node) change the defaults; REPAIR_DELAY, GARBAGE_GRACE, \
             SWEEP_AGE, STALE_UPLOADS_EXPIRY, LIFECYCLE_DAY, LIFECYCLE_RATE, METADATA_RANGES, \
             LOG_LEVEL, LOG_FORMAT, AUDIT_LOG, AUDIT_READS, METRICS_TOKEN, TRUSTED_PROXIES, \
-            CONSOLE, DEFAULT_BUCKETS, ERASURE_CODING, SSE_C_ALLOW_HTTP (here true by default) and \
-            the TLS_ settings are passed to all nodes.
+            S3_ALLOW_SIGV2, CONSOLE, DEFAULT_BUCKETS, ERASURE_CODING, SSE_C_ALLOW_HTTP (here true \
+            by default) and the TLS_ settings are passed to all nodes.
             """)
 
     /// Settings that are handed on from the environment.
@@ -30,7 +30,7 @@ struct DevCommand: AsyncParsableCommand {
         .tlsKeyFile, .tlsRequired, .tlsCAFile, .websiteDomain, .lifecycleDay, .lifecycleRate,
         .customerKeysOverHTTP, .console, .defaultBuckets, .erasureCoding,
         .vaultURL, .vaultToken, .vaultMount, .vaultNamespace, .vaultCAFile, .kmsDefaultKey,
-        .kmsCacheTTL,
+        .kmsCacheTTL, .signatureV2,
     ]
 
     @Option(help: "Directory of the cluster's state.")

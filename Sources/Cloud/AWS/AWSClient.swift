@@ -78,7 +78,23 @@ package final class AWSClient: Sendable {
 
     /// The role's credentials, fetched anew where they end within ``CloudLimits/refreshBefore``.
     func roleCredentials(_ deadline: CloudDeadline) async throws(CloudError) -> AWSCredentials {
+        try await cachedCredentials { () throws(CloudError) in
+            try await instanceCredentials(deadline)
+        }
+    }
+
+    func cachedCredentials(
+        fetch: () async throws(CloudError) -> AWSCredentials
+    ) async throws(CloudError) -> AWSCredentials {
         if let known = credentials.withLock({ $0 }), isFresh(known) { return known }
+        let new = try await fetch()
+        credentials.withLock { $0 = new }
+        return new
+    }
+
+    private func instanceCredentials(_ deadline: CloudDeadline) async throws(CloudError)
+        -> AWSCredentials
+    {
         let roles = try await metadata(AWSMetadata.rolesPath, deadline)
         if roles.status == 404 { throw .noIdentity(.aws, detail: "no role") }
         try checkFine(roles, AWSMetadata.rolesPath)
@@ -90,9 +106,7 @@ package final class AWSClient: Sendable {
         let reply = try await metadata(path, deadline)
         if reply.status == 404 { throw .noIdentity(.aws, detail: "role \(role) is not ready") }
         try checkFine(reply, path)
-        let new = try AWSMetadata.credentials(reply, metadataHost)
-        credentials.withLock { $0 = new }
-        return new
+        return try AWSMetadata.credentials(reply, metadataHost)
     }
 
     func forgetCredentials() { credentials.withLock { $0 = nil } }

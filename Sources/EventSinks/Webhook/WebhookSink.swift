@@ -14,16 +14,16 @@ struct WebhookSink: EventSink {
 
     /// Follows no redirects. The pool is large enough that targets on one host never wait for
     /// each other's connections.
-    private static let client: HTTPClient = {
+    private static let clients: OutboundClient = {
         var configuration = HTTPTransport.configuration(connectionsPerHost: 1 << 14)
         configuration.timeout.connect = .seconds(10)
-        return HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
+        return OutboundClient(configuration)
     }()
 
     let batchMax = 1
     let concurrencyMax: Int
     private let settings: SinkSettings
-    private let host: String
+    private let endpoint: CloudEndpoint
     private let signature: WebhookSignature
     private let template: HTTPClientRequest
 
@@ -43,7 +43,7 @@ struct WebhookSink: EventSink {
                 name: "authorization", value: token.contains(" ") ? token : "Bearer \(token)")
         }
         self.settings = settings
-        host = endpoint.authority
+        self.endpoint = endpoint
         template = request
         concurrencyMax = try settings.integer("concurrency", in: 1...128) ?? 16
         signature = try WebhookSignature(
@@ -67,16 +67,22 @@ struct WebhookSink: EventSink {
     func close() {}
 
     private func post(_ message: EventMessage) async -> DeliveryOutcome {
+        let host = endpoint.authority
         var request = template
         let now = Int(Date().timeIntervalSince1970)
         request.headers.add(contentsOf: signature.headers(for: message, unixSeconds: now))
         request.body = .bytes(ByteBuffer(bytes: message.body))
         let response: HTTPClientResponse
         do {
-            response = try await Self.client.execute(request, timeout: TimeAmount(settings.timeout))
+            response = try await Self.clients.client(for: endpoint).execute(
+                request, timeout: TimeAmount(settings.timeout))
         } catch {
             let isLate = error as? HTTPClientError == .deadlineExceeded
-            let reason = isLate ? settings.timedOut : SinkFailure(describing: error).reason
+            if error is CancellationError {
+                return .failed("\(host): \(SinkFailure.cancelled.reason)")
+            }
+            let reason =
+                isLate ? settings.timedOut : ConnectionFailure.reason(error, reaching: endpoint)
             return .failed("\(host): \(reason)")
         }
         await response.discardBody()

@@ -15,7 +15,7 @@ package struct HTTPAuditSink: AuditSink {
     package let batchDelay = Duration.milliseconds(250)
     private let url: String
     private let token: String?
-    private let client: HTTPClient
+    private let clients: OutboundClient
 
     /// - Parameter authorities: Trusted in addition to the system's.
     package init(url: String, token: String?, authorities: [NIOSSLCertificate] = []) {
@@ -29,7 +29,7 @@ package struct HTTPAuditSink: AuditSink {
             tlsConfiguration: tls, redirectConfiguration: .disallow,
             timeout: .init(connect: Self.timeout, read: Self.timeout))
         configuration.connectionPool.retryConnectionEstablishment = false
-        client = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
+        clients = OutboundClient(configuration)
     }
 
     package func write(_ lines: ArraySlice<UInt8>) async throws(AuditSinkError) -> Int {
@@ -40,6 +40,7 @@ package struct HTTPAuditSink: AuditSink {
         request.body = .bytes(ByteBuffer(bytes: lines))
         let response: HTTPClientResponse
         do {
+            let client = try clients.client(for: CloudEndpoint.split(url)?.0)
             response = try await client.execute(request, deadline: .now() + Self.timeout)
         } catch {
             throw AuditSinkError("cannot reach the endpoint: \(ConnectionFailure.reason(error))")
@@ -55,6 +56,6 @@ package struct HTTPAuditSink: AuditSink {
     }
 
     package func close() async throws(AuditSinkError) {
-        do { try await client.shutdown() } catch { throw AuditSinkError("\(error)") }
+        do { try await clients.shutdown() } catch { throw AuditSinkError("\(error)") }
     }
 }

@@ -69,6 +69,8 @@ class FakeAWS(Fake):
             return self.metadata(request)
         if self.buckets.serves(request):
             return self.s3(request)
+        if request.path == "/v1/credentials" or request.form().get("Action") == "AssumeRoleWithWebIdentity":
+            return self.pod_credentials(request)
         key = request.headers.get("authorization", "")
         accepted = self.state["accepted_keys"]
         if "AWS4-HMAC-SHA256 Credential=" not in key or (
@@ -191,6 +193,20 @@ class FakeAWS(Fake):
         action = form["Action"]
         return 200, {"Content-Type": "text/xml"}, (
             f'<{action}Response xmlns="{AUTO_SCALING}"><{action}Result/></{action}Response>')
+
+    def pod_credentials(self, request):
+        """The agent of EKS Pod Identity, and STS."""
+        if request.form().get("WebIdentityToken", request.headers.get("authorization")) != "pod-token":
+            return self.fail(400, "InvalidIdentityToken", "not the pod's token")
+        grant = {
+            "AccessKeyId": self.state["access_key"], "SecretAccessKey": "fake-secret",
+            "Expiration": iso(time.time() + self.state["credentials_seconds"]),
+        }
+        if request.method == "GET":
+            return 200, {}, {**grant, "Token": "fake-session-token"}
+        fields = "".join(f"<{n}>{v}</{n}>" for n, v in {**grant, "SessionToken": "fake-session-token"}.items())
+        result = f"<AssumeRoleWithWebIdentityResult><Credentials>{fields}</Credentials></AssumeRoleWithWebIdentityResult>"
+        return 200, {"Content-Type": "text/xml"}, f"<Response>{result}</Response>"
 
     def s3(self, request):
         state = self.state

@@ -32,6 +32,11 @@ class FakeAzure(Fake):
             if request.headers.get("metadata") != "true":
                 return 400, {}, {"error": "Bad request. Required metadata header not specified"}
             return self.metadata(request)
+        if request.path == "/tenant/oauth2/v2.0/token":
+            form = request.form()
+            if (form["client_assertion"], form["scope"]) != ("pod-token", "https://storage.azure.com/.default"):
+                return 401, {}, {"error": "invalid_client", "error_description": "not the pod's token"}
+            return 200, {}, {"access_token": self.state["token"], "expires_in": 3599}
         accepted = self.state["accepted_tokens"] or [self.state["token"]]
         if request.headers.get("authorization") not in {f"Bearer {token}" for token in accepted}:
             return self.fail(401, "ExpiredAuthenticationToken", "The access token expiry UTC time")

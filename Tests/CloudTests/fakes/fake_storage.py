@@ -88,7 +88,11 @@ class Store:
 
 
 class Buckets(Store):
+    """Like a bucket with a default retention, it refuses an upload without a digest."""
+
     def write(self, request, name):
+        if request.method == "PUT" and "content-md5" not in request.headers:
+            return error(400, "InvalidRequest")
         if "uploads" in request.query:
             return 200, XML, "<Result><UploadId>u+1</UploadId></Result>"
         if "partNumber" in request.query:
