@@ -6,7 +6,7 @@ import S3
 package struct SessionClaims {
     /// For values that neither a mapping nor one of the session's policies needs now.
     private static let spareBytes = 1024
-    private static let alwaysKept: Set<String> = ["sub", "aud"]
+    private static let alwaysKept: Set<String> = IncompleteClaims.exempt
     /// They describe the token, not its subject.
     private static let rarelyUsed: Set<String> = [
         "exp", "iat", "nbf", "jti", "nonce", "at_hash", "c_hash", "s_hash", "sid", "session_state",
@@ -53,8 +53,10 @@ package struct SessionClaims {
     package var mapped: [ProtoTokenClaim] { encoded(mappedPositions) }
 
     /// All that the mappings and these policies need. For bucket policies and later changes, whole
-    /// claims are added while they fit, the shortest first.
-    package func kept(for policies: [Policy]) -> [ProtoTokenClaim] {
+    /// claims are added while they fit, the shortest first. The others are listed as incomplete.
+    ///
+    /// - Parameter withheld: The claims that the provider left out of the token.
+    package func kept(for policies: [Policy], withheld: [String] = []) -> [ProtoTokenClaim] {
         var sample = ClaimSample(for: policies, provider: provider.name)
         var positions = mappedPositions
         var spare = Self.spareBytes
@@ -70,7 +72,13 @@ package struct SessionClaims {
                 positions[name, default: []].formUnion(sample.positions(of: name, among: values))
             }
         }
-        return encoded(positions)
+        let shortened = claims.filter { name, values in
+            (positions[name]?.count ?? 0) < values.count && !Self.rarelyUsed.contains(name)
+        }
+        let incomplete = IncompleteClaims.list(withheld + shortened.keys.sorted())
+        let kept = encoded(positions).filter { $0.name != IncompleteClaims.claim }
+        guard !incomplete.isEmpty else { return kept }
+        return kept + [.with { ($0.name, $0.values) = (IncompleteClaims.claim, incomplete) }]
     }
 
     private func encoded(_ positions: [String: Set<Int>]) -> [ProtoTokenClaim] {

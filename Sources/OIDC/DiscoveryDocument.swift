@@ -24,14 +24,17 @@ struct DiscoveryDocument: Decodable, Sendable {
         return methods.contains("client_secret_post") && !methods.contains("client_secret_basic")
     }
 
-    /// Only a plain-HTTP issuer may name plain-HTTP endpoints, and only on its own host.
+    /// Only a plain-HTTP issuer may name plain-HTTP endpoints, and only on its own host. Those
+    /// that are not used may be anything: EKS names a URN, and SPIRE nothing.
     func check(for expected: Issuer) throws(OIDCError) {
         guard expected.isNamed(issuer) else {
             throw expected.unavailable(
                 "its discovery document names the issuer \(OIDCError.quoted(issuer))")
         }
         let own = CloudEndpoint.split(expected.url)?.0
-        for case let url? in [keysURL, authorizationURL, tokenURL, userInfoURL] {
+        var used: [String?] = expected.keysURL.isEmpty ? [keysURL] : []
+        if expected.offersSignIn { used += [authorizationURL, tokenURL, userInfoURL] }
+        for case let url? in used {
             guard let (endpoint, _) = CloudEndpoint.split(url),
                 endpoint.isSecure || own?.isSecure == false && endpoint.host == own?.host
             else {

@@ -90,6 +90,16 @@ package struct WebIdentity: Equatable, Sendable {
     package let subject: String
     package internal(set) var claims: [String: [String]]
 
+    /// The claims that the subject has and the token only points to (OpenID Connect Core, section
+    /// 5.6.2). Entra ID does that with the groups of a user who has over 200.
+    package var withheldClaims: [String] {
+        let prefix = "_claim_names."
+        var names = Set(
+            claims.keys.filter { $0.hasPrefix(prefix) }.map { String($0.dropFirst(prefix.count)) })
+        if claims["hasgroups"] == ["true"] { names.insert("groups") }
+        return names.filter { claims[$0] == nil }.sorted()
+    }
+
     /// Checks the audience, and reduces `aud` to the accepted values.
     package func addressed(to clientIDs: [String]) throws(OIDCError) -> Self {
         let audiences = claims["aud"] ?? []

@@ -160,6 +160,39 @@ class Sessions(WebIdentityCase):
             self.assertLess(len(session[2]), 1000)
             self.assertEqual(self.rights(session), expected)
 
+    def test_a_withheld_claim_lifts_no_deny(self):
+        deny = allow("s3:PutObject", Effect="Deny", Condition={"ForAnyValue:StringEquals": {"jwt:groups": "guests"}})
+        overflow = {"_claim_names": {"groups": "src1"}, "_claim_sources": {"src1": {"endpoint": "https://graph.test"}}}
+        everyone = mapping("alice", "readwrite", claim="sub")
+        issuer, arn = self.new_issuer(mappings=[everyone])
+        distrust = json.loads(trust(arn))
+        distrust["Statement"].append({**distrust["Statement"][0], "Effect": "Deny", "Condition": deny["Condition"]})
+        roles = (
+            create_role(self.root_iam, trust(arn), allow("s3:*"), deny),
+            create_role(self.root_iam, json.dumps(distrust), allow("s3:*")),
+        )
+        for claims in overflow, {"hasgroups": True}:
+            self.assertEqual(self.rights(self.exchange(issuer.token(**claims), arn)), "rw")
+            for role in roles:
+                with self.fails("AccessDenied", "left the claim 'groups' out"):
+                    self.exchange(issuer.token(**claims), role["Arn"])
+
+        statement = {**deny, "Principal": "*", "Resource": f"arn:aws:s3:::{self.name}/*"}
+        self.root.put_bucket_policy(Bucket=self.name, Policy=policy(statement))
+        for claims, expected in ({}, "rw"), ({"groups": ["staff"]}, "rw"), (overflow, "r"), ({"groups": [*GROUPS, "guests"]}, "r"):
+            self.assertEqual(self.rights(self.exchange(issuer.token(**claims), arn)), expected)
+        self.put_settings(self.root_key, arn, mappings=[everyone, mapping("guests", "readonly")])
+        with self.fails("AccessDenied", "over 200 groups"):
+            self.exchange(issuer.token(**overflow), arn)
+
+    def test_an_issuer_without_sign_in(self):
+        """EKS names a URN as its authorization endpoint, and SPIRE nothing."""
+        for endpoint in "urn:kubernetes:programmatic_authorization", "":
+            issuer = TokenIssuer()
+            self.addCleanup(issuer.close)
+            issuer.discovery = {"authorization_endpoint": endpoint}
+            self.assertEqual(self.rights(self.exchange(issuer.token(), self.register(issuer.url))), "r")
+
     def test_bad_tokens_are_refused_and_audited(self):
         issuer, arn = self.new_issuer()
         other = TokenIssuer()

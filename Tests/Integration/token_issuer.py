@@ -42,6 +42,8 @@ class TokenIssuer:
         self.keys: list[dict[str, str]] = []
         self.requests: list[str] = []
         self.client_secret: str | None = None
+        # Replaces members of the discovery document.
+        self.discovery: dict[str, Any] = {}
         self.user_info: dict[str, Any] = {"sub": "alice"}
         self._codes: dict[str, tuple[dict[str, str], str]] = {}
         self._directory = tempfile.TemporaryDirectory(prefix="dst-issuer-")
@@ -104,7 +106,7 @@ class TokenIssuer:
     def document(self, name: str) -> Any:
         discovery = {"issuer": self.url, "jwks_uri": f"{self.url}/keys"}
         discovery |= {f"{n}_endpoint": f"{self.url}/{n}" for n in ("authorization", "token", "userinfo")}
-        documents = {"openid-configuration": discovery, "keys": {"keys": self.keys}}
+        documents = {"openid-configuration": discovery | self.discovery, "keys": {"keys": self.keys}}
         return {**documents, "userinfo": self.user_info}.get(name)
 
 

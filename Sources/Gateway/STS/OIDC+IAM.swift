@@ -33,6 +33,20 @@ extension IdentityProviders {
 }
 
 extension WebIdentity {
+    /// Taking a withheld claim for an empty one would lift a `Deny` on it.
+    func requireClaims(_ names: some Sequence<String>) throws(S3Error) {
+        let withheld = withheldClaims.map { $0.lowercased() }
+        let missing = names.first { name in
+            withheld.contains { name.lowercased() == $0 || name.lowercased().hasPrefix($0 + ".") }
+        }
+        guard let missing else { return }
+        throw S3Error(
+            .accessDenied,
+            "The provider left the claim \(OIDCError.quoted(missing)) out of the token, and a "
+                + "mapping or a policy depends on it. Entra ID does so for a user in over 200 "
+                + "groups: have it send only the groups that are assigned to the application.")
+    }
+
     /// In AWS's nested or flattened form.
     func sessionTags() throws(OIDCError) -> [(key: String, value: String)] {
         let prefixes = [".principal_tags.", "/principal_tags/"].map {

@@ -103,6 +103,10 @@ extension S3Application {
         _ audit: RequestAudit?
     ) async throws(S3Error) -> ProtoRoleSession {
         let context = try await authorizer(of: nil, exchange).context
+        if !identity.withheldClaims.isEmpty {
+            let trust = try Policy(Array(wanted.role.trustPolicy.utf8), kind: .trust)
+            try identity.requireClaims(trust.claimNames(of: provider.name))
+        }
         // Trust policies written for Ceph call the audience `app_id`.
         let claims = identity.claims.merging(["app_id": identity.claims["aud"] ?? []]) { own, _ in
             own
@@ -127,6 +131,10 @@ extension S3Application {
         (session.provider, session.subject) = (provider.id, identity.subject)
         // Policies can name a federated user, so the caller must not choose the name.
         if isFederated { session.name = identity.subject }
+        if isFederated {
+            let settings = provider.provider
+            try identity.requireClaims([settings.policyClaim] + settings.mappings.map(\.claim))
+        }
         let claims = SessionClaims(
             identity.claims, of: provider, mappedIn: isFederated ? account : nil)
         session.claims = claims.mapped
@@ -134,7 +142,10 @@ extension S3Application {
         var policies = rights.policies.entries.map(\.policy)
         if isFederated, policies.isEmpty { return nil }
         if let own = try await admit(sessionPolicy: Array(session.policy)) { policies.append(own) }
-        session.claims = claims.kept(for: policies)
+        if !identity.withheldClaims.isEmpty {
+            try identity.requireClaims(policies.flatMap { $0.claimNames(of: provider.name) })
+        }
+        session.claims = claims.kept(for: policies, withheld: identity.withheldClaims)
         return WebSession(session: session, principal: rights.principal)
     }
 

@@ -116,6 +116,7 @@ struct PolicyCondition: Sendable {
             return matches(address) != test.isNegated
         }
         if let values = list(for: action, in: context) {
+            if isUndecided(by: values, for: action, in: context, budget: &budget) { return isDeny }
             if test.family == .null { return matches(values.isEmpty) }
             guard !values.isEmpty else { return test.holdsIfAbsent }
             let count = values.count { holds(of: $0, for: action, in: context, budget: &budget) }
@@ -135,6 +136,22 @@ struct PolicyCondition: Sendable {
         }
         guard let value else { return test.holdsIfAbsent }
         return holds(of: value, for: action, in: context, budget: &budget)
+    }
+
+    private var isDeny: Bool { favorsMatch == test.isNegated }
+
+    /// Whether the values of a claim that the session lacks could change the result. Its own
+    /// policies were known when its values were chosen, but a bucket's were not.
+    private func isUndecided(
+        by values: [String], for action: PolicyAction?, in context: PolicyContext,
+        budget: inout MatchBudget
+    ) -> Bool {
+        guard key == .foreign, isInResourcePolicy, let caller = context.principal.iamPrincipal,
+            IncompleteClaims.include(tag ?? "", of: caller)
+        else { return false }
+        if test.family == .null { return values.isEmpty }
+        let count = values.count { holds(of: $0, for: action, in: context, budget: &budget) }
+        return test.isForAllValues ? count == values.count : count == 0
     }
 
     /// The request's values of a key that can have several; `nil` for any other key.
