@@ -9,10 +9,15 @@ package struct Authenticator: Sendable {
     /// `nil`: clients may sign for any.
     let region: String?
     let clocks: any Clocks
+    /// `S3_ALLOW_SIGV2`.
+    private let allowsVersion2Headers: Bool
     private let cache = SigningKeyCache()
     private let sessions = SessionCache()
 
-    package init(keys: AccessKeys, region: String?, clocks: any Clocks) {
+    package init(
+        keys: AccessKeys, region: String?, clocks: any Clocks, allowsVersion2Headers: Bool = false
+    ) {
+        self.allowsVersion2Headers = allowsVersion2Headers
         self.keys = keys
         self.region = region
         self.clocks = clocks
@@ -83,11 +88,15 @@ package struct Authenticator: Sendable {
             .iam(rights.principal, accessKeyID: session?.subject == nil ? keyID : proof.accessKey)
         }
 
-        /// The signature of such a URL covers little: good for single objects only.
-        package var isVersion2: Bool { signature == Self.version2 }
+        /// Such a signature covers little of the request. Not so that of a form.
+        package var isVersion2: Bool {
+            signature == Self.version2 || signature == Self.version2Header
+        }
 
         static let version2 = PolicyContext.Signature(
             place: .query, isVersion4: false, signedAt: nil)
+        static let version2Header = PolicyContext.Signature(
+            place: .header, isVersion4: false, signedAt: nil)
     }
 
     /// - Parameter bucketOfHost: The bucket that the request names by its host.
@@ -95,15 +104,24 @@ package struct Authenticator: Sendable {
     package func authenticate(
         _ head: S3RequestHead, query: S3Query, bucketOfHost: String?
     ) throws(S3Error) -> Identity? {
-        if let claim = try SigV4Claim.parse(head, query: query) {
+        let isInHeader = SigV2Claim.isInHeader(head)
+        if isInHeader {
+            guard allowsVersion2Headers else { throw SigV2Claim.headerRefusal }
+        } else if let claim = try SigV4Claim.parse(head, query: query) {
             return try authenticate(claim, head, query, region: region)
         }
-        guard let claim = SigV2Claim.parse(head, query: query) else { return nil }
+        guard let claim = SigV2Claim.parse(head, query: query) else {
+            guard isInHeader else { return nil }
+            throw S3Error(
+                .invalidArgument,
+                "The Authorization header must be AWS KEY:SIGNATURE, and the only signature.")
+        }
         let head = SigV2Claim.head(head, completedBy: query)
         let signer = try signer(claim.accessKey, token: SessionToken.text(in: head, query: query))
         let proof = try claim.verify(
             head, bucketOfHost: bucketOfHost, secret: signer.secret, now: clocks.wall)
-        return try identity(of: signer, proof, Identity.version2)
+        return try identity(
+            of: signer, proof, isInHeader ? Identity.version2Header : Identity.version2)
     }
 
     package func authenticate(_ claim: FormClaim) throws(S3Error) -> Identity {

@@ -54,6 +54,7 @@ package struct AuditedRequest {
         }
         if kind.takesVersion { version = query["versionId"].flatMap { VersionID(anyText: $0) } }
         asksToBypassGovernance = (try? ObjectLockHeaders.bypassesGovernance(head.headers)) == true
+        isForced = (try? MinIOExtensions.forcesDelete(head.headers)) == true
         upload = query["uploadId"].flatMap { UploadID(hex: $0) }
         partNumber = query["partNumber"].flatMap { Int($0) }
     }

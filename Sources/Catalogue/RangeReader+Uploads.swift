@@ -57,9 +57,9 @@ extension RangeReader {
             afterUpload = []
             return statement
         } entry: { row throws(SQLiteError) in
-            // No listing shows headers or grants, and a page of them can exceed a message.
+            // No listing shows other headers or grants, and a page of them can exceed a message.
             var upload = try decode(ProtoUpload.self, row.bytes(2))
-            upload.head.headers = []
+            upload.head.headers.removeAll { $0.name != [ProtoNameValue].storageClassName }
             upload.head.userMetadata = []
             upload.head.clearKms()
             upload.policyHeaders = []

@@ -185,6 +185,7 @@ extension RangeReader {
         version.checksumAlgorithm = .init(rawValue: Int(row.integer(6) >> 1)) ?? .none
         version.checksumIsComposite = row.integer(6) & 1 == 1
         version.owner = head.access.owner
+        version.storageClass = try row.storageClass(inHead: 8)
         if head.hasOrigin { version.origin = head.origin }
         return version
     }

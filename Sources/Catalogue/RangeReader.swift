@@ -92,11 +92,10 @@ struct RangeReader {
             (key: [UInt8]) throws(SQLiteError) -> SQLiteStatement in
             try connection.statement(
                 """
-                SELECT key, size, etag, modified, checksum, CASE WHEN ?3 THEN head END FROM heads
+                SELECT key, size, etag, modified, checksum, head FROM heads
                 WHERE bucket = ?1 AND key >= ?2 ORDER BY key
                 """
             ).bind(1, RangeSchema.column(query.bucket)).bind(2, key)
-                .bind(3, query.withOwners ? 1 : 0)
         } entry: { found throws(SQLiteError) in
             row.clear()
             found.withBytes(0) {
@@ -113,6 +112,7 @@ struct RangeReader {
                 let head = try decodeFields(ProtoHeadOwner.self, found.bytes(5))
                 row.blob(7, Array(head.access.owner.utf8))
             }
+            row.blob(8, Array(try found.storageClass(inHead: 5).utf8))
             list.message(1, row.bytes)
         } commonPrefix: { prefix in
             groups.message(2, prefix)

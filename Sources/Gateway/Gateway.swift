@@ -35,6 +35,8 @@ package final class Gateway: Service {
         package var websiteDomain = ""
         /// `SSE_C_ALLOW_HTTP`.
         package var allowsCustomerKeysOverHTTP = false
+        /// `S3_ALLOW_SIGV2`.
+        package var allowsSignatureV2 = false
         package var rootKey: (id: String, secret: String)?
         /// What secrets of access keys are sealed with, the current one first; see `AccessKeySeal`.
         package var sealKeys: @Sendable () -> [[UInt8]] = { [] }
@@ -193,7 +195,8 @@ package final class Gateway: Service {
         let application = S3Application(
             configuration: settings, objects: objects,
             authenticator: Authenticator(
-                keys: keys, region: configuration.region, clocks: base.clocks),
+                keys: keys, region: configuration.region, clocks: base.clocks,
+                allowsVersion2Headers: configuration.allowsSignatureV2),
             access: access, identityProviders: providers, admin: admin,
             metrics: RequestMetrics(factory: base.metrics), logger: base.logger,
             clocks: base.clocks, isFresh: { follower.isFresh }, keyRefusal: { keyCheck.refusal },

@@ -9,6 +9,10 @@ import S3
 package enum GatewayLimits {
     /// Requests in progress at once in one gateway, unless configured; more answer `SlowDown`.
     package static let requestsInFlight = 1024
+    /// The versions and delete markers that one forced delete removes.
+    static let purgedVersionsMax = 100_000
+    /// Look-ups in flight for one page of a listing.
+    static let listingLookupsMax = 16
     /// Memory reserved for each byte of a request's document: the bytes, what is parsed from them,
     /// and a response that escapes each character of a key in up to six.
     static let documentMemoryFactor = 8

@@ -204,7 +204,7 @@ package final class Exchange: @unchecked Sendable {
             guard let name = HTTPField.Name(name) else { preconditionFailure("\(name) is a token") }
             head.headerFields.append(HTTPField(name: name, value: value))
         }
-        if closesAfterAnswer {
+        if closesAfterAnswer || self.head.headers["connection"]?.lowercased() == "close" {
             head.headerFields.append(HTTPField(name: .connection, value: "close"))
         }
         return head

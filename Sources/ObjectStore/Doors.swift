@@ -89,6 +89,8 @@ package struct ClusterSnapshot: PartitionMap, Sendable {
     /// Whether the ranges know versions, object lock and tags: since feature version 3. While this
     /// is `false`, another gateway may already use them.
     package var hasVersions = false
+    /// Since feature version 5.
+    package var hasStorageClasses = false
 
     package init(
         epoch: Epoch, replicationFactor: Int, partitions: [PartitionPlace],

@@ -164,6 +164,8 @@ package struct UploadInfo: Hashable, Sendable {
     package var access: ProtoObjectAccess?
     package var policyHeaders: [ProtoNameValue] = []
     package var tags: [ProtoTag] = []
+    /// `nil`: `STANDARD`.
+    package var storageClass: String?
 }
 
 package struct PartPage: Sendable {

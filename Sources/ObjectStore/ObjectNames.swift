@@ -155,11 +155,11 @@ package struct ObjectAttributes: Hashable, Sendable {
     /// The names that ``headers`` can have.
     package static let headerNames: Set = [
         "cache-control", "content-disposition", "content-encoding", "content-language",
-        "content-type", "expires", websiteRedirectName,
+        "content-type", "expires", websiteRedirectName, [ProtoNameValue].storageClassName,
     ]
 
     /// Content-Type, Cache-Control, Content-Disposition, Content-Encoding, Content-Language,
-    /// Expires, the website redirect; lower-case names.
+    /// Expires, the website redirect, the storage class; lower-case names.
     package var headers: [ProtoNameValue]
     /// x-amz-meta-…, without that prefix, lower case. The gateway has checked the 2 KiB limit.
     package var userMetadata: [ProtoNameValue]

@@ -107,6 +107,8 @@ package struct CopyRequest: Sendable {
     /// As for ``PutRequest``. Like the website redirect, it is never taken from the source.
     package var access: ProtoObjectAccess?
     package var websiteRedirect: String?
+    /// `nil`: `STANDARD`, whatever the source has.
+    package var storageClass: String?
     /// `nil`: the source's.
     package var tags: [ProtoTag]?
     /// Never taken from the source.
@@ -163,6 +165,8 @@ package struct ListedObject: Hashable, Sendable {
     package let isChecksumComposite: Bool
     /// `nil`: the bucket's owner, or not asked for.
     package var owner: String?
+    /// `nil`: `STANDARD`.
+    package var storageClass: String?
 }
 
 package struct ListPage: Sendable {

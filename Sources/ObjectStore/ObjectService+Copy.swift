@@ -30,6 +30,7 @@ extension CopyRequest {
             replacement
             ?? ObjectAttributes(headers: source.headers, userMetadata: source.userMetadata)
         attributes.websiteRedirect = websiteRedirect ?? replacement?.websiteRedirect
+        attributes.headers.storageClass = storageClass
         return attributes
     }
 }

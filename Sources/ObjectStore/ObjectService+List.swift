@@ -43,7 +43,8 @@ extension ListedObject {
             modified: WallTime(milliseconds: proto.modifiedMs),
             checksumAlgorithm: ObjectChecksum.Algorithm(proto.checksumAlgorithm),
             isChecksumComposite: proto.checksumIsComposite,
-            owner: proto.owner.isEmpty ? nil : proto.owner)
+            owner: proto.owner.isEmpty ? nil : proto.owner,
+            storageClass: proto.storageClass.isEmpty ? nil : proto.storageClass)
     }
 }
 

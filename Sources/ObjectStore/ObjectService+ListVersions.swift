@@ -58,7 +58,8 @@ extension ListedVersion {
             modified: WallTime(milliseconds: proto.modifiedMs),
             checksumAlgorithm: ObjectChecksum.Algorithm(proto.checksumAlgorithm),
             isChecksumComposite: proto.checksumIsComposite,
-            owner: proto.owner.isEmpty ? nil : proto.owner)
+            owner: proto.owner.isEmpty ? nil : proto.owner,
+            storageClass: proto.storageClass.isEmpty ? nil : proto.storageClass)
         self.init(
             object: object, version: try VersionID(stored: proto.version),
             isLatest: proto.isLatest, isDeleteMarker: proto.isMarker)

@@ -85,6 +85,6 @@ extension UploadInfo {
             checksum: algorithm, checksumType: algorithm == nil ? nil : type,
             initiator: UserName.user(ofOwner: proto.initiator),
             access: ObjectInfo(proto.head).access, policyHeaders: proto.policyHeaders,
-            tags: proto.tags.tags)
+            tags: proto.tags.tags, storageClass: proto.head.headers.storageClass)
     }
 }

@@ -18,11 +18,12 @@ package struct CopySource: Equatable, Sendable {
             version = String(decoding: id, as: UTF8.self)
             utf8 = utf8[..<mark]
         }
-        if utf8.first == UInt8(ascii: "/") { utf8.removeFirst() }
-        // Clients may encode the slash after the bucket too.
-        guard let path = PercentCoding.decode(utf8, plusIsSpace: true),
-            let slash = path.firstIndex(of: UInt8(ascii: "/")), slash > 0
-        else { throw Self.invalid(text) }
+        // Clients may encode the slashes before and after the bucket too.
+        var path = PercentCoding.decode(utf8, plusIsSpace: true) ?? []
+        if path.first == UInt8(ascii: "/") { path.removeFirst() }
+        guard let slash = path.firstIndex(of: UInt8(ascii: "/")), slash > 0 else {
+            throw Self.invalid(text)
+        }
         let key = Array(path[(slash + 1)...])
         guard !key.isEmpty,
             let bucket = String(validating: path[..<slash], as: UTF8.self)

@@ -30,6 +30,7 @@ package enum HeaderRules {
         "x-amz-server-side-encryption": ["aes256"],
         "x-amz-tagging-directive": ["copy", "replace"],
         "x-amz-object-annotation-directive": ["copy", "exclude"],
+        "x-amz-annotation-directive": ["copy", "exclude"],
         "x-amz-object-ownership": ["bucketownerenforced"],
         "x-amz-bucket-namespace": ["global"],
     ]
@@ -45,6 +46,7 @@ package enum HeaderRules {
         _ headers: S3Headers, of operation: S3Operation, method: String
     ) throws(S3Error) {
         try checkGuarantees(headers, of: operation, method: method)
+        try MinIOExtensions.check(headers, of: operation)
         try check(headers, fit: operation)
     }
 
@@ -78,6 +80,11 @@ package enum HeaderRules {
                 continue
             }
             if EncryptionHeaders.isTaken(name, by: operation) { continue }
+            if name == StorageClass.headerName, operation.isObjectCreation != nil,
+                StorageClass(rawValue: field.value) != nil
+            {
+                continue
+            }
             let words = name.split(separator: "-")
             guard
                 words.contains(where: guaranteeWords.contains)
@@ -86,7 +93,9 @@ package enum HeaderRules {
             let value = field.value.lowercased().trimmingSpaces
             let isOff = ["", "false", "off"].contains(value) && !words.contains("if")
             if isOff || defaults[name]?.contains(value) == true { continue }
-            if name == "x-amz-storage-class" && !storageClasses.contains(field.value) {
+            if name == StorageClass.headerName, StorageClass(rawValue: field.value) == nil,
+                !unsupportedClasses.contains(field.value)
+            {
                 throw S3Error(.invalidStorageClass)
             }
             // Not the value: it may be a customer's key.
@@ -94,9 +103,8 @@ package enum HeaderRules {
         }
     }
 
-    private static let storageClasses = [
-        "REDUCED_REDUNDANCY", "STANDARD_IA", "ONEZONE_IA", "INTELLIGENT_TIERING", "GLACIER",
-        "GLACIER_IR", "DEEP_ARCHIVE", "OUTPOSTS", "SNOW", "EXPRESS_ONEZONE", "FSX_OPENZFS",
+    private static let unsupportedClasses = [
+        "GLACIER", "DEEP_ARCHIVE", "OUTPOSTS", "SNOW", "EXPRESS_ONEZONE", "FSX_OPENZFS",
         "FSX_ONTAP", "AWS_BACKUP_WARM", "AWS_BACKUP_LOW_COST_WARM",
     ]
 

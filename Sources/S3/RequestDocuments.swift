@@ -11,7 +11,7 @@ package struct CreateBucketDocument: Sendable {
     package init(_ bytes: [UInt8]) throws(S3Error) {
         guard !bytes.isEmpty else { return }
         let root = try XMLReader.read(bytes)
-        guard root.name == "CreateBucketConfiguration" else { throw XMLReader.malformed }
+        guard root.isRoot("CreateBucketConfiguration") else { throw XMLReader.malformed }
         let (supported, ofDirectoryBuckets) = (
             ["LocationConstraint", "Tags"], ["Location", "Bucket"]
         )
@@ -139,7 +139,7 @@ package struct CompleteDocument: Equatable, Sendable {
 
     package init(_ bytes: [UInt8]) throws(S3Error) {
         let root = try XMLReader.read(bytes)
-        guard root.name == "CompleteMultipartUpload", !root.children.isEmpty,
+        guard root.isRoot("CompleteMultipartUpload"), !root.children.isEmpty,
             root.children.count <= Limits.partCountMax
         else { throw XMLReader.malformed }
         var parts: [Part] = []

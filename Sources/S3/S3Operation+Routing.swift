@@ -3,13 +3,17 @@
 /// At most one parameter names a sub-resource, and it must fit the method and the target. A read
 /// ignores other parameters, unless they are another server's sub-resource. A write is
 /// refused unless its operation takes every parameter, because an unknown one may be a
-/// sub-resource, and the plain operation would overwrite or delete.
+/// sub-resource, and the plain operation would overwrite or delete. Only a presigned URL of an
+/// object may carry an application's own parameters, which unlike sub-resources have a value.
 extension S3Operation {
     package static func of(
         _ head: S3RequestHead, target: S3Target, query: S3Query
     ) -> S3Operation {
         if head.isForS3Control { return .methodNotAllowed }
         let operation = route(head, target: target, query: query)
+        if MinIOExtensions.isAdminRequest(head, target: target, as: operation) {
+            return .notImplemented("MinIO's admin API")
+        }
         guard let foreign = query.parameters.first(where: operation.isForeignSubresource) else {
             return operation
         }
@@ -39,7 +43,10 @@ extension S3Operation {
             ? bucketOperation(method, subresource, query)
             : objectOperation(head, subresource, query)
         guard method != "GET", method != "HEAD", operation.isSupported,
-            let stray = operation.strayParameter(in: query, beside: subresource)
+            let stray = operation.strayParameter(
+                in: query, beside: subresource,
+                allowsOwn: target.key != nil && !head.headers.has("authorization")
+                    && query.isPresigned)
         else { return operation }
         return .notImplemented("\(method) ?\(stray)")
     }
@@ -164,7 +171,7 @@ extension S3Operation {
     /// Whether the client of this plain read expects something else, such as a stream of events.
     private func isForeignSubresource(_ parameter: S3Query.Parameter) -> Bool {
         switch self {
-        case .getObject: parameter.name == "lambdaArn"
+        case .getObject, .methodNotAllowed: parameter.name == "lambdaArn"
         case .listBuckets, .listObjects: Self.foreignSubresources.contains(parameter.name)
         default: false
         }
@@ -173,11 +180,14 @@ extension S3Operation {
     /// Those of MinIO and Ceph. Any other word is ignored, as in S3: it may be a cache buster.
     private static let foreignSubresources: Set<String> = [
         "events", "replication-check", "replication-metrics", "replication-reset",
-        "replication-reset-status", "layout", "mdsearch", "usage",
+        "replication-reset-status", "replication-reset-cancel", "minio-inventory", "qos",
+        "qos-metrics", "layout", "mdsearch", "usage",
     ]
 
     /// The first parameter that this write does not take, or takes only once.
-    private func strayParameter(in query: S3Query, beside subresource: String?) -> String? {
+    private func strayParameter(
+        in query: S3Query, beside subresource: String?, allowsOwn: Bool
+    ) -> String? {
         var own: String? =
             switch self {
             case _ where takesVersion: "versionId"
@@ -188,7 +198,9 @@ extension S3Operation {
         where !parameter.isOfSignature && parameter.name != subresource {
             if parameter.name == own {
                 own = nil
-            } else if !Self.selectsNothing(parameter.name.lowercased()) {
+            } else if !Self.selectsNothing(parameter.name.lowercased()),
+                !allowsOwn || !Self.isApplications(parameter)
+            {
                 return parameter.name
             }
         }
@@ -198,8 +210,23 @@ extension S3Operation {
     /// Signatures, headers that presigners move into the query, and the `x-` names that S3 leaves
     /// to applications.
     private static func selectsNothing(_ name: String) -> Bool {
-        name.hasPrefix("x-") || name.hasPrefix("response-") || presigned.contains(name)
+        name.hasPrefix("x-") && !name.hasPrefix(MinIOExtensions.prefix)
+            || name.hasPrefix("response-") || presigned.contains(name)
     }
+
+    private static func isApplications(_ parameter: S3Query.Parameter) -> Bool {
+        let name = parameter.name.lowercased()
+        return !parameter.value.isEmpty && !reserved.contains(name.filter(\.isLetter))
+            && !name.hasPrefix(MinIOExtensions.prefix)
+    }
+
+    /// The lower-case letters of the names by which some server selects an operation or its
+    /// subject, and of the conditions that would go unchecked.
+    private static let reserved: Set<String> = Set(
+        subresources.union(foreignSubresources).map { $0.lowercased().filter(\.isLetter) } + [
+            "versionid", "partnumber", "annotationname", "selecttype", "lambdaarn", "position",
+            "generation", "symlink", "compose", "comp", "ifmatch", "ifnonematch",
+        ])
 
     private static let presigned: Set<String> = [
         "awsaccesskeyid", "signature", "expires", "cache-control", "content-disposition",

@@ -68,5 +68,8 @@ package struct S3Query: Sendable {
 
     package func has(_ name: String) -> Bool { self[name] != nil }
 
+    /// It carries a signature of either version.
+    var isPresigned: Bool { has("X-Amz-Algorithm") || has("AWSAccessKeyId") && has("Signature") }
+
     package var isEmpty: Bool { parameters.isEmpty }
 }

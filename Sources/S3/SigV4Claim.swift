@@ -203,7 +203,7 @@ package struct SigV4Claim: Sendable {
         }
     }
 
-    private static func time(of head: S3RequestHead) -> WallTime? {
+    static func time(of head: S3RequestHead) -> WallTime? {
         if let date = head.headers["x-amz-date"] {
             return ISODate.parseBasic(date) ?? HTTPDate.parse(date)
         }

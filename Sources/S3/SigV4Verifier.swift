@@ -32,7 +32,10 @@ extension SigV4Claim {
         try checkTime(now)
         try checkSignedHeaders(head)
         let key = keys.key(accessKey: accessKey, secret: secret, scope: scope)
-        guard matches(head, key: key, pathForm: .normalized) || matchesAsSent(head, key: key) else {
+        func isSigned(_ head: S3RequestHead) -> Bool {
+            matches(head, key: key, pathForm: .normalized) || matchesAsSent(head, key: key)
+        }
+        guard isSigned(head) || beforeProxy(head).map(isSigned) == true else {
             throw S3Error(
                 .signatureDoesNotMatch, details: [("AWSAccessKeyId", accessKey)])
         }
@@ -40,6 +43,28 @@ extension SigV4Claim {
             accessKey: accessKey, payload: payload,
             chunks: ChunkSigning(
                 key: key, timestamp: timestamp, scope: scope, seed: signature))
+    }
+
+    /// The head with the signed hop-by-hop headers that a proxy has consumed, which have one usual
+    /// value each and say nothing about the operation.
+    ///
+    /// - Returns: `nil` if the signature covers none.
+    private func beforeProxy(_ head: S3RequestHead) -> S3RequestHead? {
+        var usual = [
+            ("expect", "100-continue"), ("transfer-encoding", "chunked"),
+            ("connection", "keep-alive"),
+        ]
+        if !head.headers.has("content-length"), !head.headers.has("transfer-encoding") {
+            usual.append(("content-length", "0"))
+        }
+        usual.removeAll { name, _ in
+            !signedHeaders.contains(name) || name != "connection" && head.headers.has(name)
+        }
+        guard !usual.isEmpty else { return nil }
+        var sent = head
+        sent.headers = S3Headers(
+            head.headers.filter { $0.name != "connection" }.map { ($0.name, $0.value) } + usual)
+        return sent
     }
 
     private func matchesAsSent(_ head: S3RequestHead, key: SigningKey) -> Bool {
@@ -103,13 +128,16 @@ extension SigV4Claim {
         }
     }
 
-    /// `host` and every `x-amz-…` header must be under the signature, else somebody in between
+    /// `host`, every `x-amz-…` header and a forced delete must be signed, else somebody in between
     /// could add what the client did not ask for.
     private func checkSignedHeaders(_ head: S3RequestHead) throws(S3Error) {
         guard signedHeaders.contains("host") else {
             throw S3Error(.accessDenied, "The host header must be signed.")
         }
-        for field in head.headers where field.name.utf8.starts(with: "x-amz-".utf8) {
+        for field in head.headers
+        where field.name.utf8.starts(with: "x-amz-".utf8)
+            || field.name == MinIOExtensions.forceDeleteHeader
+        {
             // Its value is the last line of the canonical request, so it is signed either way.
             let isHarmless = field.name == "x-amz-content-sha256"
             guard

@@ -14,7 +14,7 @@ extension LifecycleConfiguration {
         let bounds = XMLReader.Bounds(bytesMax: Self.bytesMax, elementsMax: Self.bytesMax / 8)
         let root = try XMLReader.read(document, within: bounds)
         // The second name is that of the SDKs' type, which some of them send.
-        guard [Self.root, "BucketLifecycleConfiguration"].contains(root.name) else {
+        guard root.isRoot(Self.root) else {
             throw S3Error(.malformedXML, "Expected a \(Self.root) document.")
         }
         try root.expect(repeated: ["Rule"])
@@ -76,7 +76,7 @@ extension LifecycleRule {
             _ = try child.midnight("Date")
             throw S3Error(
                 .notImplemented,
-                "Lifecycle transitions are not supported: all objects have one storage class. "
+                "Lifecycle transitions are not supported: all storage classes are stored alike. "
                     + "Remove \(child.name) from the rule.")
         }
         try checkCombinations()

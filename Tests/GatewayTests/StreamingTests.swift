@@ -162,7 +162,7 @@ import Testing
             }
             #expect(try await ask("PUT", "/bucket/k").status == 200)
             #expect(try await ask("GET", "/bucket/k").body == [5])
-            for (method, path) in [("GET", "/"), ("GET", "/bucket"), ("DELETE", "/bucket/k")] {
+            for (method, path) in [("GET", "/"), ("GET", "/bucket"), ("DELETE", "/bucket")] {
                 #expect(try await ask(method, path).code == "InvalidRequest", "\(method) \(path)")
             }
             #expect(try await ask("GET", "/-/admin/v1/keys").code == "InvalidRequest")

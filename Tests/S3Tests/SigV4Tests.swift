@@ -215,7 +215,9 @@ import Testing
         signed.headers.append("authorization", "AWS4-HMAC-SHA256")
         let unclaimed = try verify(1_175_139_620)
         #expect(unclaimed?.accessKey == nil)
-        #expect(SigV2Claim.allows(.getObject) && !SigV2Claim.allows(.deleteObject))
+        #expect(SigV2Claim.covers(.deleteObject, head))
+        #expect(
+            !SigV2Claim.covers(.listObjects, head) && !SigV2Claim.covers(.putObjectRetention, head))
     }
 
     /// So that who presigns a list is told what is wrong: that it can't be, not the signature.

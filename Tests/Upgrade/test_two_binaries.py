@@ -155,6 +155,16 @@ class RollingUpgrade(UpgradeCase):
             self.succeed("target", "remove", name, binary=NEW, gateway=-1)
         self.assertEqual(("contentType" in event, int(event["sequencer"][:16], 16) > 0), (has_version_5, has_version_5))
 
+    def check_storage_class(self, has_version_5):
+        s3, where = self.cluster.s3(gateway=-1), {"Bucket": "classes", "Key": "k"}
+        s3.create_bucket(Bucket="classes")
+        if has_version_5:
+            s3.put_object(**where, StorageClass="STANDARD_IA")
+            self.assertEqual(s3.head_object(**where)["StorageClass"], "STANDARD_IA")
+        else:
+            with self.assertRaisesRegex(s3.exceptions.ClientError, "storage class STANDARD_IA"):
+                s3.put_object(**where, StorageClass="STANDARD_IA")
+
     def check_unfinalized(self):
         """A new gateway offers exactly the features of the previous release."""
         if FROM_FIRST_RELEASE:
@@ -164,6 +174,7 @@ class RollingUpgrade(UpgradeCase):
         if HAS_VERSION_4:
             features_v4.assert_accepted(self, self.cluster)
             self.check_event_format(has_version_5=False)
+            self.check_storage_class(has_version_5=False)
         else:
             features_v4.assert_refused(self, self.cluster)
         for command in (("hold", "set"), ("hold", "release"), ("fsck",)):
@@ -218,6 +229,7 @@ class RollingUpgrade(UpgradeCase):
                 queues.replicate()
             features_v4.assert_accepted(self, cluster)
             self.check_event_format(has_version_5=True)
+            self.check_storage_class(has_version_5=True)
             self.check_null_version(OLD_OBJECT, OLD_BODY)
             writers.wait_for(10)
             self.check_old_gateway_refused(cluster.node("g2"))

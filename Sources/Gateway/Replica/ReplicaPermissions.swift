@@ -70,8 +70,8 @@ struct ReplicaPermissions {
         func encoded(_ text: String) -> String {
             String(decoding: PercentCoding.encode(text.utf8), as: UTF8.self)
         }
-        var fields = head.headers.filter { $0.name == ObjectAttributes.websiteRedirectName }
-            .map { ($0.name, $0.value) }
+        let names = [ObjectAttributes.websiteRedirectName, StorageClass.headerName]
+        var fields = head.headers.filter { names.contains($0.name) }.map { ($0.name, $0.value) }
         if !tags.isEmpty {
             context.requestTags = tags
             let pairs = tags.tags.map { "\(encoded($0.key))=\(encoded($0.value))" }

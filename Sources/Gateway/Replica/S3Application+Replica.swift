@@ -1,3 +1,4 @@
+import Access
 import Core
 import HTTPServer
 import HTTPTypes
@@ -98,6 +99,11 @@ extension S3Application {
             in: try request.bucketAccess().info)
         guard replica.replica.head.etag.isEmpty == (action == .marker) || action == .delete else {
             throw S3Error(.invalidRequest, "A version has an ETag, and a delete marker has none.")
+        }
+        if replica.replica.head.headers.storageClass != nil,
+            access.featureVersion < FeatureVersion.integrity
+        {
+            throw S3Error.needsVersion(FeatureVersion.integrity, for: "A storage class")
         }
         let permissions = try ReplicaPermissions(request, replica.replica)
         try permissions.require(for: action)

@@ -1,5 +1,6 @@
 import HTTPServer
 import HTTPTypes
+import Messages
 import ObjectStore
 import S3
 
@@ -40,7 +41,9 @@ extension S3Application {
             xml.close("Checksum")
         }
         if wanted.has(.parts), info.partCount > 0 { Self.writeParts(result, wanted, to: &xml) }
-        if wanted.has(.storageClass) { xml.element("StorageClass", "STANDARD") }
+        if wanted.has(.storageClass) {
+            xml.element("StorageClass", StorageClass.shown(info.headers.storageClass))
+        }
         if wanted.has(.size) { xml.element("ObjectSize", info.size) }
         xml.close("GetObjectAttributesResponse")
         var reply = Reply.xml(200, xml.bytes)

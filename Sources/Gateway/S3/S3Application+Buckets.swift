@@ -127,7 +127,19 @@ extension S3Application {
     }
 
     func deleteBucket(_ request: S3Request) async throws -> Reply {
-        try await objects.deleteBucket(try request.bucketAccess().info)
+        let bucket = try request.bucketAccess().info
+        let isForced = try MinIOExtensions.forcesDelete(request.headers)
+        if isForced {
+            try request.grant.require(.init(.forceDeleteBucket, on: try request.bucketAccess()))
+        }
+        do {
+            try await objects.deleteBucket(bucket)
+        } catch {
+            // Any other obstacle must be reported while the objects still exist.
+            guard isForced, error == .bucketNotEmpty else { throw error }
+            try await purge(request)
+            try await objects.deleteBucket(bucket)
+        }
         return Reply(204)
     }
 }

@@ -18,6 +18,14 @@ extension S3Application {
 
     func deleteObject(_ request: S3Request) async throws -> Reply {
         let conditions = WriteConditions(try WriteConditionHeaders(request.headers))
+        if try MinIOExtensions.forcesDelete(request.headers) {
+            guard conditions == WriteConditions(), request.versionText == nil else {
+                throw S3Error(
+                    .invalidRequest, "A forced delete takes neither a version id nor a condition.")
+            }
+            try await purge(request)
+            return Reply(204)
+        }
         let result = try await objects.delete(
             try request.address(), conditions: conditions,
             bypassesGovernance: request.bypassesGovernance, owner: request.markerOwner)
@@ -69,7 +77,7 @@ extension S3Application {
     }
 
     /// They may have changed while the body arrived.
-    private func currentSettings(of bucket: BucketAccess) async throws -> BucketAccess {
+    func currentSettings(of bucket: BucketAccess) async throws -> BucketAccess {
         guard let current = try await access.bucket(named: bucket.info.name),
             current.info.id == bucket.info.id
         else { return bucket }

@@ -12,6 +12,8 @@ extension S3Application {
         var list = try Self.list(bucket, parameters, withOwners: true)
         if !marker.isEmpty { list.start = .after(Array(marker.utf8)) }
         let page = try await objects.list(list)
+        let metadata = try await metadata(
+            of: page.objects.map { ObjectAddress(bucket: bucket.info, key: $0.key) }, for: request)
         var xml = XMLWriter(capacity: 512 + page.objects.count * 256)
         xml.openRoot("ListBucketResult")
         Self.writeHead(parameters, list.bucket, page.isTruncated, to: &xml)
@@ -21,7 +23,7 @@ extension S3Application {
         if page.isTruncated, !parameters.delimiter.isEmpty || !endsAtLastKey {
             xml.element("NextMarker", utf8: parameters.shown(page.nextMarker))
         }
-        Self.write(page, in: bucket.info, parameters, bucketOwner: bucket.owner, to: &xml)
+        Self.write(page, in: bucket.info, parameters, bucketOwner: bucket.owner, metadata, to: &xml)
         xml.close("ListBucketResult")
         return .xml(200, xml.bytes)
     }
@@ -39,6 +41,8 @@ extension S3Application {
             list.start = .after(Array(startAfter.utf8))
         }
         let page = try await objects.list(list)
+        let metadata = try await metadata(
+            of: page.objects.map { ObjectAddress(bucket: bucket.info, key: $0.key) }, for: request)
         var xml = XMLWriter(capacity: 512 + page.objects.count * 256)
         xml.openRoot("ListBucketResult")
         Self.writeHead(parameters, list.bucket, page.isTruncated, to: &xml)
@@ -48,7 +52,7 @@ extension S3Application {
         if let startAfter { xml.element("StartAfter", utf8: parameters.shown(startAfter.utf8)) }
         Self.write(
             page, in: bucket.info, parameters, bucketOwner: withOwners ? bucket.owner : nil,
-            to: &xml)
+            metadata, to: &xml)
         xml.close("ListBucketResult")
         return .xml(200, xml.bytes)
     }
@@ -71,6 +75,11 @@ extension S3Application {
         list.versionMarker = try VersionID(
             requested: version.isEmpty ? nil : version, in: bucket.info, as: "version-id-marker")
         let page = try await objects.listVersions(list)
+        func address(_ entry: ListedVersion) -> ObjectAddress {
+            ObjectAddress(bucket: bucket.info, key: entry.object.key, version: entry.version)
+        }
+        let metadata = try await metadata(
+            of: page.versions.filter { !$0.isDeleteMarker }.map(address), for: request)
         var xml = XMLWriter(capacity: 512 + page.versions.count * 384)
         xml.openRoot("ListVersionsResult")
         Self.writeHead(parameters, bucket.info.name, page.isTruncated, to: &xml)
@@ -85,7 +94,8 @@ extension S3Application {
         let isEnforced = try bucket.ownership == .bucketOwnerEnforced
         for entry in page.versions {
             let owner = isEnforced ? bucket.owner : entry.object.owner ?? bucket.owner
-            Self.write(entry, in: bucket.info, parameters, owner: owner, to: &xml)
+            let own = metadata.isEmpty ? nil : metadata[address(entry)]
+            Self.write(entry, in: bucket.info, parameters, owner: owner, own, to: &xml)
         }
         Self.write(prefixes: page.commonPrefixes, parameters, to: &xml)
         xml.close("ListVersionsResult")
@@ -120,12 +130,15 @@ extension S3Application {
     /// - Parameter bucketOwner: `nil` for a listing without owners.
     private static func write(
         _ page: ListPage, in bucket: BucketInfo, _ parameters: ListParameters, bucketOwner: String?,
-        to xml: inout XMLWriter
+        _ metadata: [ObjectAddress: ListedMetadata], to xml: inout XMLWriter
     ) {
         for object in page.objects {
             xml.open("Contents")
             write(key: object.key, parameters, to: &xml)
             write(object, in: bucket, owner: bucketOwner.map { object.owner ?? $0 }, to: &xml)
+            if !metadata.isEmpty {
+                metadata[ObjectAddress(bucket: bucket, key: object.key)]?.write(to: &xml)
+            }
             xml.close("Contents")
         }
         write(prefixes: page.commonPrefixes, parameters, to: &xml)
@@ -133,7 +146,7 @@ extension S3Application {
 
     private static func write(
         _ entry: ListedVersion, in bucket: BucketInfo, _ parameters: ListParameters, owner: String,
-        to xml: inout XMLWriter
+        _ metadata: ListedMetadata?, to xml: inout XMLWriter
     ) {
         let name = entry.isDeleteMarker ? "DeleteMarker" : "Version"
         xml.open(name)
@@ -145,6 +158,7 @@ extension S3Application {
             xml.owner(owner)
         } else {
             write(entry.object, in: bucket, owner: owner, to: &xml)
+            metadata?.write(to: &xml)
         }
         xml.close(name)
     }
@@ -177,7 +191,7 @@ extension S3Application {
         }
         xml.element("Size", object.size)
         if let owner { xml.owner(owner) }
-        xml.element("StorageClass", "STANDARD")
+        xml.element("StorageClass", StorageClass.shown(object.storageClass))
     }
 
     private static func write(

@@ -1,6 +1,7 @@
 import HTTPServer
 import Core
 import HTTPTypes
+import Messages
 import NIOCore
 import ObjectStore
 import S3
@@ -105,8 +106,12 @@ extension S3Application {
     }
 
     func attributes(of request: S3Request) async throws(S3Error) -> ObjectAttributes {
-        let attributes = ObjectAttributes(request.headers)
+        var attributes = ObjectAttributes(request.headers)
         if attributes.websiteRedirect != nil { try await access.require("A website redirect") }
+        if let name = StorageClass.stored(request.headers[StorageClass.headerName]) {
+            try await access.require("The storage class \(name)", version: FeatureVersion.integrity)
+            attributes.headers.storageClass = name
+        }
         return attributes
     }
 
@@ -144,6 +149,7 @@ extension S3Application {
         copy.kmsKeys = kmsKeys(for: request)
         copy.sourceKey = request.encryption.sourceKey
         copy.websiteRedirect = attributes.websiteRedirect
+        copy.storageClass = attributes.headers.storageClass
         copy.sourceConditions = ReadConditions(
             ReadConditionHeaders(copySourceOf: request.headers))
         copy.conditions = WriteConditions(try WriteConditionHeaders(request.headers))
@@ -157,7 +163,7 @@ extension S3Application {
         }
         copy.checksum = try await storable(request.checksumAlgorithm())
         copy.setsStorage =
-            request.headers.has("x-amz-storage-class")
+            request.headers.has(StorageClass.headerName)
             || request.headers.has("x-amz-server-side-encryption")
         copy.checkAccess = { [grant = request.grant] in try await grant.checkBeforeCommit() }
         let info = try await request.exchange.breakingSilence(

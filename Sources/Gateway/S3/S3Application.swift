@@ -180,7 +180,7 @@ final class S3Application: HTTPApplication {
             try requireEncryptionKey()
             let kind = S3Operation.of(call.head, target: call.target, query: query)
             operation = kind.name
-            guard call.identity?.isVersion2 != true || SigV2Claim.allows(kind) else {
+            guard call.identity?.isVersion2 != true || SigV2Claim.covers(kind, call.head) else {
                 audit?.denied()
                 throw SigV4Claim.unsupported
             }
@@ -242,6 +242,7 @@ final class S3Application: HTTPApplication {
         _ exchange: Exchange, _ query: S3Query, bucketOfHost: String?, _ audit: RequestAudit?
     ) throws(S3Error) -> S3Call {
         var head = exchange.head
+        try head.takeSignedHeaders(from: query)
         let identity = try authenticate(head, query, bucketOfHost: bucketOfHost, audit)
         if !query.isEmpty {
             try head.takeHeaders(from: query)

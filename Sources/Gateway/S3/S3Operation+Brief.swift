@@ -5,7 +5,8 @@ extension S3Operation {
     /// qualifies because a streamed body is read only when the response is sent.
     func isBrief(_ headers: S3Headers) -> Bool {
         switch self {
-        case .getObject, .headObject, .deleteObject, .headBucket: return true
+        case .getObject, .headObject, .headBucket: return true
+        case .deleteObject: return !headers.has(MinIOExtensions.forceDeleteHeader)
         case .putObject:
             guard !headers.has("transfer-encoding"),
                 let length = headers["content-length"].flatMap({ Int($0) })

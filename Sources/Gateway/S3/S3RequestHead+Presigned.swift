@@ -10,6 +10,12 @@ extension S3RequestHead {
         "x-amz-sdk-checksum-algorithm", "x-amz-decoded-content-length", "x-amz-trailer",
     ]
 
+    /// The JavaScript SDK 2 moves these into the query without listing them as signed headers.
+    private static let contentHeaders: Set<String> = [
+        "cache-control", "content-disposition", "content-encoding", "content-language",
+        "content-md5", "content-type",
+    ]
+
     /// Takes what a presigned URL asks for as if headers did: SDKs move `x-amz-…` headers into the
     /// query, so that whoever has the URL need not know of them. Headers that were sent go first.
     ///
@@ -19,15 +25,37 @@ extension S3RequestHead {
         let sent = headers
         for parameter in query.parameters where !parameter.isOfSignature {
             let name = parameter.name.lowercased()
-            guard name.utf8.starts(with: "x-amz-".utf8), !Self.leftInQuery.contains(name),
+            let isContent =
+                method != "GET" && method != "HEAD" && Self.contentHeaders.contains(name)
+            guard isContent || name.utf8.starts(with: "x-amz-".utf8),
+                !Self.leftInQuery.contains(name),
                 ChecksumAlgorithm(headerName: name) == nil, !sent.has(name)
             else { continue }
-            guard HTTPField.Name(name) != nil, HTTPField.isValidValue(parameter.value) else {
-                throw .invalidArgument(
-                    parameter.name, parameter.value,
-                    "This parameter stands for a header, but is not a valid header.")
-            }
-            headers.append(name, parameter.value)
+            try addHeader(parameter)
         }
+    }
+
+    /// Takes from the query what a presigned URL signs as a header and the request lacks. It is
+    /// then verified and acted on like any header.
+    mutating func takeSignedHeaders(from query: S3Query) throws(S3Error) {
+        guard let list = query["X-Amz-SignedHeaders"], list != "host",
+            !headers.has("authorization")
+        else { return }
+        // Only the connection can say how long the body is.
+        let wanted = list.lowercased().split(separator: ";").map(String.init)
+            .filter { !headers.has($0) && $0 != "content-length" && $0 != "transfer-encoding" }
+        for parameter in query.parameters where wanted.contains(parameter.name.lowercased()) {
+            try addHeader(parameter)
+        }
+    }
+
+    private mutating func addHeader(_ parameter: S3Query.Parameter) throws(S3Error) {
+        let name = parameter.name.lowercased()
+        guard HTTPField.Name(name) != nil, HTTPField.isValidValue(parameter.value) else {
+            throw .invalidArgument(
+                parameter.name, parameter.value,
+                "This parameter stands for a header, but is not a valid header.")
+        }
+        headers.append(name, parameter.value)
     }
 }

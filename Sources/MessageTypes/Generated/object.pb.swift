@@ -742,7 +742,8 @@ package nonisolated struct ProtoObjectHead: @unchecked Sendable {
     set {_uniqueStorage()._modifiedMs = newValue}
   }
 
-  /// Content-Type, Cache-Control, Content-Disposition, Content-Encoding, Content-Language, Expires.
+  /// Content-Type, Cache-Control, Content-Disposition, Content-Encoding, Content-Language, Expires;
+  /// the website redirect; since feature version 5, a storage class other than STANDARD.
   package var headers: [ProtoNameValue] {
     get {_storage._headers}
     set {_uniqueStorage()._headers = newValue}

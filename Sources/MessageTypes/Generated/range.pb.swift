@@ -1707,6 +1707,9 @@ package nonisolated struct ProtoListedObject: Sendable {
   /// empty: the bucket's
   package var owner: String = String()
 
+  /// empty: STANDARD
+  package var storageClass: String = String()
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -5410,7 +5413,7 @@ nonisolated extension ProtoListObjects: SwiftProtobuf.Message, SwiftProtobuf._Me
 
 nonisolated extension ProtoListedObject: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListedObject"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}size\0\u{1}etag\0\u{3}modified_ms\0\u{3}checksum_algorithm\0\u{3}checksum_is_composite\0\u{1}owner\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}size\0\u{1}etag\0\u{3}modified_ms\0\u{3}checksum_algorithm\0\u{3}checksum_is_composite\0\u{1}owner\0\u{3}storage_class\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -5425,6 +5428,7 @@ nonisolated extension ProtoListedObject: SwiftProtobuf.Message, SwiftProtobuf._M
       case 5: try { try decoder.decodeSingularEnumField(value: &self.checksumAlgorithm) }()
       case 6: try { try decoder.decodeSingularBoolField(value: &self.checksumIsComposite) }()
       case 7: try { try decoder.decodeSingularStringField(value: &self.owner) }()
+      case 8: try { try decoder.decodeSingularStringField(value: &self.storageClass) }()
       default: break
       }
     }
@@ -5452,6 +5456,9 @@ nonisolated extension ProtoListedObject: SwiftProtobuf.Message, SwiftProtobuf._M
     if !self.owner.isEmpty {
       try visitor.visitSingularStringField(value: self.owner, fieldNumber: 7)
     }
+    if !self.storageClass.isEmpty {
+      try visitor.visitSingularStringField(value: self.storageClass, fieldNumber: 8)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -5463,6 +5470,7 @@ nonisolated extension ProtoListedObject: SwiftProtobuf.Message, SwiftProtobuf._M
     if lhs.checksumAlgorithm != rhs.checksumAlgorithm {return false}
     if lhs.checksumIsComposite != rhs.checksumIsComposite {return false}
     if lhs.owner != rhs.owner {return false}
+    if lhs.storageClass != rhs.storageClass {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -618,6 +618,9 @@ package nonisolated struct ProtoListedVersion: Sendable {
   /// Clears the value of `origin`. Subsequent reads from it will return its default value.
   package mutating func clearOrigin() {self._origin = nil}
 
+  /// empty: STANDARD
+  package var storageClass: String = String()
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -1461,7 +1464,7 @@ nonisolated extension ProtoListVersions: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension ProtoListedVersion: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListedVersion"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}version\0\u{3}is_latest\0\u{3}is_marker\0\u{1}size\0\u{1}etag\0\u{3}modified_ms\0\u{3}checksum_algorithm\0\u{3}checksum_is_composite\0\u{1}owner\0\u{1}origin\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}version\0\u{3}is_latest\0\u{3}is_marker\0\u{1}size\0\u{1}etag\0\u{3}modified_ms\0\u{3}checksum_algorithm\0\u{3}checksum_is_composite\0\u{1}owner\0\u{1}origin\0\u{3}storage_class\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1480,6 +1483,7 @@ nonisolated extension ProtoListedVersion: SwiftProtobuf.Message, SwiftProtobuf._
       case 9: try { try decoder.decodeSingularBoolField(value: &self.checksumIsComposite) }()
       case 10: try { try decoder.decodeSingularStringField(value: &self.owner) }()
       case 11: try { try decoder.decodeSingularMessageField(value: &self._origin) }()
+      case 12: try { try decoder.decodeSingularStringField(value: &self.storageClass) }()
       default: break
       }
     }
@@ -1523,6 +1527,9 @@ nonisolated extension ProtoListedVersion: SwiftProtobuf.Message, SwiftProtobuf._
     try { if let v = self._origin {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
     } }()
+    if !self.storageClass.isEmpty {
+      try visitor.visitSingularStringField(value: self.storageClass, fieldNumber: 12)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1538,6 +1545,7 @@ nonisolated extension ProtoListedVersion: SwiftProtobuf.Message, SwiftProtobuf._
     if lhs.checksumIsComposite != rhs.checksumIsComposite {return false}
     if lhs.owner != rhs.owner {return false}
     if lhs._origin != rhs._origin {return false}
+    if lhs.storageClass != rhs.storageClass {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -22,7 +22,7 @@ extension PolicyAction {
         case .getObjectVersionTagging: .all(["s3:GetObjectTagging"])
         case .putObjectVersionTagging: .all(["s3:PutObjectTagging"])
         case .deleteObjectVersionTagging: .all(["s3:DeleteObjectTagging"])
-        case .listenBucketNotification: .all([name])
+        case .listenBucketNotification, .forceDeleteBucket: .all([name])
         case .tagResource: .all(["s3:PutBucketTagging"])
         case .getBucketCORS: .all(["s3:GetBucketCors"])
         case .putBucketCORS: .all(["s3:PutBucketCors", "s3:DeleteBucketCors"])
@@ -88,6 +88,9 @@ extension SourcePolicy.Statement {
     private static func matcher(_ list: [String]) -> (String) -> Bool {
         let names = Set(list + (list.contains("s3:GetObjectVersion") ? ["s3:GetObject"] : []))
         let patterns = list.map { Pattern($0) }.filter(\.hasWildcards)
-        return { name in names.contains(name) || patterns.contains { $0.matches(name) } }
+        return { name in
+            let bytes = Array(name.utf8)
+            return names.contains(name) || patterns.contains { $0.matches(bytes: bytes) }
+        }
     }
 }

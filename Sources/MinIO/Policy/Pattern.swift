@@ -12,15 +12,21 @@ struct Pattern: Hashable, Comparable, Sendable {
     private init(_ bytes: ArraySlice<UInt8>) { self.bytes = Array(bytes) }
 
     static func < (left: Self, right: Self) -> Bool {
-        left.bytes.lexicographicallyPrecedes(right.bytes)
+        // `lexicographicallyPrecedes` is not specialized, and takes several times as long.
+        for index in 0..<min(left.bytes.count, right.bytes.count)
+        where left.bytes[index] != right.bytes[index] {
+            return left.bytes[index] < right.bytes[index]
+        }
+        return left.bytes.count < right.bytes.count
     }
 
     var text: String { String(decoding: bytes, as: UTF8.self) }
     var hasWildcards: Bool { bytes.contains(Self.star) || bytes.contains(Self.one) }
     var hasSlash: Bool { bytes.contains(Self.slash) }
 
-    func matches(_ text: String) -> Bool {
-        let text = Array(text.utf8)
+    func matches(_ text: String) -> Bool { matches(bytes: Array(text.utf8)) }
+
+    func matches(bytes text: [UInt8]) -> Bool {
         var (position, index) = (0, 0)
         var retry: (position: Int, index: Int)?
         while index < text.count {

@@ -21,6 +21,7 @@ enum GatewayAssembly {
         settings.domain = configuration.domain ?? ""
         settings.websiteDomain = configuration.websiteDomain ?? ""
         settings.allowsCustomerKeysOverHTTP = configuration.http.allowsCustomerKeysOverHTTP
+        settings.allowsSignatureV2 = configuration.http.allowsSignatureV2
         settings.servesConsole = configuration.http.servesConsole
         settings.memoryBytesMax = configuration.gatewayMemoryBytes
         settings.inlineBytesMax = configuration.inlineBytesMax

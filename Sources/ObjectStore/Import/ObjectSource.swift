@@ -100,7 +100,7 @@ package struct SourceObject: Equatable, Sendable {
     package var isETagDigest = true
     /// The source's key id, if it stores the version with SSE-KMS.
     package var kmsKey: String?
-    /// It is not copied.
+    /// As the source names it. The head has it only if it is one of ``StorageClass``.
     package var storageClass: String?
     /// What the source's HEAD shows in place of the ETag, if that is not the one of a GET.
     package var headETag: String?

@@ -15,7 +15,7 @@ extension ObjectService {
         list.objects = merged.versions.map { version in
             var object = ProtoListedObject()
             (object.key, object.size, object.etag) = (version.key, version.size, version.etag)
-            object.modifiedMs = version.modifiedMs
+            (object.modifiedMs, object.storageClass) = (version.modifiedMs, version.storageClass)
             object.checksumAlgorithm = version.checksumAlgorithm
             object.checksumIsComposite = version.checksumIsComposite
             if query.withOwners { object.owner = version.owner }

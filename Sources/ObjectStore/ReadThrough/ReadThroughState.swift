@@ -33,7 +33,7 @@ extension ObjectService {
 
 extension BucketInfo {
     /// As the system range has it. The bucket's range may have ended the migration since.
-    var readsThrough: Bool { migration == .active }
+    package var readsThrough: Bool { migration == .active }
 
     /// The same bucket, for operations that see only what is stored here.
     package var local: BucketInfo {

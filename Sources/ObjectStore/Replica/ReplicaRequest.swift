@@ -75,6 +75,9 @@ package struct ReplicaRequest: Sendable {
         if head.hasChecksum, ObjectChecksum(head.checksum)?.named(partCount: 1) == nil {
             return "its checksum is invalid"
         }
+        let classes = head.headers.filter { $0.name == StorageClass.headerName }
+        guard classes.count <= 1, classes.allSatisfy({ StorageClass.stored($0.value) != nil })
+        else { return "its storage class is unknown" }
         // All of these become response headers.
         let texts = head.headers.map(\.value) + head.userMetadata.map(\.name) + [head.etag]
         guard head.etag.utf8.count <= ObjectStoreLimits.etagBytesMax,

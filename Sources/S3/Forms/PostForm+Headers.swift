@@ -60,7 +60,8 @@ extension PostForm {
     private static func header(for field: String) -> String? {
         if field == "acl" { return "x-amz-acl" }
         let isAmazon = field.utf8.starts(with: "x-amz-".utf8) && !otherFields.contains(field)
-        return isAmazon || headerFields.contains(field) ? field : nil
+        let isMinIO = field.utf8.starts(with: MinIOExtensions.prefix.utf8)
+        return isAmazon || isMinIO || headerFields.contains(field) ? field : nil
     }
 
     /// RFC 9110, section 5.6.2.

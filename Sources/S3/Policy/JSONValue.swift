@@ -44,12 +44,30 @@ extension JSONValue {
         var reader = JSONReader(bytes: bytes, depthMax: depthMax)
         self = try reader.document()
     }
+
+    /// Reads an object member by member, so that its size does not decide the memory needed.
+    /// `null` counts as an empty object.
+    ///
+    /// - Parameters:
+    ///   - memberBytesMax: Of one member as written.
+    ///   - valuesMax: In one member.
+    ///   - visit: Gets each member and the number of its values.
+    package static func forEachMember(
+        of bytes: [UInt8], depthMax: Int, memberBytesMax: Int, valuesMax: Int,
+        visit: (Member, _ valueCount: Int) throws -> Void
+    ) throws {
+        var reader = JSONReader(bytes: bytes, depthMax: depthMax)
+        (reader.memberBytesMax, reader.valuesMax) = (memberBytesMax, valuesMax)
+        try reader.forEachMember(visit)
+    }
 }
 
 /// What is wrong with a document, and where.
 package struct JSONError: Error, Equatable, Sendable {
     package let offset: Int
     package let reason: String
+    /// The document exceeds a limit, and the reason quotes nothing of it.
+    package var isLimit = false
 
     /// `line 1, column 7`. Columns count Unicode scalars.
     package func position(in bytes: [UInt8]) -> String {
@@ -69,6 +87,11 @@ private struct JSONReader {
     let bytes: [UInt8]
     let depthMax: Int
     var index = 0
+    var memberBytesMax = Int.max
+    var valuesMax = Int.max
+    /// Where the member of the root began, and its values so far.
+    var memberStart = 0
+    var valueCount = 0
 
     private var next: UInt8? { index < bytes.count ? bytes[index] : nil }
 
@@ -80,9 +103,39 @@ private struct JSONReader {
         return root
     }
 
+    mutating func forEachMember(_ visit: (JSONValue.Member, Int) throws -> Void) throws {
+        _ = skip("\u{FEFF}")
+        skipSpace()
+        if !skip("null") {
+            guard skip("{") else { throw expected("an object") }
+            var names: Set<String> = []
+            skipSpace()
+            if !skip("}") {
+                repeat {
+                    (memberStart, valueCount) = (index, 0)
+                    let next = try member(depth: 1, among: &names)
+                    try checkLimits()
+                    try visit(next, valueCount)
+                } while skip(",")
+                guard skip("}") else { throw expected("',' or '}'") }
+            }
+        }
+        skipSpace()
+        guard next == nil else { throw expected("the end of the document") }
+    }
+
+    private func checkLimits() throws(JSONError) {
+        guard valueCount > valuesMax || index - memberStart > memberBytesMax else { return }
+        let limit = valueCount > valuesMax ? "\(valuesMax) values" : "\(memberBytesMax) bytes"
+        throw JSONError(
+            offset: memberStart, reason: "an entry exceeds the limit of \(limit)", isLimit: true)
+    }
+
     /// Also skips the white space on both sides.
     private mutating func value(depth: Int) throws(JSONError) -> JSONValue {
         skipSpace()
+        valueCount += 1
+        try checkLimits()
         let offset = index
         let content: JSONValue.Content
         if next == UInt8(ascii: "{") || next == UInt8(ascii: "[") {
@@ -114,20 +167,24 @@ private struct JSONReader {
         var names: Set<String> = []
         skipSpace()
         if skip("}") { return members }
-        repeat {
-            skipSpace()
-            let offset = index
-            guard skip("\"") else { throw expected("a name in double quotes") }
-            let name = try string()
-            guard names.insert(name).inserted else {
-                throw JSONError(offset: offset, reason: "\(name.excerpt) appears twice")
-            }
-            skipSpace()
-            guard skip(":") else { throw expected("':'") }
-            members.append(.init(name: name, offset: offset, value: try value(depth: depth)))
-        } while skip(",")
+        repeat { members.append(try member(depth: depth, among: &names)) } while skip(",")
         guard skip("}") else { throw expected("',' or '}'") }
         return members
+    }
+
+    private mutating func member(
+        depth: Int, among names: inout Set<String>
+    ) throws(JSONError) -> JSONValue.Member {
+        skipSpace()
+        let offset = index
+        guard skip("\"") else { throw expected("a name in double quotes") }
+        let name = try string()
+        guard names.insert(name).inserted else {
+            throw JSONError(offset: offset, reason: "\(name.excerpt) appears twice")
+        }
+        skipSpace()
+        guard skip(":") else { throw expected("':'") }
+        return .init(name: name, offset: offset, value: try value(depth: depth))
     }
 
     private mutating func elements(depth: Int) throws(JSONError) -> [JSONValue] {
@@ -144,6 +201,7 @@ private struct JSONReader {
         let start = index - 1
         var text: [UInt8] = []
         while !skip("\"") {
+            try checkLimits()
             guard let byte = next, byte >= 0x20 else { throw expected("a closing '\"'") }
             index += 1
             if byte == UInt8(ascii: "\\") {

@@ -21,7 +21,7 @@ package enum PolicyAction: UInt8, CaseIterable, Sendable {
     case getEncryptionConfiguration, putEncryptionConfiguration
     case getBucketLogging, putBucketLogging, getBucketNotification, putBucketNotification
     /// MinIO's.
-    case listenBucketNotification
+    case listenBucketNotification, forceDeleteBucket
     case getBucketRequestPayment, putBucketRequestPayment
     case getAccelerateConfiguration, putAccelerateConfiguration
     case getBucketAbac, putBucketAbac, tagResource

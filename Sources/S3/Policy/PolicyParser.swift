@@ -196,7 +196,9 @@ struct PolicyParser {
             }
             for action in actions { statement.actions.insert(action) }
             var effective = actions
-            if let bucket, field.name == "Action", !actions.isEmpty {
+            // Stored policies may name a forced delete with any resource.
+            if let bucket, field.name == "Action", !actions.isEmpty, actions != [.forceDeleteBucket]
+            {
                 effective = try Self.applicable(actions, of: (text, offset), to: scopes, in: bucket)
             }
             if effective.allSatisfy(ForeignNames.implementedActions.contains) {

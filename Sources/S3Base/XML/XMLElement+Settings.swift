@@ -5,8 +5,20 @@ extension XMLElement {
         // The elements of a valid document average more than 16 bytes.
         let bounds = XMLReader.Bounds(bytesMax: bytesMax, elementsMax: bytesMax / 16)
         self = try XMLReader.read(document, within: bounds)
-        guard name == root else { throw S3Error(.malformedXML, "Expected a \(root) document.") }
+        guard isRoot(root) else { throw S3Error(.malformedXML, "Expected a \(root) document.") }
     }
+
+    /// Older SDKs name a document's root after its type in the API model.
+    private static let rootAliases: [String: String] = [
+        "CompletedMultipartUpload": "CompleteMultipartUpload",
+        "CompleteMultipartUploadRequest": "CompleteMultipartUpload",
+        "CreateBucketConstraint": "CreateBucketConfiguration",
+        "BucketLifecycleConfiguration": "LifecycleConfiguration",
+        "ObjectLockLegalHold": "LegalHold", "ObjectLockRetention": "Retention",
+    ]
+
+    /// Whether it is the root of a request's document of this name.
+    package func isRoot(_ root: String) -> Bool { name == root || Self.rootAliases[name] == root }
 
     /// Refuses any other child, and a second one with a name in `single`.
     package func expect(single: [String] = [], repeated: [String] = []) throws(S3Error) {
