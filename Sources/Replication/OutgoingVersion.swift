@@ -15,6 +15,7 @@ struct OutgoingVersion: Sendable {
     let content: VersionContent?
     /// The destination's key, which the replica must be encrypted with; `nil` without SSE-KMS.
     let kmsKeyID: String?
+    /// The rule's. The head then has none of its own.
     let storageClass: String?
 
     var head: ProtoObjectHead { item.head }

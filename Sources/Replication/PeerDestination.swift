@@ -13,6 +13,8 @@ struct PeerDestination: ReplicationDestination {
     let bucket: String
     /// A peer of release 0.3.0 cannot tell a version that it has deleted from one that it has lost.
     let remembersDeletions: Bool
+    /// A peer of release 0.3.0 would refuse a version that has one.
+    let hasStorageClasses: Bool
 
     func replicate(_ version: OutgoingVersion) async throws -> String {
         guard let content = version.content else {
@@ -22,7 +24,7 @@ struct PeerDestination: ReplicationDestination {
         let wasThere = version.state.isStored || version.head.replication.isReplica
         if wasThere || version.record.isScanned || content.size >= Self.probeBytesMin {
             let isEdit = wasThere && ProtoChangeKind.edits.contains(version.record.kind)
-            var replica = ProtoReplica(version.item)
+            var replica = description(of: version)
             replica.reportsDeletion = true
             let response = try await update(version.id, of: version.key, to: replica)
             // A deletion there may be on its way here, unless a lock will refuse it.
@@ -89,7 +91,7 @@ struct PeerDestination: ReplicationDestination {
     }
 
     private func put(_ version: OutgoingVersion, _ content: VersionContent) async throws {
-        var replica = ProtoReplica(version.item)
+        var replica = description(of: version)
         replica.md5 = Data(try await content.md5(of: 0..<content.size, etag: version.head.etag))
         var request = try request(.put, version)
         request.prefix = try replica.serializedBytes()
@@ -115,7 +117,7 @@ struct PeerDestination: ReplicationDestination {
             let id = UploadID(bytes: upload.id)
         else { throw ReplicationError.failed("the target did not return an upload id") }
         let stored = Dictionary(upload.parts.map { ($0.number, $0) }) { first, _ in first }
-        var replica = ProtoReplica(version.item)
+        var replica = description(of: version)
         replica.upload = upload.id
         replica.parts = try await connection.lanes.map(parts) { part in
             var done = ProtoCompletedPart()
@@ -163,6 +165,13 @@ struct PeerDestination: ReplicationDestination {
 
     // MARK: Requests
 
+    private func description(of version: OutgoingVersion) -> ProtoReplica {
+        var replica = ProtoReplica(version.item)
+        let name = version.storageClass ?? version.head.headers.storageClass
+        replica.head.headers.storageClass = hasStorageClasses && !version.item.isMarker ? name : nil
+        return replica
+    }
+
     private func request(_ action: ReplicaAction, key: ObjectKey, _ id: VersionID) -> TargetRequest
     {
         var request = TargetRequest(method: "POST", bucket: bucket, key: key)
@@ -174,9 +183,8 @@ struct PeerDestination: ReplicationDestination {
         _ action: ReplicaAction, _ version: OutgoingVersion
     ) throws -> TargetRequest {
         var request = request(action, key: version.key, version.id)
-        request.body = .bytes(try ProtoReplica(version.item).serializedBytes())
+        request.body = .bytes(try description(of: version).serializedBytes())
         guard action.writesData else { return request }
-        if let name = version.storageClass { request.headers.append(("x-amz-storage-class", name)) }
         if let key = version.kmsKeyID {
             request.headers.append(("x-amz-server-side-encryption", KMSOptions.method))
             request.headers.append((KMSOptions.keyIDHeader, key))

@@ -189,7 +189,7 @@ package final class ReplicationHandler: ChangeHandler {
         case .dstorage:
             return PeerDestination(
                 connection: connection, bucket: bucket.name,
-                remembersDeletions: facts.timeline != nil)
+                remembersDeletions: facts.timeline != nil, hasStorageClasses: facts.timeline != nil)
         case .minIO: return MinIODestination(bucket: bucket, source: source)
         case .other: return PlainDestination(bucket: bucket, source: source)
         }

@@ -36,6 +36,9 @@ struct SourceBucket: Sendable {
             content = VersionContent(
                 stored: stored, transfer: shares.transfer(ofBytes: stored.info.size))
         }
+        if options.storageClass != nil || options.isStandard == true {
+            item.head.headers.storageClass = nil
+        }
         return OutgoingVersion(
             key: key, id: id, item: item, record: record, state: state(of: item), content: content,
             kmsKeyID: kmsKeyID, storageClass: options.storageClass)

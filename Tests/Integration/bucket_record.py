@@ -7,6 +7,7 @@ from xml.etree import ElementTree
 HEADERS = {
     "cache-control", "content-disposition", "content-encoding", "content-language", "content-length",
     "content-type", "etag", "expires", "last-modified", "x-amz-tagging-count", "x-amz-website-redirect-location",
+    "x-amz-storage-class",
 }
 LOCK = ("ObjectLockMode", "ObjectLockRetainUntilDate", "ObjectLockLegalHoldStatus")
 LISTED = ("VersionId", "IsLatest", "LastModified")

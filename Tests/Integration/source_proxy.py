@@ -75,6 +75,9 @@ class SourceProxy:
         """Sends `change(body)` as the body."""
         return self._add("rewrite", pattern, times, change)
 
+    def refusal(self, _request, _headers):
+        """A subclass returns a message to refuse the request with InvalidArgument."""
+
     def clear(self):
         for fault in self._faults:
             fault.end()
@@ -124,6 +127,8 @@ class _Handler(BaseHTTPRequestHandler):
 
     def forward(self):
         sent = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        if message := self.server.proxy.refusal(f"{self.command} {self.path}", self.headers):
+            return 400, [], f"<Error><Code>InvalidArgument</Code><Message>{message}</Message></Error>".encode()
         with closing(HTTPConnection(self.server.proxy.target.removeprefix("http://"), timeout=120)) as source:
             source.putrequest(self.command, self.path, skip_host=True, skip_accept_encoding=True)
             for name, value in self.headers.items():

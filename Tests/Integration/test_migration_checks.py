@@ -109,7 +109,7 @@ class MigrationChecks(ChecksCase):
         self.assertGreater(report["space"]["coordinator"]["neededBytes"], 100)
         self.assertEqual(
             subjects(report, bucket),
-            ["keys under gone/", "lifecycle", "multipart uploads", "quota", "storage class", "versioning"])
+            ["keys under gone/", "lifecycle", "multipart uploads", "quota", "versioning"])
         self.assertEqual(subjects(self.dry_run(self.source_bucket("empty")), "empty"), [])
         self.assertEqual(subjects(report, ""), ["CORS", "unlisted keys"])
         self.assertLessEqual(set(proxy.methods), {"GET", "HEAD"})

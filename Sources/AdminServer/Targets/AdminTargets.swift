@@ -8,6 +8,7 @@ import HTTPServer
 import Jobs
 import Logging
 import Messages
+import Replication
 import S3
 
 /// Defines, tests, pauses and removes the targets of notifications and bucket replication.
@@ -142,6 +143,9 @@ struct AdminTargets: AdminRoute {
             if change.secrets?.isEmpty != false { throw error }
         }
         let edit = try TargetEdit(change, to: before) { WebhookSignature.newSecret() }
+        if edit.definition.option(S3TargetSettings.tagsOption) != nil {
+            try await context.require(FeatureVersion.integrity, for: "The option tags")
+        }
         target = try directory.encrypt(edit.definition)
         guard try target.serializedData().count <= AdminLimits.targetBytesMax else {
             throw InvalidTarget(

@@ -5,7 +5,7 @@ import S3Lifecycle
 extension Translation {
     private static let root = "LifecycleConfiguration"
     private static let transition =
-        "All objects have one storage class here, so plan space for those that it would move."
+        "All storage classes are stored alike here, so plan space for those that it would move."
     private static let allVersions =
         "Use NoncurrentVersionExpiration and ExpiredObjectDeleteMarker to remove older versions."
     /// With their remedies.

@@ -15,7 +15,12 @@ extension RemoteBucket {
         }
         var listing = OrderedListing(
             scope: scope, cursor: cursor, isMinIO: connection.product == .minIO)
-        let isPlain = lacks(.listVersions) ? try await !settings().mayHaveVersions : false
+        let isCloudStorage = connection.product == .cloudStorage
+        let isPlain =
+            isCloudStorage || lacks(.listVersions) ? try await !settings().mayHaveVersions : false
+        if isCloudStorage, scope.withVersions, !isPlain {
+            return try listing.page(of: try await cloudStorageVersions(listing.query))
+        }
         if scope.withVersions, cursor.token == nil, !isPlain,
             let document = try await versions(listing.query)
         {
@@ -111,7 +116,10 @@ extension RemoteBucket {
     private func response(
         to query: ListingQuery
     ) async throws(SourceError) -> SourceResponse<ListingDocument> {
-        let request = query.request(bucket: name)
+        var request = query.request(bucket: name)
+        if connection.product == .cloudStorage, query.withVersions {
+            request.headers.append(CloudStorage.listingHeader)
+        }
         switch try await connection.document(request, bytesMax: SourceLimits.listingBytes) {
         case .success(let body):
             let root = try ListingDocument.root(

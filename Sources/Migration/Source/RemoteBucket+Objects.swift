@@ -136,6 +136,7 @@ extension RemoteBucket {
         _ key: ObjectKey, version: VersionID?
     ) async throws(SourceError) -> SourceRequest {
         var request = try await request(for: key, version: version)
+        request.readsObject = true
         request.headers.append(("x-amz-checksum-mode", "ENABLED"))
         // MinIO then sends the tags along.
         if connection.product == .minIO {
@@ -147,6 +148,11 @@ extension RemoteBucket {
     private func object(
         _ key: ObjectKey, version: VersionID?, headers: S3Headers
     ) async throws(SourceError) -> SourceObject {
+        var headers = headers
+        if connection.product == .cloudStorage {
+            let isVersioned = try await settings().mayHaveVersions
+            headers = CloudStorage.translated(headers, isVersioned: isVersioned)
+        }
         var object = try SourceObject(headers, from: connection.product)
         try check(VersionID(bytes: object.head.version), is: version)
         if !connection.configuration.checksETags { object.isETagDigest = false }
@@ -167,6 +173,11 @@ extension RemoteBucket {
     private func error(
         of fault: RemoteFault, _ key: ObjectKey, version: VersionID?
     ) async throws(SourceError) -> SourceError {
+        if connection.product == .cloudStorage, version == nil, fault.isMissingObject,
+            try await settings().mayHaveVersions
+        {
+            return try await cloudStorageMarker(of: key, version: nil)
+        }
         guard fault.isDeleteMarker else {
             return fault.error(ofObjectNeeding: "s3:GetObject and s3:GetObjectVersion")
         }

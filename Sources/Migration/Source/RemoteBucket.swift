@@ -149,7 +149,14 @@ final class RemoteBucket: ObjectSource {
         if version.isNull, connection.product != .minIO, try await !settings().mayHaveVersions {
             return request
         }
-        request.add("versionId", version.description)
+        guard connection.product == .cloudStorage else {
+            request.add("versionId", version.description)
+            return request
+        }
+        guard UInt64(version.description) != nil else {
+            throw try await cloudStorageMarker(of: key, version: version)
+        }
+        request.add("generation", version.description)
         return request
     }
 }

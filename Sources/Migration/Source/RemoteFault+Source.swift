@@ -104,7 +104,8 @@ extension SourceError {
                     + "in the URL")
         default:
             self = .unavailable(
-                "the connection to the source at \(endpoint) failed: \(ConnectionFailure.reason(error))"
+                "the connection to the source at \(endpoint) failed: "
+                    + ConnectionFailure.reason(error, reaching: endpoint)
             )
         }
     }

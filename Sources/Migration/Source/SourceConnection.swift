@@ -14,6 +14,9 @@ struct SourceRequest {
     var query: [(name: String, value: [UInt8])] = []
     var headers: [(String, String)] = []
     var idleLimit = SourceLimits.idle
+    /// It reads an object's bytes or headers, not a document about it.
+    var readsObject = false
+    var acceptsGzip = false
 
     mutating func add(_ name: String, _ value: String = "") {
         query.append((name, Array(value.utf8)))
@@ -38,7 +41,7 @@ enum SourceResponse<Content> {
 
 /// The stores whose deviations from S3 cannot be seen in the affected response.
 enum SourceProduct {
-    case minIO, seaweedFS
+    case minIO, seaweedFS, cloudStorage
 
     /// MinIO lists this owner for all buckets and objects.
     static let minIOOwner = "02d6176db174dc93cb1b899f7c6078f08654445fe8cf1b6ce98d8855f66bdbf4"
@@ -52,6 +55,8 @@ enum SourceProduct {
             || headers.contains(where: { $0.name.hasPrefix("seaweed-") })
         {
             self = .seaweedFS
+        } else if headers.isFromCloudStorage {
+            self = .cloudStorage
         } else {
             return nil
         }
@@ -121,6 +126,11 @@ final class SourceConnection: Sendable {
         let download = try await start(request, on: route)
         recognized.withLock { $0 = $0 ?? SourceProduct(download.headers) }
         if (200..<300).contains(download.status) {
+            if request.readsObject, !request.acceptsGzip, download.headers.mayBeDecompressed {
+                var stored = request
+                stored.acceptsGzip = true
+                return try await attempt(stored, mayMove: mayMove, receive: receive)
+            }
             // Awaiting the end keeps the connection for the next request.
             if request.method == .head { _ = try await download.next() }
             return .success(try await receive(download))
@@ -158,10 +168,21 @@ final class SourceConnection: Sendable {
         signer.sign(&head, payload: Self.emptyPayload, now: SystemClocks().wall)
         // Unsigned, because proxies may change them.
         head.headers.append(SourceConfiguration.loopHeader, configuration.clusterID)
-        head.headers.append("accept-encoding", "identity")
+        head.headers.append("accept-encoding", request.acceptsGzip ? "gzip" : "identity")
         head.headers.append("user-agent", "dstorage-migration")
         return try await Download(
             request.method, "\(route.endpoint)\(target)", headers: head.headers, tls: tls,
             idleLimit: request.idleLimit)
+    }
+}
+
+extension S3Headers {
+    /// R2 and Cloud Storage decompress an object that was stored with `Content-Encoding: gzip`,
+    /// unless the request accepts that. Always accepting it would let proxies compress the others.
+    fileprivate var mayBeDecompressed: Bool {
+        guard self["content-encoding"] != "gzip" else { return false }
+        return self["x-goog-stored-content-encoding"] == "gzip"
+            || self["etag"]?.hasPrefix("W/") == true
+            || !has("content-length") && !has("content-range")
     }
 }

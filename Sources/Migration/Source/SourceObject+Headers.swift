@@ -45,7 +45,8 @@ extension SourceObject {
         head.modifiedMs = modified.milliseconds
         readETag(headers, from: product)
         readAttributes(headers)
-        storageClass = headers["x-amz-storage-class"]
+        storageClass = headers[StorageClass.headerName]
+        head.headers.storageClass = StorageClass.stored(storageClass)
         // A range may come with the checksum of a part.
         if !headers.has("content-range") { readChecksum(headers) }
         try readLock(headers)

@@ -59,9 +59,9 @@ struct VersionSurvey: Sendable {
         if object.kmsKey != nil, kms != nil, allowsAnonymous {
             page.omissions.append(SourceSettings.anonymousKMS(in: bucket))
         }
-        if let name = object.storageClass, !["", "STANDARD"].contains(name) {
+        if let name = object.storageClass, !name.isEmpty, StorageClass(rawValue: name) == nil {
             let reason =
-                "\(name.excerpt(ifOver: 200)) objects become STANDARD, the only class here. Choose "
+                "\(name.excerpt(ifOver: 200)) objects become STANDARD: there is no such class here. Choose "
                 + "a bucket's redundancy with `dstnode erasure`."
             page.omissions.append(omission("storage class", reason))
         }

@@ -32,8 +32,9 @@ struct VersionComparison: Sendable {
                 } ?? "absent"
             }
         }
+        // Not the storage class, which the source's lifecycle rules may change at any time.
         compareFields(.metadata, source, local) { head in
-            head.headers.map { ($0.name, $0.value) }
+            head.headers.filter { $0.name != StorageClass.headerName }.map { ($0.name, $0.value) }
                 + head.userMetadata.map { ("x-amz-meta-" + $0.name, $0.value) }
         }
         compare(.retention, "the retention", source.retention, local.retention) {

@@ -4,7 +4,10 @@ import Foundation
 struct DestinationOptions: Codable, Equatable, Sendable {
     /// `nil`: objects with SSE-KMS are refused.
     var kmsKeyID: String?
+    /// `nil`: the version's own, unless ``isStandard``.
     var storageClass: String?
+    /// A rule names `STANDARD`. Release 0.3.0 would refuse that in ``storageClass``.
+    var isStandard: Bool?
 
     init() {}
 

@@ -66,7 +66,8 @@ package struct ReplicationConfiguration: Sendable {
         var spec = ProtoConsumerSpec(
             kind: .replication, target: target, bucket: bucket, destination: destination.bucket)
         spec.rules = Self.stored(own)
-        spec.options = try own.first?.options.stored() ?? Data()
+        let explicit = own.first { $0.options.isStandard == true } ?? own.first
+        spec.options = try explicit?.options.stored() ?? Data()
         return spec
     }
 
@@ -97,7 +98,9 @@ extension ReplicationRule {
                 "Rules with one destination and overlapping prefixes need different priorities."
             )
         }
-        guard options == other.options else {
+        guard options.kmsKeyID == other.options.kmsKeyID,
+            options.storageClass == other.options.storageClass
+        else {
             throw S3Error(
                 .notImplemented,
                 "Rules with the same destination need the same StorageClass and ReplicaKmsKeyID.")

@@ -118,7 +118,11 @@ struct ReplicationRule: Equatable, Sendable {
             )
         }
         let storageClass = try place.headerValue("StorageClass", bytesMax: 64)
-        options.storageClass = storageClass == "STANDARD" ? nil : storageClass
+        if storageClass == StorageClass.standard.rawValue {
+            options.isStandard = true
+        } else {
+            options.storageClass = storageClass
+        }
     }
 }
 

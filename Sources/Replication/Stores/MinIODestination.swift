@@ -69,6 +69,10 @@ struct MinIODestination: ReplicationDestination {
         var upload = StoreBucket.Upload(
             version: version, content: content, headers: version.creationHeaders + stamp,
             completionHeaders: stamp, id: id)
+        // MinIO has no other.
+        if version.head.headers.storageClass == StorageClass.reducedRedundancy.rawValue {
+            upload.preferredClass = StorageClass.reducedRedundancy.rawValue
+        }
         if let checksum = ObjectChecksum(version.head.checksum), !checksum.isComposite,
             Self.checksums.contains(checksum.algorithm)
         {

@@ -19,6 +19,7 @@ extension OutgoingVersion {
     /// Of PutObject and CreateMultipartUpload. The values are those that a GET here returns.
     var creationHeaders: [(String, String)] {
         var headers = head.headers.map { ($0.name, $0.value) }
+            .filter { $0.0 != StorageClass.headerName }
         if !headers.contains(where: { $0.0 == "content-type" }) {
             headers.append(("content-type", "binary/octet-stream"))
         }
@@ -31,7 +32,7 @@ extension OutgoingVersion {
             headers.append((ObjectLockHeaders.dateName, retention.untilText))
         }
         if let legalHold { headers.append((ObjectLockHeaders.legalHoldName, legalHold.rawValue)) }
-        if let storageClass { headers.append(("x-amz-storage-class", storageClass)) }
+        if let storageClass { headers.append((StorageClass.headerName, storageClass)) }
         if let kmsKeyID {
             headers.append(("x-amz-server-side-encryption", KMSOptions.method))
             headers.append((KMSOptions.keyIDHeader, kmsKeyID))

@@ -71,7 +71,10 @@ struct PlainDestination: ReplicationDestination {
             .reduce(0) { $0 + $1.0.utf8.count + $1.1.utf8.count }
         // A duplicate after a lost acknowledgement is better than a refusal.
         if metadataBytes > S3Limits.userMetadataBytesMax { headers.removeLast() }
-        return try await bucket.send(.init(version: version, content: content, headers: headers))
+        return try await bucket.send(
+            .init(
+                version: version, content: content, headers: headers,
+                preferredClass: version.head.headers.storageClass))
     }
 
     /// A version that arrives late has become the current one there, so the newest is sent again.

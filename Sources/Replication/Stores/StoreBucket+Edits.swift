@@ -27,7 +27,9 @@ extension StoreBucket {
                     + "was restored from: set the lock that you want here")
         }
         let edits = version.head.replication
-        if isDue(.putTags), !version.tagSet.isEmpty || edits.tagsMs != 0 {
+        if connection.settings.sendsTags, isDue(.putTags),
+            !version.tagSet.isEmpty || edits.tagsMs != 0
+        {
             try await put("tagging", version.tagSet.document, needing: "s3:PutObjectVersionTagging")
         }
         let held: String? = entry.headers[ObjectLockHeaders.legalHoldName]

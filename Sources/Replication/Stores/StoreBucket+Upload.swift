@@ -11,6 +11,8 @@ extension StoreBucket {
         let content: VersionContent
         /// Of PutObject or CreateMultipartUpload.
         var headers: [(String, String)]
+        /// See ``TargetRequest/preferredClass``.
+        var preferredClass: String?
         /// Of PutObject only.
         var putHeaders: [(String, String)] = []
         var completionHeaders: [(String, String)] = []
@@ -22,6 +24,8 @@ extension StoreBucket {
 
     /// - Returns: The id of the new version.
     func send(_ upload: Upload) async throws -> String {
+        var upload = upload
+        if !connection.settings.sendsTags { upload.headers.removeAll { $0.0 == TagSet.headerName } }
         let (version, content) = (upload.version, upload.content)
         let own = try await content.parts()
         let parts = PartPlan.parts(
@@ -43,14 +47,14 @@ extension StoreBucket {
         let md5 = try await upload.content.md5(of: all, etag: upload.version.head.etag)
         var request = request("PUT", upload.version.key, version: upload.id)
         request.headers = upload.headers + upload.putHeaders + [("content-md5", Base64.encode(md5))]
-        request.body = upload.content.body(all)
+        (request.body, request.preferredClass) = (upload.content.body(all), upload.preferredClass)
         return try await connection.send(request).checkedForBucket(needing: Self.rights)
     }
 
     private func send(_ upload: Upload, in parts: [PartPlan.Part]) async throws -> TargetResponse {
         var create = request("POST", upload.version.key, version: upload.id)
         create.query.append(("uploads", ""))
-        create.headers = upload.headers
+        (create.headers, create.preferredClass) = (upload.headers, upload.preferredClass)
         let result = try await connection.send(create).checkedForBucket(needing: Self.rights)
             .document("InitiateMultipartUploadResult")
         // Without an id, the abort would delete the key.

@@ -25,6 +25,11 @@ struct DestinationFacts: Sendable {
             throw ReplicationError.failed(
                 ReplicationError(fault, needing: "s3:GetBucketVersioning").reason)
         }
+        guard !response.headers.isFromCloudStorage else {
+            throw ReplicationError.failed(
+                "the target is Google Cloud Storage, which has no delete markers and so cannot hold "
+                    + "replicas: back up to gs:// instead")
+        }
         guard try response.document("VersioningConfiguration").text(of: "Status") == "Enabled"
         else {
             throw ReplicationError.notVersioned(bucket)
@@ -44,6 +49,10 @@ struct DestinationFacts: Sendable {
         case (nil, .auto):
             store = response.headers["server"]?.hasPrefix("MinIO") == true ? .minIO : .other
         }
+        guard store != .dstorage || connection.settings.sendsTags else {
+            throw ReplicationError.failed(
+                "the target is a dstorage, which always gets tags: remove its option tags=omit")
+        }
         let server = store == .minIO ? "MinIO" : response.headers["server"] ?? ""
         keys =
             store == .dstorage
@@ -54,8 +63,12 @@ struct DestinationFacts: Sendable {
         guard place != source.description else {
             throw .failed("the destination is the source bucket itself")
         }
-        guard store != .dstorage || options.storageClass == nil else {
+        guard store == .dstorage, let name = options.storageClass else { return }
+        guard timeline != nil else {
             throw .failed("the target is a dstorage, whose only storage class is STANDARD")
+        }
+        guard StorageClass(rawValue: name) != nil else {
+            throw .failed("the target is a dstorage, which has no storage class \(name.printable)")
         }
     }
 }

@@ -6,7 +6,10 @@ extension ReplicationError {
         if let reason = fault.outage {
             self = .failed(reason)
         } else {
-            let remedy = fault.status == 403 ? " (its key needs \(right))" : ""
+            var remedy = fault.status == 403 ? " (its key needs \(right))" : ""
+            if fault.status != 403, fault.mentions("tagging") {
+                remedy = " (if the store has no tags, set the target's option tags=omit)"
+            }
             self = .refused("the target responded with \(fault.summary)\(remedy)")
         }
     }
@@ -25,6 +28,12 @@ extension RemoteFault {
         "AccountProblem", "OperationAborted", "NoSuchUpload", "IncompleteBody",
         "RequestTimeTooSkewed",
     ]
+
+    var refusesStorageClass: Bool {
+        code == "InvalidStorageClass"
+            || [400, 501].contains(status)
+                && (mentions("storage-class") || mentions("storage class"))
+    }
 
     /// A cause that does not lie in the object. Messages about credentials are left out, because
     /// some stores repeat the key in them.

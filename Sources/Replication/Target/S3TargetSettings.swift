@@ -17,7 +17,10 @@ package struct S3TargetSettings: Sendable {
         ),
         ("protocol", "Whether to use MinIO's extensions: auto (default), minio or s3."),
         ("keys", "auto (default), or exact for a store that keeps any two keys apart."),
+        (tagsOption, "send (default), or omit for a store without tags, such as Backblaze B2."),
     ]
+    /// Since feature version 5.
+    package static let tagsOption = "tags"
     /// Both are required.
     package static let secrets = ["access-key", "secret-key"]
 
@@ -31,6 +34,7 @@ package struct S3TargetSettings: Sendable {
     let tls: TLSConfiguration?
     let dialect: Dialect
     let hasExactKeys: Bool
+    let sendsTags: Bool
     /// 0: unlimited.
     let bytesPerSecond: Int
     private let bucketPatterns: [String]
@@ -59,6 +63,11 @@ package struct S3TargetSettings: Sendable {
             throw InvalidTarget("the option keys must be auto or exact")
         }
         hasExactKeys = keys == "exact"
+        let tags = definition.option(Self.tagsOption) ?? "send"
+        guard ["send", "omit"].contains(tags) else {
+            throw InvalidTarget("the option tags must be send or omit")
+        }
+        sendsTags = tags == "send"
         route = S3Route(endpoint: endpoint, region: region)
         accessKey = try Self.secret("access-key", of: definition)
         secretKey = try Self.secret("secret-key", of: definition)

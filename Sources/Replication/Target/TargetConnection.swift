@@ -11,6 +11,7 @@ final class TargetConnection: Sendable {
     /// Streams that objects may borrow to send several parts at once.
     let lanes: TransferLanes
     private let transport: TargetTransport
+    private let refusedClasses = Mutex<Set<String>>([])
     private let routes = Mutex<[String: S3Route]>([:])
 
     init(_ settings: S3TargetSettings) {
@@ -24,6 +25,17 @@ final class TargetConnection: Sendable {
     /// - Returns: The response, whatever its status.
     /// - Throws: ``ReplicationError/failed(_:)`` without a response, or the error of the body.
     func send(_ request: TargetRequest) async throws -> TargetResponse {
+        guard let name = request.preferredClass, !refusedClasses.withLock({ $0.contains(name) })
+        else { return try await sendToRegion(request) }
+        var classified = request
+        classified.headers.append((StorageClass.headerName, name))
+        let response = try await sendToRegion(classified)
+        guard response.fault?.refusesStorageClass == true else { return response }
+        refusedClasses.withLock { _ = $0.insert(name) }
+        return try await sendToRegion(request)
+    }
+
+    private func sendToRegion(_ request: TargetRequest) async throws -> TargetResponse {
         let route = routes.withLock { $0[request.bucket] } ?? settings.route
         let response = try await send(request, on: route)
         guard let moved = response.fault?.region.flatMap(route.moved) else { return response }

@@ -20,6 +20,8 @@ struct TargetRequest: Sendable {
     var query: [(String, String)] = []
     /// All are signed.
     var headers: [(String, String)] = []
+    /// A storage class that is asked for unless the store refuses it.
+    var preferredClass: String?
     var body = Body.bytes([])
     /// Sent before a streamed body, and counted in its length.
     var prefix: [UInt8] = []

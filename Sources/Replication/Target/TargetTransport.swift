@@ -10,12 +10,12 @@ import Synchronization
 /// Makes one attempt at a signed request. A transfer may take any time while it makes progress.
 final class TargetTransport: Sendable {
     /// Each target limits its own concurrency. This is higher, so that none waits for another.
-    private static let client: HTTPClient = {
+    private static let clients: OutboundClient = {
         var configuration = HTTPTransport.configuration(connectionsPerHost: 4096)
         configuration.timeout.connect = .seconds(10)
         // Below that of the stores, so that a request seldom meets a connection that is closing.
         configuration.connectionPool.idleTimeout = .seconds(15)
-        return HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
+        return OutboundClient(configuration)
     }()
 
     private let tls: TLSConfiguration?
@@ -42,18 +42,22 @@ final class TargetTransport: Sendable {
         outgoing.tlsConfiguration = tls
         activity.note()
         do {
-            return try await Self.exchange(outgoing, activity, idleLimit: request.idleLimit)
+            return try await Self.exchange(
+                outgoing, on: Self.clients.client(for: endpoint), activity,
+                idleLimit: request.idleLimit)
         } catch let error as ObjectStoreError {
             throw error
         } catch {
             try Task.checkCancellation()
             throw ReplicationError.failed(
-                "the connection to \(endpoint) failed: \(ConnectionFailure.reason(error))")
+                "the connection to \(endpoint) failed: "
+                    + ConnectionFailure.reason(error, reaching: endpoint))
         }
     }
 
     private static func exchange(
-        _ request: HTTPClientRequest, _ activity: Activity, idleLimit: Duration
+        _ request: HTTPClientRequest, on client: HTTPClient, _ activity: Activity,
+        idleLimit: Duration
     ) async throws -> TargetResponse {
         try await withThrowingTaskGroup(of: TargetResponse.self) { group in
             group.addTask {

@@ -120,7 +120,7 @@ struct VersionComparison: Sendable {
     {
         var findings: [Finding] = []
         let ours = Set(item.tags.tags.map { [Array($0.key.utf8), Array($0.value.utf8)] })
-        if try await bucket.tags(of: id, key: key) != ours {
+        if bucket.connection.settings.sendsTags, try await bucket.tags(of: id, key: key) != ours {
             findings.append((.tags, "the tags differ"))
         }
         let (head, now) = (item.head, SystemClocks().wall)

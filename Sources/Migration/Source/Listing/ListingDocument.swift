@@ -40,6 +40,8 @@ struct ListingEntry: Equatable {
     let name: [UInt8]
     /// `nil`: a common prefix.
     var version: ProtoListedVersion?
+    /// Cloud Storage: when it ceased to be current.
+    var deleted: WallTime?
 }
 
 /// The response to a ``ListingQuery``.
@@ -81,7 +83,10 @@ extension ListingDocument {
             switch child.name {
             case "Contents", "Version", "DeleteMarker":
                 let key = try name(child.text(of: "Key"))
-                entries.append(ListingEntry(name: key, version: try Self.version(child, key: key)))
+                let deleted = child.text(of: "DeletedTime").flatMap(ISODate.parseWithMilliseconds)
+                entries.append(
+                    ListingEntry(
+                        name: key, version: try Self.version(child, key: key), deleted: deleted))
             case "CommonPrefixes":
                 for prefix in child.children {
                     entries.append(ListingEntry(name: try name(prefix.text)))
@@ -113,6 +118,7 @@ extension ListingDocument {
             throw .malformedListing("Size")
         }
         version.size = UInt64(size)
+        version.storageClass = StorageClass.stored(element.text(of: "StorageClass")) ?? ""
         version.etag = ETag.withoutQuotes(element.text(of: "ETag") ?? "")
         if let algorithm = element.text(of: "ChecksumAlgorithm").flatMap(
             ChecksumAlgorithm.init(rawValue:))
