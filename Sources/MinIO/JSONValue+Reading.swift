@@ -55,8 +55,8 @@ extension JSONValue {
 
     /// Sorted.
     func texts() throws(FormatError) -> [String] {
-        try elements.map { value throws(FormatError) in try value.text() }
-            .sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
+        try elements.map { value throws(FormatError) in Pattern(try value.text()) }
+            .sorted().map(\.text)
     }
 
     func choice<Value>(_ values: [String: Value]) throws(FormatError) -> Value {

@@ -129,6 +129,7 @@ class Importing(ImportCase):
     def test_damaged_archives_change_nothing(self):
         files = users({"eve": "readwrite"})
         whole = zipped(**files)
+        wide = {"Statement": [{"Effect": "Allow", "Action": "s3:*", "Resource": ["*"] * 30_000}]}
         before = self.iam.list_users()["Users"]
         for content, message in (
             (b"", "empty"),
@@ -136,6 +137,13 @@ class Importing(ImportCase):
             (whole[:55] + b"\xff" + whole[56:], "damaged"),
             (bytes(9 << 20), "limit of 8388608"),
             (zipped(**files, groups=" " * (17 << 20)), "the limit is 16777216"),
+            (zipped(**files, groups='{"g": [' + "0," * 7_000_000 + "0]}"), "limit of 50000 values"),
+            (zipped(**files, groups='{"g": "' + "a" * (2 << 20) + '"}'), "limit of 1048576 bytes"),
+            (zipped(**users({f"user{n}": "readwrite" for n in range(10_001)})), "limit of 10000 entries"),
+            (zipped(**files, groups={"g" * 2000: {}}), "limit of 1024 bytes in a name"),
+            (zipped(**files, policies=dict.fromkeys("abcdefg", wide)), "over 200000 statements"),
+            (zipped(**files, group_mappings={"g": {"policy": "a," * 2000}}), "limit of 1000 policies"),
+            (zipped(**files, groups="{}" + " " * (15 << 20), svcaccts="{}" + " " * (15 << 20)), "bytes in all files"),
             (zipped(**files, group_mappings=None), "group_mappings.json: the file is missing"),
             (zipped(**files, svcaccts='{"a": {"secretKey": "' + SECRET), "invalid JSON"),
             (zipped(**files, groups={"g": {"status": "paused", "members": []}}), "expected disabled or"),

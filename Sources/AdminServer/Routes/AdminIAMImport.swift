@@ -9,6 +9,7 @@ import IAM
 import Logging
 import Messages
 import MinIO
+import ObjectStore
 import S3
 
 /// The route of `dstnode migrate import-iam`: reads the cluster, plans, and commits the steps.
@@ -28,6 +29,8 @@ struct AdminIAMImport: AdminRoute {
             return nil
         }
         try await context.require(FeatureVersion.interoperability, for: "Importing IAM entities")
+        let memory = try await context.objects.reserveMemory(MinIOLimits.memoryBytes)
+        defer { withExtendedLifetime(memory) {} }
         let request = try AdminBody.decode(
             IAMImportRequest.self, from: body,
             fields: ["archive", "isDryRun", "account", "rootUser", "allowedBuckets"])

@@ -41,34 +41,19 @@ extension IAMArchive {
         guard bytes.count <= MinIOLimits.archiveBytesMax else {
             throw FormatError("it has more than \(MinIOLimits.archiveBytesMax) bytes")
         }
-        let zip = try ZipArchive(bytes)
-        // A missing file could have held a Deny, so it is not taken for an empty one.
-        func read<Value>(
-            _ name: String, isRequired: Bool = true, _ parse: (JSONValue) throws -> Value
-        ) throws(FormatError) -> [String: Value] {
-            let path = "iam-assets/\(name).json"
-            do {
-                guard let content = try zip.file(path) else {
-                    if isRequired { throw FormatError("the file is missing") }
-                    return [:]
-                }
-                return try JSONValue.read(content).members().reduce(into: [:]) {
-                    $0[$1.name] = try parse($1.value)
-                }
-            } catch { throw FormatError("\(path): \(error)") }
-        }
+        var reader = ArchiveReader(zip: try ZipArchive(bytes))
         self.init()
-        policies = try read("policies") { try SourcePolicy($0) }
-        users = try read("users", Self.credential)
-        groups = try read("groups") {
+        policies = try reader.read("policies") { try SourcePolicy($0) }
+        users = try reader.read("users", atMost: MinIOLimits.accessKeysMax, Self.credential)
+        groups = try reader.read("groups") {
             Group(
                 isEnabled: try $0.required("status").choice(Self.states),
                 members: try $0.required("members").texts())
         }
-        serviceAccounts = try read("svcaccts", Self.serviceAccount)
-        userPolicies = try read("user_mappings", Self.policyNames)
-        groupPolicies = try read("group_mappings", Self.policyNames)
-        externalPolicies = try read("stsuser_mappings", isRequired: false, Self.policyNames)
+        serviceAccounts = try reader.read("svcaccts", Self.serviceAccount)
+        userPolicies = try reader.mappings("user_mappings")
+        groupPolicies = try reader.mappings("group_mappings")
+        externalPolicies = try reader.mappings("stsuser_mappings", isRequired: false)
         guard Set(users.keys).isDisjoint(with: serviceAccounts.keys) else {
             throw FormatError("a user and a service account have the same access key")
         }
@@ -101,9 +86,5 @@ extension IAMArchive {
             account.expiresMilliseconds = time.milliseconds
         }
         return account
-    }
-
-    private static func policyNames(_ value: JSONValue) throws -> [String] {
-        Set(try value.required("policy").text().split(separator: ",").map(String.init)).sorted()
     }
 }

@@ -22,8 +22,14 @@ package struct ImportPlan: Sendable {
     ) throws(S3Error) {
         var planner = ImportPlanner(
             archive, target: target, rootUser: rootUser, allowedBuckets: allowedBuckets)
+        if let limit = planner.exceededLimit {
+            throw S3Error(.limitExceeded, "That would be over \(limit), which is the limit.")
+        }
         let obsolete = planner.removeObsoleteEntities()
         report = planner.report
+        for index in report.entities.indices {
+            report.entities[index].reasons = report.entities[index].reasons.map(\.shortened)
+        }
         let changed = planner.entities.filter { target.account[id: $0.id] != $0 }
         try target.directory.validate(
             IAMChange(put: changed, delete: obsolete), of: target.account.name)
@@ -57,7 +63,7 @@ package struct ImportPlan: Sendable {
     }
 
     /// As the catalogue counts it.
-    private static func size(of entity: IAMEntity) -> Int {
+    static func size(of entity: IAMEntity) -> Int {
         let bytes: [UInt8] = (try? entity.serializedBytes()) ?? []
         return max(bytes.count, MinIOLimits.entityBytes.lowerBound)
     }

@@ -21,7 +21,7 @@ extension ImportPlanner {
 
     mutating func addCredentials(rootUser: String?) {
         var owners: [String: Owner] = [:]
-        for (name, user) in archive.users.sorted(by: { $0.key < $1.key }) {
+        for (name, user) in archive.users.sorted(by: { $0.key < $1.key }) where !isOverLimit {
             if let obstacle = target.obstacle(toKey: name, secret: user.secret) {
                 skip(name, user, because: obstacle)
                 continue
@@ -32,7 +32,8 @@ extension ImportPlanner {
         }
         let root = findRoot(given: rootUser)
         if let root { owners[root] = addRoot(root) }
-        for (id, source) in archive.serviceAccounts.sorted(by: { $0.key < $1.key }) {
+        for (id, source) in archive.serviceAccounts.sorted(by: { $0.key < $1.key })
+        where !isOverLimit {
             let parent = source.parent ?? ""
             if isExternal(source) {
                 let reason =
@@ -86,8 +87,9 @@ extension ImportPlanner {
         let inherited = groups.filter { archive.groups[$0]?.isEnabled == true }
             .flatMap { archive.groupPolicies[$0] ?? [] }
         let all = Set(own + inherited).sorted()
-        let sources = all.compactMap { archive.policies[$0] }
-        if owner.caller != .user, sources.contains(where: \.dependsOnUserName) {
+        attachmentCount += own.count + inherited.count
+        if owner.caller != .user, !policiesWithUserName.isDisjoint(with: all) {
+            let sources = all.compactMap { archive.policies[$0] }
             let merged = SourcePolicy(statements: sources.flatMap(\.statements))
             owner.losses = inline(merged, for: owner.caller, in: &user)
             owner.remarks.append("its policies depend on its name, so it has them inline")
@@ -113,9 +115,11 @@ extension ImportPlanner {
     }
 
     /// - Returns: The losses.
-    private func inline(_ policy: SourcePolicy, for caller: Caller, in user: inout IAMEntity)
-        -> [String]
-    {
+    private mutating func inline(
+        _ policy: SourcePolicy, for caller: Caller, in user: inout IAMEntity
+    ) -> [String] {
+        policyWeight += policy.weight
+        guard !isOverLimit else { return [] }
         var translation = translation(of: policy, for: caller)
         for (index, document) in translation.documents().enumerated() {
             user.inlinePolicies.append(

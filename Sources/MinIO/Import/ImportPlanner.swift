@@ -28,6 +28,13 @@ struct ImportPlanner {
     var report: IAMImportReport
     /// Each comes after those that it refers to.
     private(set) var entities: [IAMEntity] = []
+    /// Of ``entities``.
+    private var entityBytes = 0
+    /// Of all policies that are translated.
+    var policyWeight: Int
+    /// Pairs of a user and one of its policies.
+    var attachmentCount = 0
+    lazy var policiesWithUserName = Set(archive.policies.filter(\.value.dependsOnUserName).keys)
     var keys: [ImportKey] = []
     /// By their names in MinIO.
     private var policies: [String: Rights] = [:]
@@ -38,6 +45,8 @@ struct ImportPlanner {
         self.archive = archive
         self.target = target
         account = target.account
+        let sources = archive.policies.values + archive.serviceAccounts.values.compactMap(\.policy)
+        policyWeight = sources.reduce(0) { $0 + $1.weight }
         report = IAMImportReport(account: account.name)
         let allowed = allowedBuckets.map { Pattern($0) }
         protectedBuckets = target.localBuckets.filter { name in
@@ -60,6 +69,21 @@ struct ImportPlanner {
                     + "these users cannot reach; see --account")
         }
     }
+
+    /// Planning stops at the first limit that it exceeds.
+    var exceededLimit: String? {
+        if entityBytes > MinIOLimits.accountBytesMax {
+            "\(MinIOLimits.accountBytesMax) bytes of IAM entities in the account"
+        } else if policyWeight > MinIOLimits.policyWeightMax {
+            "\(MinIOLimits.policyWeightMax) statements, resources, condition values and wildcard actions"
+        } else if attachmentCount > MinIOLimits.attachmentsMax {
+            "\(MinIOLimits.attachmentsMax) pairs of a user and one of its policies"
+        } else {
+            nil
+        }
+    }
+
+    var isOverLimit: Bool { exceededLimit != nil }
 
     // MARK: Entities
 
@@ -100,6 +124,7 @@ struct ImportPlanner {
     /// - Returns: Whether it differs from what is stored.
     mutating func put(_ entity: IAMEntity) -> Bool {
         entities.append(entity)
+        entityBytes += ImportPlan.size(of: entity)
         account.apply(IAMChange(put: [entity]))
         return target.account[id: entity.id] != entity
     }
@@ -137,7 +162,7 @@ struct ImportPlanner {
     private mutating func addPolicies() {
         let protected = Set(protectedBuckets)
         var named: Set<String> = []
-        for (name, policy) in archive.policies.sorted(by: { $0.key < $1.key }) {
+        for (name, policy) in archive.policies.sorted(by: { $0.key < $1.key }) where !isOverLimit {
             var translation = translation(of: policy, for: .user)
             named.formUnion(translation.named(among: protected))
             let documents = translation.documents()
@@ -192,7 +217,7 @@ struct ImportPlanner {
     }
 
     private mutating func addGroups() {
-        for (name, source) in archive.groups.sorted(by: { $0.key < $1.key }) {
+        for (name, source) in archive.groups.sorted(by: { $0.key < $1.key }) where !isOverLimit {
             var group = entity(.group, for: name)
             var remarks = Self.remarks(on: group, named: name)
             if !source.isEnabled {

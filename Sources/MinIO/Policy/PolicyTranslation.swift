@@ -16,7 +16,8 @@ struct PolicyTranslation: Sendable {
     }
 
     mutating func note(_ loss: String) {
-        if !losses.contains(loss) { losses.append(loss) }
+        guard losses.count <= MinIOLimits.lossesMax, !losses.contains(loss) else { return }
+        losses.append(losses.count < MinIOLimits.lossesMax ? loss : "there are more differences")
     }
 
     mutating func note(unsupported element: String, isDeny: Bool) {

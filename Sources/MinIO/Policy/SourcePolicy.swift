@@ -18,6 +18,19 @@ struct SourcePolicy: Sendable {
 
     static let fullAccess = SourcePolicy(statements: [.init(actions: ["s3:*"], resources: ["*"])])
 
+    /// Its statements, resources, condition values and wildcard actions, which decide how long a
+    /// translation takes. A text counts once more for every 100 bytes.
+    var weight: Int {
+        statements.reduce(0) { total, statement in
+            let actions = (statement.actions + statement.notActions)
+                .filter { Pattern($0).hasWildcards }
+            let texts =
+                actions + statement.resources + statement.notResources
+                + statement.conditions.flatMap(\.values)
+            return texts.reduce(total + 1) { $0 + 1 + $1.utf8.count / 100 }
+        }
+    }
+
     var dependsOnUserName: Bool {
         statements.contains { statement in
             let conditions = statement.conditions.flatMap { $0.values + [$0.key] }

@@ -44,12 +44,23 @@ struct Statement: Sendable {
         let json = json
         if json.utf8.count <= bytesMax { return [json] }
         guard !isNotResource, resources.count > 1 else { return nil }
-        var (first, second) = (self, self)
-        first.resources = Set(resources.sorted().prefix(resources.count / 2))
-        second.resources.subtract(first.resources)
-        guard let start = first.split(bytesMax: bytesMax),
-            let end = second.split(bytesMax: bytesMax)
-        else { return nil }
-        return start + end
+        var piece = self
+        piece.resources = []
+        // Each resource counts with a comma, which the last one lacks.
+        let room = bytesMax - piece.json.utf8.count + 1
+        let sorted = resources.sorted()
+        let sizes = sorted.map { JSONValue.quoted(Self.arnPrefix + $0.text).utf8.count + 1 }
+        func pieces(_ range: Range<Int>) -> [String]? {
+            if sizes[range].reduce(0, +) <= room {
+                piece.resources = Set(sorted[range])
+                return [piece.json]
+            }
+            let middle = range.lowerBound + range.count / 2
+            guard range.count > 1, let start = pieces(range.lowerBound..<middle),
+                let end = pieces(middle..<range.upperBound)
+            else { return nil }
+            return start + end
+        }
+        return pieces(sorted.indices)
     }
 }
