@@ -442,7 +442,8 @@ let package = Package(
 // What reads what others wrote: fed by libFuzzer, and among the tests with fixed inputs. One or the
 // other, as a source belongs to one target.
 let fuzzed: [Target.Dependency] = [
-    "IAM", "IAMAPI",
+    "IAM", "IAMAPI", "MinIO", "Migration", "Replication", "Notifications", "EventSinks",
+    "Provisioning", "S3Client", "Vault",
     "Core", "Messages", "Raft", "S3", "S3Lifecycle", "Wire", "Cloud", "Discovery", "RaftLog",
     "ChunkStore", "Catalogue", "Coordinator", "ObjectStore", "NodeConfiguration", "OIDC", nioCore,
     nioEmbedded, nioTLS, protobuf, logging,

@@ -16,7 +16,8 @@ struct FuzzTarget: Sendable {
         + configurationTargets + cloudTargets + formTargets + browserTargets + policyTargets
         + iamTargets
         + encryptionTargets
-        + lockAndTagTargets + identityTokenTargets
+        + lockAndTagTargets + identityTokenTargets + foreignTargets
+    private static let foreignTargets: [FuzzTarget] = minIOTargets + siteTargets + serviceTargets
 }
 
 /// What an input says to do: its bytes, taken from the front. Zeros follow the last.

@@ -1,0 +1,79 @@
+import Core
+import IAM
+import S3
+
+@testable import MinIO
+
+let minIOTargets = [
+    FuzzTarget(name: "minio-archive", runCount: 1_500, seeds: { [archiveSeed] }, run: feedArchive),
+    FuzzTarget(
+        name: "minio-policy", runCount: 3_000, seeds: { [Array(policySeed.utf8)] },
+        run: feedBucketPolicy),
+]
+
+private let fileNames = [
+    "policies", "users", "groups", "svcaccts", "user_mappings", "group_mappings",
+    "stsuser_mappings",
+]
+private let policySeed =
+    #"{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":{"AWS":["*"]},"#
+    + #""Action":["s3:Get*","s3:ListBucket"],"Resource":["arn:aws:s3:::bucket/${aws:username}/*"],"#
+    + #""Condition":{"StringLike":{"s3:prefix":["a*"]},"IpAddress":{"aws:SourceIp":"10.0.0.0/8"}}},"#
+    + #"{"Effect":"Deny","NotAction":"s3:PutObject","NotResource":"arn:aws:s3:::bucket/?"}]}"#
+private let archiveSeed = Array(
+    [
+        #"{"p":\#(policySeed)}"#, #"{"alice":{"secretKey":"12345678","status":"enabled"}}"#,
+        #"{"g":{"status":"enabled","members":["alice"]}}"#,
+        #"{"service":{"secretKey":"12345678","status":"on","parent":"alice","#
+            + #""expiration":"2030-01-01T00:00:00Z","claims":{"sa-policy":"inherited-policy"}}}"#,
+        #"{"alice":{"policy":"p,readwrite"}}"#, #"{"g":{"policy":"p"}}"#, "null",
+    ].joined(separator: "\n").utf8)
+
+/// Each line of the input is a file of the archive. The input also overwrites a part of that zip
+/// file, since damage alone would seldom get past a checksum.
+private func feedArchive(_ input: [UInt8]) {
+    let files = input.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
+    var bytes = zipped(zip(fileNames, files).map { ("iam-assets/\($0).json", Array($1)) })
+    if let archive = try? IAMArchive(zip: bytes) {
+        let target = ImportTarget(
+            account: "tenant", directory: IAMDirectory(), now: WallTime(milliseconds: 0))
+        let plan = try? ImportPlan(archive, target: target)
+        for key in plan?.keysToCreate ?? [] {
+            let id = key.record.id
+            check(archive.users[id] != nil || archive.serviceAccounts[id] != nil, "a new key")
+        }
+    }
+    var script = Script(input.suffix(6))
+    let place = Int(script.number(UInt16.self)) % (bytes.count - 3)
+    for (offset, byte) in script.all().enumerated() { bytes[place + offset] = byte }
+    _ = try? IAMArchive(zip: bytes)
+    _ = try? IAMArchive(zip: input)
+}
+
+private func feedBucketPolicy(_ input: [UInt8]) {
+    for isVersioned in [false, true] {
+        let result = MinIOBucketPolicy.translate(input, bucket: "bucket", isVersioned: isVersioned)
+        guard let document = result.document else { continue }
+        check((try? JSONValue(parsing: document, depthMax: 16)) != nil, "the result is not JSON")
+    }
+}
+
+/// Without compression.
+private func zipped(_ files: [(name: String, content: [UInt8])]) -> [UInt8] {
+    func words(_ values: Int...) -> [UInt8] {
+        values.flatMap { [UInt8($0 & 0xFF), UInt8($0 >> 8 & 0xFF)] }
+    }
+    var (bytes, directory) = ([UInt8](), [UInt8]())
+    for (name, content) in files {
+        let (crc, size, start) = (Int(CRC32.of(content)), content.count, bytes.count)
+        let fields = words(20, 0, 0, 0, 0, crc, crc >> 16, size, size >> 16, size, size >> 16)
+        let tail = words(name.utf8.count, 0)
+        bytes += [words(0x4B50, 0x0403), fields, tail, Array(name.utf8), content].joined()
+        directory += [words(0x4B50, 0x0201, 20), fields, tail].joined()
+        directory += words(0, 0, 0, 0, 0, start, start >> 16) + Array(name.utf8)
+    }
+    let (size, start) = (directory.count, bytes.count)
+    return bytes + directory
+        + words(
+            0x4B50, 0x0605, 0, 0, files.count, files.count, size, size >> 16, start, start >> 16, 0)
+}
