@@ -62,7 +62,10 @@ struct ConsensusFaultTests {
             let number = await cluster.writeUntilTruncated()
             let newcomer = cluster.nodes[3].id
             try await cluster.join(newcomer)
-            #expect(cluster.shared.state.withLock { $0.snapshotCount } > 0)
+            let isSent = await TestCluster.wait {
+                cluster.shared.state.withLock { $0.snapshotCount } > 0
+            }
+            #expect(isSent)
             try await cluster.change(.promote(newcomer))
             let leader = try #require(await cluster.leader())
             let gone = try #require(cluster.founders.first { $0 != leader.me })
