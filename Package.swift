@@ -24,7 +24,7 @@ let standalone = ["-static-stdlib"]
 let isStandalone = BuildSettingCondition.when(platforms: [.linux], configuration: .release)
 /// A static link exports every symbol, for plug-ins. There are none, and the table takes 9 MB.
 let unexported = ["-Xlinker", "--no-export-dynamic"]
-/// See Sources/CCore/dispatch_open.c.
+/// See Sources/Base/CCore/dispatch_open.c.
 let wrappedOpen = ["-Xlinker", "--wrap=open"]
 
 /// For the ground that simulated nodes stand on, never for nodes: a twentieth of a world's time
@@ -364,7 +364,7 @@ let package = Package(
             swiftSettings: settings + [.unsafeFlags(standalone, isStandalone)],
             linkerSettings: [.unsafeFlags(standalone + unexported + wrappedOpen, isStandalone)]),
 
-        .target(name: "CTestDefaults", path: "Tests/CTestDefaults"),
+        .target(name: "CTestDefaults", path: "Tests/Unit/CTestDefaults"),
         tests("Core", ["Core"]),
         tests("Raft", ["Raft", "Simulation"]),
         tests("Placement", ["Placement"]),
@@ -399,7 +399,7 @@ let package = Package(
         // What two test targets need: the catalogue as a dictionary.
         .target(
             name: "ObjectStoreModel", dependencies: ["Core", "Messages", "ObjectStore", nioCore],
-            path: "Tests/ObjectStoreModel", swiftSettings: settings + [noOptimization]),
+            path: "Tests/Unit/ObjectStoreModel", swiftSettings: settings + [noOptimization]),
         tests("ObjectStore", ["ObjectStore", "ObjectStoreModel", "Catalogue", "Migration"]),
         tests(
             "Gateway",

@@ -47,7 +47,7 @@ require_docker() {
 
 # The version that dstnode reports.
 source_version() {
-    local file=Sources/Telemetry/BuildInfo.swift
+    local file=Sources/Program/Telemetry/BuildInfo.swift
     sed -n 's/.*static let version = "\(.*\)"$/\1/p' "$ROOT/$file" | grep . || die "$file has no version"
 }
 
@@ -119,7 +119,7 @@ install_glewlwyd() {
     unpack_package glewlwyd
 }
 
-# For Tests/Integration/event_receivers.py. The binary of redis-server is in redis-tools.
+# For Tests/System/support/event_receivers.py. The binary of redis-server is in redis-tools.
 install_brokers() {
     install_packages librdkafka1 redis-tools
     command -v nats-server >/dev/null || unpack_package nats-server
@@ -165,7 +165,7 @@ install_test_environment() {
 install_clients() {
     install_packages python3 python3-venv rclone restic s3cmd curl openssl
     local clients=$ROOT/.build/test-clients
-    install_test_environment "$clients" "$ROOT/Tests/Integration/requirements.txt"
+    install_test_environment "$clients" "$ROOT/Tests/System/requirements.txt"
     PYTHON=$clients/bin/python3
     export PATH=$clients/bin:$PATH
     # AWS CLI 2 is not on PyPI. Without micromamba its tests skip, or fail where CI=true.

@@ -5,7 +5,7 @@ Creates release-VERSION.tar.xz (the data directories and a backup), release-VERS
 cluster's throw-away secrets and what it holds) and release-VERSION-metrics.txt beside this script.
 release-VERSION-all.tar.xz and .json hold one node with NODE_TYPE=all and five disks.
 Needs release 0.3.0 or later, boto3, GNU tar and xz.
-Tests/Integration/test_release_fixture.py opens every fixture with the current binary.
+Tests/System/cluster/test_release_fixture.py opens every fixture with the current binary.
 
 Run it once per release, and never replace the fixture of an earlier one.
 

@@ -52,7 +52,7 @@ install_sources() {
 }
 
 # prepare DIRECTORY CODE: makes what several test processes would otherwise each try to make.
-prepare() { as_root env "PATH=$PATH" "PYTHONPATH=Tests/Integration:Tests/ComposeTests:Tests/$1" "$PYTHON" -c "$2"; }
+prepare() { as_root env "PATH=$PATH" "PYTHONPATH=Tests/Integration:Tests/Deploy/compose:Tests/$1" "$PYTHON" -c "$2"; }
 
 integration_setup() {
     install_packages gcc libc6-dev prometheus
@@ -93,7 +93,7 @@ console_setup() {
     if ! command -v chromium >/dev/null; then
         [ "${CI:-}" != true ] || die "the console tests need chromium"
     else
-        install_test_environment "$CONSOLE_TOOLS" Tests/Console/requirements.txt
+        install_test_environment "$CONSOLE_TOOLS" Tests/System/console/requirements.txt
     fi
 }
 

@@ -73,9 +73,9 @@ sanitize() {
     mkdir -p "$build"
     if [ "$1" = thread ]; then
         # Named for its content: a build relinks when its command changes, not when this file does.
-        wrappers=$ROOT/$build/wrappers-$(cksum <Tests/Sanitizers/thread.c | cut -d ' ' -f 1).o
+        wrappers=$ROOT/$build/wrappers-$(cksum <Tests/Unit/Sanitizers/thread.c | cut -d ' ' -f 1).o
         clang -Wall -Wextra -Werror -Wno-dollar-in-identifier-extension -O1 -fPIC \
-            -c Tests/Sanitizers/thread.c -o "$wrappers"
+            -c Tests/Unit/Sanitizers/thread.c -o "$wrappers"
         for symbol in __tsan_external_write swift_release "\$ss25isKnownUniquelyReferencedySbxzRlzClF"; do
             flags+=(-Xlinker "--wrap=$symbol")
         done
