@@ -25,7 +25,7 @@ from types import SimpleNamespace
 from typing import Any
 
 HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "Integration"))
+sys.path[:0] = [str(HERE.parent / "System" / part) for part in ("support", "cluster", "faults")]
 
 import features_v3
 import stored_v4

@@ -31,13 +31,19 @@ copy_release_build() {
         precompiled repositories workspace-state.json "$(readlink release)" "$1")
 }
 
+# The names of this package's modules. Not every folder's: some are named like a dependency's module.
+own_modules() {
+    find "$ROOT/Sources" \( -name '*.docc' -o -name include -o -name module.modulemap \) -prune -printf '%h\n' |
+        sed 's|.*/||'
+    basename -a "$ROOT"/Tests/Unit/*/ FuzzTests dstoragePackageTests
+}
+
 # copy_dependencies DIRECTORY: the release build without this package's modules.
 copy_dependencies() {
-    local path name
+    local name
     copy_release_build "$1" || return
-    for path in "$ROOT"/{Sources,Tests}/*/ FuzzTests dstoragePackageTests; do
-        name=$(basename "$path")
-        rm -rf "$1/release/$name"{,.*} "$1/release/Modules/$name".* || return
+    for name in $(own_modules); do
+        rm -rf "$1/release/$name"{,.*} "$1/release/Modules/$name".* "$1/release/ModuleCache"/*/"$name"-*.pcm* || return
     done
 }
 

@@ -15,11 +15,11 @@ declare -A MARKERS=(
     [more]="$IN_CI and not cpu and not quick" [extended]="not $IN_CI"
 )
 
-# suite NAME DIRECTORY JOBS [GROUP]
+# suite NAME DIRECTORY JOBS [GROUP]: an empty DIRECTORY means the testpaths of pytest.ini.
 suite() {
     local workers=${TEST_JOBS:-$3}
     [ "$workers" != 1 ] || workers=0
-    step "$1${4:+-$4}" "${LAUNCHER[@]}" "$PYTHON" -m pytest -v "Tests/$2" -n "$workers" --durations 0 \
+    step "$1${4:+-$4}" "${LAUNCHER[@]}" "$PYTHON" -m pytest -v ${2:+"Tests/$2"} -n "$workers" --durations 0 \
         --durations-min 2 -m "${MARKERS[${4:-all}]}" -k "$FILTER"
 }
 
@@ -52,7 +52,7 @@ install_sources() {
 }
 
 # prepare DIRECTORY CODE: makes what several test processes would otherwise each try to make.
-prepare() { as_root env "PATH=$PATH" "PYTHONPATH=Tests/Integration:Tests/Deploy/compose:Tests/$1" "$PYTHON" -c "$2"; }
+prepare() { as_root env "PATH=$PATH" "PYTHONPATH=Tests/System/support:Tests/Deploy/compose:Tests/$1" "$PYTHON" -c "$2"; }
 
 integration_setup() {
     install_packages gcc libc6-dev prometheus
@@ -61,7 +61,7 @@ integration_setup() {
     install_chromium
     install_vault
 }
-integration_suite() { suite integration Integration "$JOBS" "$@"; }
+integration_suite() { suite integration '' "$JOBS" "$@"; }
 
 # For the integration tests. Without micromamba they skip.
 terraform_setup() {
@@ -72,17 +72,17 @@ terraform_setup() {
 }
 
 proof_setup() { install_packages gcc libc6-dev iproute2 iptables; }
-proof_suite() { root_suite proof Proof 1 "$@"; }
+proof_suite() { root_suite proof System/proof 1 "$@"; }
 
 # upgrade_suite [RELEASE]: after previous_build, which leaves no path where it skips.
 upgrade_suite() {
     local binary
     binary=$(<"$LOGS/${1:-previous}.path")
-    [ -z "$binary" ] || DSTNODE_PREVIOUS=$binary suite "upgrade${1:+-$1}" Upgrade 2
+    [ -z "$binary" ] || DSTNODE_PREVIOUS=$binary suite "upgrade${1:+-$1}" System/upgrade 2
 }
 
 monitoring_setup() { install_packages prometheus prometheus-alertmanager; }
-monitoring_suite() { suite monitoring MonitoringTests 1 "$@"; }
+monitoring_suite() { suite monitoring Deploy/monitoring 1 "$@"; }
 
 CONSOLE_TOOLS=$ROOT/.build/console-tests
 
@@ -99,14 +99,14 @@ console_setup() {
 
 console_suite() {
     if command -v chromium >/dev/null; then
-        PYTHON=$CONSOLE_TOOLS/bin/python3 suite console Console 1 "$@"
+        PYTHON=$CONSOLE_TOOLS/bin/python3 suite console System/console 1 "$@"
     else
         say "SKIPPED console tests: install chromium"
     fi
 }
 
 cloud_setup() { install_packages dnsmasq-base iproute2 valgrind binutils; }
-cloud_suite() { root_suite cloud CloudTests "$JOBS" "$@"; }
+cloud_suite() { root_suite cloud Deploy/cloud "$JOBS" "$@"; }
 
 templates_setup() { cloud/tests/check --install; }
 templates_suite() { step "templates${1:+-$1}" cloud/tests/check "$FILTER" -m "${MARKERS[${1:-all}]}"; }
@@ -114,16 +114,16 @@ templates_suite() { step "templates${1:+-$1}" cloud/tests/check "$FILTER" -m "${
 packaging_setup() {
     install_packages systemd-container debootstrap debian-archive-keyring lintian debhelper dpkg-dev \
         iproute2 openssl mandoc zsh fish
-    prepare PackagingTests 'import machines; machines.base_root()'
+    prepare Deploy/packaging 'import machines; machines.base_root()'
 }
-packaging_suite() { root_suite packaging PackagingTests 1 "$@"; }
+packaging_suite() { root_suite packaging Deploy/packaging 1 "$@"; }
 
 compose_setup() {
     [ "$(id -u)" = 0 ] || die "the compose tests cut containers off the network: run this as root"
     install_packages openssl iptables util-linux
-    prepare ComposeTests 'import engine; engine.prepare()'
+    prepare Deploy/compose 'import engine; engine.prepare()'
 }
-compose_suite() { suite compose ComposeTests 1 "$@"; }
+compose_suite() { suite compose Deploy/compose 1 "$@"; }
 
 helm_setup() {
     local prefix=$ROOT/.build/kubernetes
@@ -131,13 +131,13 @@ helm_setup() {
     install_conda_packages "$prefix" kubernetes-server=1.34.3 kubernetes-client=1.34.3 etcd=3.4.16 || return 0
     [ "$(id -u)" = 0 ] || die "the Helm tests serve DNS on port 53 and set the owners of volumes: run this as root"
     install_packages dnsmasq-base openssl prometheus
-    prepare Helm 'import engine; engine.prepare()'
+    prepare Deploy/helm 'import engine; engine.prepare()'
     export KUBERNETES_PREFIX=$prefix
 }
 
 helm_suite() {
     if [ -n "${KUBERNETES_PREFIX:-}" ]; then
-        suite helm Helm 1 "$@"
+        suite helm Deploy/helm 1 "$@"
     else
         say "SKIPPED Helm tests: install micromamba"
     fi
@@ -145,6 +145,6 @@ helm_suite() {
 
 release_setup() {
     install_packages binutils
-    prepare Release 'import images; images.build_image()'
+    prepare Deploy/release 'import images; images.build_image()'
 }
-release_suite() { suite release Release 1 "$@"; }
+release_suite() { suite release Deploy/release 1 "$@"; }

@@ -58,14 +58,15 @@ def write_context(context):
             (context / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(CHECKOUT / name, context / name)
     sources = context / "Sources"
-    targets = sorted({path.name for path in sources.iterdir() if not any(path.rglob("*.swift"))} - EXPENSIVE)
-    (sources / "dstnode").mkdir()
-    (sources / "dstnode/main.swift").write_text("".join(f"import {name}\n" for name in targets) + MAIN)
+    c_targets = {path.parent.name for name in ("include", "module.modulemap") for path in sources.rglob(name)}
+    targets = sorted(c_targets - EXPENSIVE)
+    (sources / "Program/dstnode").mkdir()
+    (sources / "Program/dstnode/main.swift").write_text("".join(f"import {name}\n" for name in targets) + MAIN)
     # The link wraps `open` with this file of CCore.
-    shutil.copy(sources / "CCore/dispatch_open.c", sources / "CBuild")
+    shutil.copy(sources / "Base/CCore/dispatch_open.c", sources / "Program/CBuild")
     # And these are all that CSQLite needs of it.
     for name in ("checksums.c", "include/CCore.h"):
-        shutil.copy(sources / "CCore" / name, sources / "CSQLite")
+        shutil.copy(sources / "Base/CCore" / name, sources / "Base/CSQLite")
     with (context / "Package.swift").open("a") as manifest:
         manifest.write('package.targets.first { $0.name == "CSQLite" }?.dependencies = []\n')
         names = ", ".join(f'"{name}"' for name in targets)

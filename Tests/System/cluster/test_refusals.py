@@ -28,7 +28,7 @@ def small_cluster(name, gateways=1, **settings):
 
 def preload(cluster, name):
     library = cluster.directory / f"{name}.so"
-    source = Path(__file__).with_name(f"{name}.c")
+    source = Path(__file__).resolve().parents[1] / f"support/{name}.c"
     subprocess.run(
         ["cc", "-Wall", "-Werror", "-shared", "-fPIC", "-o", library, source, "-ldl"], check=True
     )

@@ -33,7 +33,7 @@ from stalling_source import StallingSource
 from test_recovery import offline
 
 HERE = Path(__file__).resolve().parent
-FIXTURES = HERE.parent / "Fixtures"
+FIXTURES = HERE.parents[1] / "Fixtures"
 BUCKET = "fixture"
 
 
@@ -501,7 +501,11 @@ class EveryRelease(unittest.TestCase):
             later = subprocess.run(
                 [sys.executable, "-m", "unittest", "test_release_fixture", "-k", "test_release_fixture.Release"],
                 cwd=HERE,
-                env={**os.environ, **clock_ahead(Path(directory), 20 * 366 * 86400)},
+                env={
+                    **os.environ,
+                    "PYTHONPATH": f"{HERE.parent / 'support'}:{HERE.parent / 'faults'}",
+                    **clock_ahead(Path(directory), 20 * 366 * 86400),
+                },
                 capture_output=True,
                 text=True,
                 check=False,

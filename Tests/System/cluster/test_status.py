@@ -51,7 +51,7 @@ class Figures(StatusCase):
         cluster = Cluster("figures", storage=3, METADATA_RANGES=4)
         cluster.node("g2").environment["INLINE_LIMIT"] = "1KiB"
         library = cluster.directory / "free_space.so"
-        source = Path(__file__).resolve().parent / "free_space.c"
+        source = Path(__file__).resolve().parents[1] / "support/free_space.c"
         subprocess.run(
             ["cc", "-Wall", "-Werror", "-shared", "-fPIC", "-o", library, source, "-ldl"],
             check=True,

@@ -21,7 +21,7 @@ from rollback import metric, put_many
 from sqlite_files import connect, wait_for_checksums
 from writers import Writers
 
-sys.path.append(str(Path(__file__).resolve().parent.parent / "Proof"))
+sys.path.append(str(Path(__file__).resolve().parent.parent / "proof"))
 
 from audit import Audit, segment_path
 

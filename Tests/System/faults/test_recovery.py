@@ -18,7 +18,7 @@ from cluster import DSTNODE, Cluster, plain_environment, s3_client, wait_until
 from cluster_case import ClusterCase
 from content import KIB, MIB, content
 
-FIXTURES = Path(__file__).resolve().parents[1] / "Fixtures"
+FIXTURES = Path(__file__).resolve().parents[2] / "Fixtures"
 BUCKET = "data"
 SIZES = {"empty": 0, "inline": 100, "chunk": 300 * KIB, "chunks": 8 * MIB + 5}
 CONFIG = 78

@@ -11,7 +11,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 HERE = Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE), str(HERE.parent / "Integration")]
+sys.path[:0] = [str(HERE), str(HERE.parent / "support")]
 
 from all_in_one import AllInOneCluster
 from cluster import wait_until

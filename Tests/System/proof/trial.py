@@ -13,7 +13,7 @@ from dataclasses import asdict
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE), str(HERE.parent / "Integration")]
+sys.path[:0] = [str(HERE), str(HERE.parent / "support")]
 
 from aftermath import copies_in_place, repair, rest, restart_later, rot, settle
 from cluster import DSTNODE, LOGS

@@ -7,7 +7,7 @@ from pathlib import Path
 from cluster import wait_until
 from content import MIB
 
-sys.path.append(str(Path(__file__).resolve().parent.parent / "Proof"))
+sys.path.append(str(Path(__file__).resolve().parent.parent / "proof"))
 
 from audit import Audit, is_coded
 

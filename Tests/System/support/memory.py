@@ -24,7 +24,8 @@ def resident(node):
 
 def limit(file, name):
     """A number that the program bounds itself by, from its source."""
-    text = (SOURCES / f"{file}.swift").read_text()
+    [path] = SOURCES.glob(f"*/{file}.swift")
+    text = path.read_text()
     found = re.search(rf" (?:let|var) {name} = (\d+)(?: << (\d+))?$", text, re.M)
     assert found, f"{file}.swift has no plain number {name}"
     return int(found[1]) << int(found[2] or 0)

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from cluster import wait_until
 
-SOURCES = Path(__file__).resolve().parents[3] / "Sources"
+SOURCES = Path(__file__).resolve().parents[3] / "Sources/Base"
 PAGE = 4096
 
 

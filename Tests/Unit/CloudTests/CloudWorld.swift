@@ -95,7 +95,7 @@ final class FakeCloud: Sendable {
 
     /// - Parameter state: JSON that replaces parts of its state.
     init(_ cloud: String, state: String = "{}") throws {
-        let folder = URL.currentDirectory().appending(path: "Tests/Unit/CloudTests")
+        let folder = URL.currentDirectory().appending(path: "Tests/Deploy/cloud")
         let process = Process()
         process.executableURL = URL(fileURLWithPath: "/usr/bin/env")
         process.arguments = [

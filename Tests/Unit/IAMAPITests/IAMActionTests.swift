@@ -166,7 +166,7 @@ struct IAMActionTests {
     }
 
     @Test func `the reference lists exactly the actions`() throws {
-        let root = #filePath.split(separator: "/", omittingEmptySubsequences: false).dropLast(3)
+        let root = #filePath.split(separator: "/", omittingEmptySubsequences: false).dropLast(4)
         let path = (root + ["docs/reference/iam-api.md"]).joined(separator: "/")
         let sections = try String(contentsOfFile: path, encoding: .utf8).components(
             separatedBy: "\n## ")

@@ -1,5 +1,6 @@
 import Foundation
 import Synchronization
+import Testing
 
 /// The repository as the tests see it: text files, line by line.
 struct SourceTree {
@@ -52,14 +53,17 @@ struct SourceTree {
         }
     }
 
-    /// Modules: the folders of Sources that hold Swift.
-    static func modules() throws -> [String] {
-        let folders = try FileManager.default.contentsOfDirectory(
-            atPath: root.appendingPathComponent("Sources").path)
-        return try folders.sorted().filter {
-            try FileManager.default.subpathsOfDirectory(atPath: "\(root.path)/Sources/\($0)")
-                .contains { $0.hasSuffix(".swift") }
+    /// The folder of each Swift module, by name. A module is a folder X with a page X.docc/X.md.
+    static func modules() throws -> [String: String] {
+        try files(in: "Sources", ending: ".md").reduce(into: [:]) { modules, page in
+            let folder = page.split(separator: "/").dropLast(2)
+            guard let name = folder.last, page.hasSuffix("/\(name).docc/\(name).md") else { return }
+            modules[String(name)] = folder.joined(separator: "/")
         }
+    }
+
+    static func folder(of module: String) throws -> String {
+        try #require(modules()[module], "there is no module \(module)")
     }
 }
 

@@ -27,7 +27,7 @@ import Testing
 
     @Test(arguments: pureModules)
     func `pure modules stay pure`(module: String) throws {
-        try check(["Sources/\(module)"], "a banned import") { line in
+        try check([SourceTree.folder(of: module)], "a banned import") { line in
             !Self.impureImports.contains { line.text.hasPrefix("import \($0)") }
         }
     }
@@ -85,15 +85,12 @@ import Testing
     }
 
     @Test func `cores get time and chance through the door`() throws {
-        let folders = [
-            "Sources/Metadata/Raft", "Sources/Cluster/Placement", "Sources/Protocols/S3", "Sources/Protocols/S3Base",
-            "Sources/Protocols/S3Lifecycle", "Sources/Metadata/Catalogue",
-        ]
+        let modules = ["Raft", "Placement", "S3", "S3Base", "S3Lifecycle", "Catalogue"]
         let words = [
             ".now", "Date()", "UUID()", "SystemRandomNumberGenerator", "SystemClocks",
             "ContinuousClock", "clock_gettime",
         ]
-        try check(folders.filter { try !SourceTree.files(in: $0).isEmpty }, "own time") { line in
+        try check(modules.map(SourceTree.folder), "own time") { line in
             let code = line.code
             if words.contains(where: { code.has($0) }) { return false }
             let draws =
@@ -107,7 +104,8 @@ import Testing
     /// would not play the same world twice.
     @Test func `what worlds play does not go by addresses in memory`() throws {
         let unplayed = [
-            "Sources/Server/HTTPServer/", "Sources/Protocols/Wire/PortListener", "Sources/Program/NodeAssembly/",
+            "Sources/Server/HTTPServer/", "Sources/Protocols/Wire/PortListener",
+            "Sources/Program/NodeAssembly/",
             "Sources/Program/Telemetry/", "Sources/Program/Benchmark/",
         ]
         try check(["Sources"], "name it by an id or a number") { line in
@@ -130,18 +128,18 @@ import Testing
     }
 
     @Test func `modules don't print`() throws {
-        for module in try SourceTree.modules() where module != "CLI" {
-            try check(["Sources/\(module)"], "prints") { line in
+        for (module, folder) in try SourceTree.modules() where module != "CLI" {
+            try check([folder], "prints") { line in
                 !line.code.trimmingCharacters(in: .whitespaces).hasPrefix("print(")
             }
         }
     }
 
     @Test func `every module has its page`() throws {
-        for module in try SourceTree.modules() where module != "Messages" {
-            let page = "Sources/\(module)/\(module).docc/\(module).md"
-            let path = SourceTree.root.appendingPathComponent(page).path
-            #expect(FileManager.default.fileExists(atPath: path), "\(page) is missing")
+        let folders = try SourceTree.modules().values.map { $0 + "/" }
+        let files = try FileManager.default.subpathsOfDirectory(atPath: "Sources")
+        for file in files.map({ "Sources/" + $0 }) where file.hasSuffix(".swift") {
+            #expect(folders.contains(where: file.hasPrefix), "\(file): X.docc/X.md is missing")
         }
     }
 

@@ -18,7 +18,7 @@ from pathlib import Path
 from render import SECRETS, render
 
 ROOT = Path(__file__).resolve().parents[3]
-for part in ("Integration", "PackagingTests", "CloudTests"):
+for part in ("System/support", "Deploy/packaging", "Deploy/cloud"):
     sys.path.insert(0, str(ROOT / "Tests" / part))
 
 from cloud_cluster import ZONES, FakeCloud, instance

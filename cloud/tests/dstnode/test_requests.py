@@ -20,7 +20,7 @@ from unittest import mock
 from urllib.parse import parse_qsl
 
 HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parents[2] / "Tests" / "CloudTests" / "fakes"))
+sys.path.insert(0, str(HERE.parents[2] / "Tests/Deploy/cloud/fakes"))
 sys.dont_write_bytecode = True
 
 import fake_aws  # noqa: E402
