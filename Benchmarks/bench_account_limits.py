@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """What a noisy account gets under its limits, and what a quiet one gets beside it.
 
-    DSTNODE=... Benchmarks/bench_account_limits.py [SECONDS]
+    scripts/bench account-limits [SECONDS]
 
 The noisy account downloads on 96 connections, which pause for 0.1 s after SlowDown. The quiet one
 downloads 1 MiB at a time through the first gateway.

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
-"""Measures what the audit log costs in small-PUT throughput. Not run in CI.
+"""Measures what the audit log costs in small-PUT throughput.
 
-    DSTNODE=.build/release/dstnode Benchmarks/bench_audit.py
+    scripts/bench audit
 
 One cluster has a gateway for each sink and two with AUDIT_LOG=off. Each round loads them one after
 another in random order, and divides each rate by that of the first gateway without a log. The

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
-"""Measures what a bucket policy of 20 statements costs in small-GET throughput. Not run in CI.
+"""Measures what a bucket policy of 20 statements costs in small-GET throughput.
 
-    DSTNODE=.build/release/dstnode Benchmarks/bench_authorization.py
+    scripts/bench authorization
 
 Each round loads three buckets through one gateway in random order: two without a policy, read by
 their owner, and one that only the last of its 20 statements opens to the reader. Every statement

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
-"""Measures backup and restore against a plain copy of the catalogue's files. Not run in CI.
+"""Measures backup and restore against a plain copy of the catalogue's files.
 
-    DSTNODE=.build/release/dstnode Benchmarks/bench_backup.py --objects 1000000
+    scripts/bench backup --objects 1000000
 
 All nodes, the client and the target share this machine. Prints JSON. Needs Linux, for /proc.
 """

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
-"""Measures the change log: its cost in small PUTs, and the delay of events and replicas. Not run in CI.
+"""Measures the change log: its cost in small PUTs, and the delay of events and replicas.
 
-    DSTNODE=.build/release/dstnode Benchmarks/bench_changes.py cost|delay
+    scripts/bench changes cost|delay
 
 cost: each round loads one bucket in every mode, in random order, and divides each rate by that
 without a consumer. "control" has none either, and shows the noise. "log" has a paused target, so

@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
-"""Times how long the console takes to open folders of a bucket on a running cluster. Not run in CI.
+"""Times how long the console takes to open folders of a bucket on a running cluster.
 
     . .dstorage/client.env
-    .build/console-tests/bin/python3 Benchmarks/bench_folder.py BUCKET [PREFIX...]
+    scripts/bench folder BUCKET [PREFIX...]
 
 It only reads. The gateway, which must be on 127.0.0.1, and the key come from AWS_ENDPOINT_URL,
 AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Without a prefix it opens each folder on the path of the
@@ -17,10 +16,7 @@ import json
 import os
 import statistics
 import sys
-from pathlib import Path
 from urllib.parse import quote
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "Integration"))
 
 from cluster import s3_client
 from console_case import CONSOLE, DESKTOP, TIMEOUT_MILLISECONDS, shared_browser

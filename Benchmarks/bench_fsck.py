@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
-"""Measures `dstnode fsck` on objects of one chunk each. Not run in CI.
+"""Measures `dstnode fsck` on objects of one chunk each.
 
-    DSTNODE=.build/release/dstnode Benchmarks/bench_fsck.py --chunks 1000000
+    scripts/bench fsck --chunks 1000000
 
 All nodes share this machine. A million chunks need about 40 GB of disk. Prints JSON.
 """

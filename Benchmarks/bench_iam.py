@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Measures what five IAM groups cost in small-GET throughput, and times revocations. Prints JSON.
 
-    DSTNODE=.build/release/dstnode Benchmarks/bench_iam.py
+    scripts/bench iam
 
 Each round loads one gateway with three keys in random order: two of the account, whose ratio shows the noise, and one of
 an IAM user. Each of its groups has a policy with a Deny and two Allows for s3:GetObject. Only the last Allow applies.

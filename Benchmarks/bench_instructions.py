@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
-"""Counts a node's instructions and allocations for each small request. Not run in CI.
+"""Counts a node's instructions and allocations for each small request.
 
-    DSTNODE=.build/release/dstnode Benchmarks/bench_instructions.py
+    scripts/bench instructions
 
 The node runs under valgrind's callgrind, so the counts hardly depend on the machine's load.
 Requests are presigned, and come one at a time. Of several batches, the one with the least

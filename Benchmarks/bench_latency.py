@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Throughput of one large GET and one large PUT with delay between nodes. Needs root.
 
-    DSTNODE=.build/release/dstnode python3 Benchmarks/bench_latency.py [DELAY_MS ...]
+    scripts/bench latency [DELAY_MS ...]
 
 The delay is one way, and the client has none. Coordinators and storage nodes are in three zones;
 the gateway runs beside no storage node, so every chunk crosses a delayed link. A Python process

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
-"""Measures how many objects a lifecycle rule expires in a second. Not run in CI.
+"""Measures how many objects a lifecycle rule expires in a second.
 
-    DSTNODE=.build/release/dstnode Benchmarks/bench_lifecycle.py --objects 200000
+    scripts/bench lifecycle --objects 200000
 
 Three coordinators and three storage nodes share this machine. The time runs from the request that
 stores the rule until the bucket is empty. Prints JSON.

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
-"""Measures a scrape of /metrics on each role. Not run in CI.
+"""Measures a scrape of /metrics on each role.
 
-    DSTNODE=.build/release/dstnode Benchmarks/bench_metrics.py
+    scripts/bench metrics
 
 Times are the client's, over one connection on loopback, as Prometheus keeps one. The coordinator
 is the system leader, which exports the most. Prints JSON.

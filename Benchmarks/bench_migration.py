@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
-"""Measures a migration's speed against rclone's, and the gateway's memory. Not run in CI.
+"""Measures a migration's speed against rclone's, and the gateway's memory.
 
-    MINIO_SERVER=... DSTNODE=.build/release/dstnode Benchmarks/bench_migration.py speed
-    DSTNODE=.build/release/dstnode Benchmarks/bench_migration.py memory
+    MINIO_SERVER=... scripts/bench migration speed
+    scripts/bench migration memory
 
 `speed` copies the same buckets of one MinIO with each tool, into a fresh cluster each time. `memory` migrates tiny
 objects from a synthetic S3 source. All processes share this machine. Prints JSON. Needs Linux, for /proc.

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
-"""Compares the request and transfer rates of two binaries, in alternating pairs. Not run in CI.
+"""Compares the request and transfer rates of two binaries, in alternating pairs.
 
-    DSTNODE=.build/release/dstnode Benchmarks/bench_pairs.py OTHER_DSTNODE
+    scripts/bench pairs OTHER_DSTNODE
 
 Each run has a new cluster of ten processes. Prints DSTNODE's rates over the other's, as Markdown.
 """

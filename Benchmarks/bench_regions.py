@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Latency and throughput of one client in a cluster across three regions. Needs root.
 
-    DSTNODE=.build/release/dstnode python3 Benchmarks/bench_regions.py [ROUND_TRIP_MS ...]
+    scripts/bench regions [ROUND_TRIP_MS ...]
 
 A gateway is near if the leader of the bucket's range is in its region, and far otherwise.
 """

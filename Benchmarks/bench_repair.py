@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
-"""Measures the rebuild of one of five storage nodes against a plain synced copy. Not run in CI.
+"""Measures the rebuild of one of five storage nodes against a plain synced copy.
 
-    DSTNODE=.build/release/dstnode Benchmarks/bench_repair.py --mebibytes 5120
+    scripts/bench repair --mebibytes 5120
 
 Fills two clusters in turn. The first is rebuilt without clients, the second while a client measures
 its latency. Times exclude REPAIR_DELAY. All nodes and the client share this machine. Prints JSON.

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
-"""Measures one bucket as it grows, and the CPU of an idle cluster. Not run in CI.
+"""Measures one bucket as it grows, and the CPU of an idle cluster.
 
-    DSTNODE=.build/release/dstnode Benchmarks/bench_scale.py --objects 2000000 20000000 --operations
+    scripts/bench scale --objects 2000000 20000000 --operations
 
 Ten processes and the client share this machine. The bucket is filled with objects of 64 bytes, and
 needs about 2 kB of disk for each. GET, HEAD and LIST (100 keys) go to keys drawn from all of it, and

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
-"""Measures client errors and latency while one node is stopped, slow or restarting. Not run in CI.
+"""Measures client errors and latency while one node is stopped, slow or restarting.
 
-    DSTNODE=.build/release/dstnode Benchmarks/bench_slow_node.py
+    scripts/bench slow-node
 
 Each fault begins with its measurement and lasts to its end. Prints Markdown.
 """

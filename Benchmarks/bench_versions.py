@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
-"""Measures what old versions and delete markers cost a plain GET and a listing. Not run in CI.
+"""Measures what old versions and delete markers cost a plain GET and a listing.
 
-    DSTNODE=.build/release/dstnode Benchmarks/bench_versions.py
+    scripts/bench versions
 
 get:  a 1 KiB key with --count versions, against one in an unversioned bucket.
 list: ListObjectsV2 of a bucket whose ten objects are spread among --count deleted keys, each with
