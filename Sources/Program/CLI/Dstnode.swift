@@ -9,20 +9,45 @@ struct Dstnode: AsyncParsableCommand {
         commandName: "dstnode",
         abstract: "A distributed, S3-compatible object store.",
         version: BuildInfo.version,
-        subcommands: [
-            StartCommand.self, ServerCommand.self,
-            ConfigCommand.self, StatusCommand.self, UserCommand.self,
-            KeyCommand.self, IAMCommand.self,
-            BucketCommand.self, ApplyCommand.self, MigrateCommand.self,
-            TargetCommand.self, NotificationCommand.self, BucketReplicationCommand.self,
-            PolicyCommand.self,
-            TokenCommand.self, NodeCommand.self, DiskCommand.self, DrainCommand.self,
-            UpgradeCommand.self,
-            BackupCommand.self, RestoreCommand.self, RecoverCommand.self, HoldCommand.self,
-            SalvageCommand.self, FsckCommand.self, ScrubCommand.self, RepairCommand.self,
-            ErasureCommand.self, SettingsCommand.self, EncryptionCommand.self, DiscoverCommand.self,
-            SecretCommand.self, HealthCommand.self, BenchCommand.self, ProveCommand.self,
-            SimulateCommand.self, DevCommand.self, VersionCommand.self,
+        groupedSubcommands: [
+            CommandGroup(
+                name: "Setup",
+                subcommands: [
+                    StartCommand.self, ServerCommand.self, DevCommand.self, ConfigCommand.self,
+                    DiscoverCommand.self, SecretCommand.self, VersionCommand.self,
+                ]),
+            CommandGroup(
+                name: "Monitoring", subcommands: [StatusCommand.self, HealthCommand.self]),
+            CommandGroup(
+                name: "Access",
+                subcommands: [
+                    KeyCommand.self, IAMCommand.self, UserCommand.self, PolicyCommand.self,
+                ]),
+            CommandGroup(
+                name: "Bucket",
+                subcommands: [
+                    BucketCommand.self, ApplyCommand.self, MigrateCommand.self, TargetCommand.self,
+                    NotificationCommand.self, BucketReplicationCommand.self,
+                ]),
+            CommandGroup(
+                name: "Cluster",
+                subcommands: [
+                    NodeCommand.self, DiskCommand.self, DrainCommand.self, TokenCommand.self,
+                    SettingsCommand.self, ErasureCommand.self, EncryptionCommand.self,
+                    UpgradeCommand.self,
+                ]),
+            CommandGroup(
+                name: "Integrity",
+                subcommands: [FsckCommand.self, ScrubCommand.self, RepairCommand.self]),
+            CommandGroup(
+                name: "Backup and recovery",
+                subcommands: [
+                    BackupCommand.self, RestoreCommand.self, RecoverCommand.self,
+                    SalvageCommand.self, HoldCommand.self,
+                ]),
+            CommandGroup(
+                name: "Testing",
+                subcommands: [ProveCommand.self, BenchCommand.self, SimulateCommand.self]),
         ])
 }
 

@@ -3,6 +3,8 @@ import Foundation
 
 /// What people read: results on standard output, complaints and progress on standard error.
 enum Terminal {
+    static var isOutputInteractive: Bool { isatty(STDOUT_FILENO) == 1 }
+
     static func say(_ text: String) { write(inert(text) + "\n", to: STDOUT_FILENO) }
 
     static func complain(_ text: String) { write(inert(text) + "\n", to: STDERR_FILENO) }

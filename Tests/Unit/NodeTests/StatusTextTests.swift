@@ -31,6 +31,42 @@ import Testing
         #expect(text.contains("system  c1      2"))
     }
 
+    @Test func `the summary has the verdict, space, redundancy and the next step`() {
+        var report = report
+        report.usage = .init(objects: 12, bytes: 3 << 20)
+        report.space = .init(usedBytes: 9 << 20, freeBytes: 6 << 30, usableBytes: 2 << 30)
+        report.mayFail = .init(
+            catalogue: .init(disks: 1, machines: 1, zones: 0),
+            chunks: .init(disks: 2, machines: 2, zones: 0))
+        #expect(
+            StatusSummary(of: report).text == """
+                Healthy
+                Space:       3 MiB in 12 objects, about 2 GiB free for objects
+                Redundancy:  survives the loss of 1 disk or 1 machine
+                Next:        Nothing to do.
+                """)
+        report.partitions.missingCopies = 1
+        #expect(StatusSummary(of: report).text.hasPrefix("Healthy, with repairs queued\n"))
+        (report.isStale, report.problems) = (true, ["no quorum"])
+        #expect(StatusSummary(of: report).text.hasPrefix("Unavailable: 1 problem\n  no quorum\n"))
+    }
+
+    @Test(arguments: [
+        (0, "Needs attention", "Repair needs 3 storage nodes or disks, and has 0."),
+        (-1, "Some data is unavailable", "Repair cannot rebuild unavailable data"),
+    ])
+    func `the summary promises no impossible repair`(spare: Int, verdict: String, step: String) {
+        var report = report
+        report.nodes[0].state = "down"
+        report.nodes[0].partitions = 4096
+        report.partitions.underReplicated = 4096
+        report.failuresTolerated = .init(coordinators: 0, storageNodes: spare)
+        let text = StatusSummary(of: report).text
+        #expect(text.hasPrefix("\(verdict): 2 problems\n  s1 is down\n"))
+        #expect(text.contains("Bring back s1") && text.contains(step))
+        #expect(!text.contains("wait") && !text.contains("REPAIR_DELAY"))
+    }
+
     @Test func `totals are shown as far as they are known`() {
         var report = report
         #expect(!StatusText.text(of: report).contains("stored:"))

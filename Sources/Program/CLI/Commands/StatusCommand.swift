@@ -24,6 +24,10 @@ struct StatusCommand: AsyncParsableCommand {
             "GET", AdminPaths.status, as: ClusterReport.self)
         if json {
             try Terminal.sayJSON(report)
+        } else if Terminal.isOutputInteractive {
+            // Scripts get a terminal from `docker exec -t`, so the report ends as in a pipe.
+            Terminal.say(StatusSummary(of: report).text + "\n")
+            Terminal.say(StatusText.text(of: report, withRemedies: false))
         } else {
             Terminal.say(StatusText.text(of: report))
         }
@@ -33,7 +37,7 @@ struct StatusCommand: AsyncParsableCommand {
 
 /// A report as people read it.
 enum StatusText {
-    static func text(of report: ClusterReport) -> String {
+    static func text(of report: ClusterReport, withRemedies: Bool = true) -> String {
         let labels = Dictionary(
             report.nodes.map { ($0.id, $0.label) }, uniquingKeysWith: { first, _ in first })
         var ranges = TextTable(["RANGE", "LEADER", "TERM", "COMMITTED", "VOTERS", "LEARNERS"])
@@ -55,20 +59,23 @@ enum StatusText {
             report.nodes.isEmpty ? "" : NodeTable.text(of: report.nodes, withVersions: false),
             report.ranges.isEmpty ? "" : ranges.text,
             (totals(of: report) + notes(on: report)).joined(separator: "\n"),
-            remedies(of: report),
+            withRemedies ? remedies(of: report) : "",
             "partitions: \(partitions(of: report))\n\(summary)",
         ]
         return sections.filter { !$0.isEmpty }.joined(separator: "\n\n")
     }
 
-    /// For the problems whose own lines have none. Nodes with the same remedy share a line.
     private static func remedies(of report: ClusterReport) -> String {
-        let problems = Dictionary(grouping: HealthReport(of: report).problems, by: \.remedy)
-        let lines = problems.compactMap { remedy, problems -> String? in
+        let lines = remedies(for: HealthReport(of: report).problems).map { "  for " + $0 }
+        return lines.isEmpty ? "" : (["what to do:"] + lines).joined(separator: "\n")
+    }
+
+    /// For the problems whose own lines have none. Nodes with the same remedy share a line.
+    static func remedies(for problems: [HealthReport.Problem]) -> [String] {
+        Dictionary(grouping: problems, by: \.remedy).compactMap { remedy, problems -> String? in
             let nodes = Set(problems.map { $0.node ?? "the cluster" }).sorted()
-            return remedy.map { "  for \(nodes.joined(separator: ", ").printable): \($0)" }
-        }
-        return lines.isEmpty ? "" : (["what to do:"] + lines.sorted()).joined(separator: "\n")
+            return remedy.map { "\(nodes.joined(separator: ", ").printable): \($0)" }
+        }.sorted()
     }
 
     private static func heading(of report: ClusterReport) -> String {

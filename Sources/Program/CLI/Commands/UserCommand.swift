@@ -6,10 +6,12 @@ import Telemetry
 /// `dstnode user`: users, through the admin API of a gateway.
 struct UserCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "user", abstract: "Create, list, limit, disable, enable and delete users.",
+        commandName: "user", abstract: "Manage accounts: tenants with their own buckets.",
         discussion: """
             A user is an account: it owns the buckets that it creates, and has no access to others \
             unless it is granted. Give it a key with `dstnode key create --user NAME`.
+
+            To give a person or an application access to existing buckets, use `dstnode iam`.
             """,
         subcommands: [Create.self, List.self, Limit.self, Disable.self, Enable.self, Delete.self])
 

@@ -22,8 +22,13 @@ struct IAMCommand: AsyncParsableCommand {
 
     static let configuration = CommandConfiguration(
         commandName: "iam",
-        abstract: "Manage the IAM users, groups, policies, roles and providers of an account.",
-        discussion: "For inline policies, tags and paths, use `aws iam` or a provisioning file.",
+        abstract: "Give people and applications access to an account.",
+        discussion: """
+            IAM users, groups and roles share the buckets of their account, as far as policies \
+            allow. For a separate tenant with its own buckets and limits, use `dstnode user`.
+
+            For inline policies, tags and paths, use `aws iam` or a provisioning file.
+            """,
         subcommands: [
             IAMUserCommand.self, IAMGroupCommand.self, IAMPolicyCommand.self, IAMRoleCommand.self,
             IAMProviderCommand.self, Whoami.self,
