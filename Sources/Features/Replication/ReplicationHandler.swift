@@ -1,7 +1,6 @@
 import AdminAPI
 import Core
 import Delivery
-import HTTPServer
 import Messages
 import ObjectStore
 import S3

@@ -2,7 +2,7 @@ import Core
 import Foundation
 
 /// Progress on standard error: one line of a terminal, or a line every ten seconds in a log.
-struct ProgressLine {
+struct ProgressLine: Sendable {
     private static let logInterval = Duration.seconds(10)
 
     private let isTerminal = isatty(STDERR_FILENO) == 1

@@ -7,9 +7,9 @@ import Core
 import Foundation
 import HTTPTypes
 import IAM
-import Jobs
 import Logging
 import Messages
+import MigrationJobs
 import MinIO
 import NIOCore
 import ObjectStore

@@ -1,6 +1,8 @@
+import BackupJobs
 import ClusterClient
 import Audit
 import AdminServer
+import DeliveryJobs
 import HTTPServer
 import Access
 import Jobs
@@ -333,7 +335,7 @@ package final class Gateway: Service {
                 // Ready no more, and missed by nobody; what is under way ends; then everything
                 // here does.
                 self.status.stop()
-                async let released: Void = self.jobs.delivery.stop()
+                async let released: Void = self.jobs.workers.stop()
                 await self.heartbeats.leave()
                 await self.service.waitForNotice()
                 self.listeners.stop()
@@ -385,7 +387,7 @@ package final class Gateway: Service {
             if configuration.monitorsBackups {
                 group.addTask { try await self.jobs.backups.monitor() }
             }
-            group.addTask { try await self.jobs.run() }
+            group.addTask { try await self.jobs.workers.run() }
             do {
                 while try await group.next() != nil {}
             } catch is CancellationError {

@@ -1,6 +1,7 @@
 import Backup
 import Testing
 
+@testable import BackupJobs
 @testable import Jobs
 
 @Suite(.timeLimit(.minutes(1))) struct ControlTests {

@@ -1,7 +1,7 @@
 import AdminAPI
+import BackupJobs
 import Core
 import Foundation
-import Jobs
 import NIOCore
 import Synchronization
 import Testing

@@ -1,6 +1,6 @@
+import BackupJobs
 import Core
 import Foundation
-import Jobs
 import NIOCore
 import Synchronization
 

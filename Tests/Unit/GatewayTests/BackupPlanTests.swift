@@ -4,7 +4,7 @@ import Core
 import Messages
 import Testing
 
-@testable import Jobs
+@testable import BackupJobs
 @testable import Gateway
 
 private let hour: Int64 = 3_600_000

@@ -4,7 +4,7 @@ import Core
 import Messages
 import Testing
 
-@testable import Jobs
+@testable import Maintenance
 
 @Suite struct ConversionSurveyTests {
     private let ids = (1...4).map { NodeID(high: 0, low: UInt64($0)) }

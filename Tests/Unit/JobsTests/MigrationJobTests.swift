@@ -4,7 +4,7 @@ import Messages
 import Migration
 import Testing
 
-@testable import Jobs
+@testable import MigrationJobs
 
 struct MigrationJobTests {
     private let now = WallTime(milliseconds: 1_000)

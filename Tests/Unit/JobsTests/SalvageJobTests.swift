@@ -4,7 +4,7 @@ import Core
 import Messages
 import Testing
 
-@testable import Jobs
+@testable import Maintenance
 @testable import ObjectStore
 
 @Suite(.timeLimit(.minutes(1))) struct SalvageJobTests {

@@ -1,8 +1,8 @@
 import AdminAPI
 import Backup
+import BackupJobs
 import Core
 import Foundation
-import Jobs
 import NIOCore
 import S3Client
 import Synchronization

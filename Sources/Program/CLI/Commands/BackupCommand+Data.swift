@@ -2,7 +2,6 @@ import AdminAPI
 import ArgumentParser
 import Backup
 import Core
-import Jobs
 
 /// What the subcommands do for complete backups.
 extension BackupCommand {

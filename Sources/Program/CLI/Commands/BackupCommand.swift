@@ -1,9 +1,9 @@
 import AdminAPI
 import ArgumentParser
 import Backup
+import BackupJobs
 import Core
 import Foundation
-import Jobs
 import NodeConfiguration
 import S3
 import Telemetry

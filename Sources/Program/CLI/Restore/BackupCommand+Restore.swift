@@ -1,12 +1,18 @@
 import AdminAPI
 import ArgumentParser
 import Backup
-import Catalogue
+import BackupRestore
 import Core
 import Foundation
 import Messages
 import ObjectStore
 import S3
+
+extension RestorePlan.Omission: ExpressibleByArgument {}
+
+extension ProgressLine: RestoreProgress {
+    static func end() { Terminal.endProgress() }
+}
 
 extension BackupCommand {
     struct Restore: AsyncParsableCommand {
@@ -79,14 +85,10 @@ extension BackupCommand {
             let source = try await open(location)
             let created = time(source.reader.manifest.createdMilliseconds)
             ProgressLine.note("restoring from backup \(source.id), created \(created)")
-            var run = RestoreRun(
-                source: source,
-                system: try await source.snapshot(of: .system, open: SystemExport.init),
-                client: client,
-                plan: RestorePlan(
-                    bucket: bucket, newName: newName, newOwner: owner, omissions: without),
-                pace: .init(requestsMax: parallel, bytesPerSecond: bytesPerSecond),
-                allowsDamage: allowDamaged, report: RestoreReport(backup: source.id))
+            var run = try await RestoreRun(
+                RestorePlan(bucket: bucket, newName: newName, newOwner: owner, omissions: without),
+                from: source, through: client, requestsMax: parallel,
+                bytesPerSecond: bytesPerSecond, allowsDamage: allowDamaged)
             do { try await run.run() } catch {
                 run.report.notes.forEach(ProgressLine.note)
                 if run.hasBegun {
@@ -125,7 +127,8 @@ extension BackupCommand {
             ring.add(keys)
             return RestoreSource(
                 reader: reader, ring: ring,
-                workDirectory: workDir ?? ProcessInfo.processInfo.environment["TMPDIR"] ?? "/tmp")
+                workDirectory: workDir ?? ProcessInfo.processInfo.environment["TMPDIR"] ?? "/tmp",
+                output: ProgressLine.self)
         }
 
         private static func print(_ report: RestoreReport) {
@@ -154,7 +157,7 @@ extension BackupCommand {
         @OptionGroup var options: ClientOptions
 
         func run() async throws {
-            let client = try await RestoreClient(try options.client())
+            let client = RestoreSession(try await RestoreClient(try options.client()))
             let state = try await client.state()
             let buckets = state.buckets.filter { bucket == nil || $0.name == bucket }
             let endsWhole = bucket == nil && state.hasCluster && !state.cluster.isFinished
@@ -166,7 +169,7 @@ extension BackupCommand {
             for bucket in buckets { Terminal.say("incomplete bucket: \(bucket.name.printable)") }
             if !yes { try Terminal.confirm("cancel") }
             if endsWhole { try await client.change(.cancel(true), of: state.cluster.backup) }
-            for bucket in buckets { try await client.discard(bucket) }
+            for bucket in buckets { try await client.discard(bucket, output: ProgressLine.self) }
             Terminal.say("The restore is cancelled, and its incomplete buckets are deleted.")
         }
     }

@@ -1,8 +1,8 @@
 import AdminAPI
 import Backup
+import BackupJobs
 import Core
 import Gateway
-import Jobs
 import Messages
 import NodeConfiguration
 import Telemetry

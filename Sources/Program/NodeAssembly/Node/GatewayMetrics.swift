@@ -1,6 +1,6 @@
 import AdminAPI
+import DeliveryJobs
 import Gateway
-import Jobs
 import Telemetry
 import Vault
 

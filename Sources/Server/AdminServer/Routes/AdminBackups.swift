@@ -1,4 +1,4 @@
-import Jobs
+import BackupJobs
 import HTTPServer
 import AdminAPI
 import Backup

@@ -3,8 +3,8 @@ import ClusterClient
 import ClusterView
 import Core
 import HTTPServer
-import Jobs
 import Logging
+import Maintenance
 import Messages
 import Placement
 import S3

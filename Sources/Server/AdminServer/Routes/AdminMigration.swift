@@ -1,7 +1,7 @@
 import AdminAPI
 import Core
 import HTTPServer
-import Jobs
+import MigrationJobs
 import S3
 
 /// Starts, controls and shows the migration from another store.

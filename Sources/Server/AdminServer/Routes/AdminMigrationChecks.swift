@@ -4,9 +4,9 @@ import ClusterView
 import Core
 import Foundation
 import HTTPServer
-import Jobs
 import Messages
 import Migration
+import MigrationJobs
 import ObjectStore
 import Placement
 import S3

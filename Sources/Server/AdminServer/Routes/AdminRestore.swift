@@ -1,11 +1,11 @@
 import Access
 import AdminAPI
+import BackupJobs
 import ClusterClient
 import ClusterView
 import Core
 import Foundation
 import HTTPServer
-import Jobs
 import Messages
 import NIOCore
 import ObjectStore

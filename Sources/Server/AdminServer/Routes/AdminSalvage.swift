@@ -1,8 +1,8 @@
-import Jobs
 import HTTPServer
 import AdminAPI
 import Core
 import Foundation
+import Maintenance
 import S3
 
 /// The admin API for salvage.

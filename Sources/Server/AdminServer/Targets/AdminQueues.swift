@@ -1,8 +1,8 @@
 import AdminAPI
 import Core
 import Delivery
+import DeliveryJobs
 import HTTPServer
-import Jobs
 import Logging
 import Messages
 import ObjectStore

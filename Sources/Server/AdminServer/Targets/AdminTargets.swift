@@ -3,9 +3,9 @@ import AdminAPI
 import ClusterView
 import Core
 import Delivery
+import DeliveryJobs
 import EventSinks
 import HTTPServer
-import Jobs
 import Logging
 import Messages
 import Replication

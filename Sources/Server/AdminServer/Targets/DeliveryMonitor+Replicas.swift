@@ -1,7 +1,7 @@
 import AdminAPI
 import Core
 import Delivery
-import Jobs
+import DeliveryJobs
 import Messages
 import Replication
 import S3

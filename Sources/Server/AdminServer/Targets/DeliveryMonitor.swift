@@ -2,7 +2,7 @@ import AdminAPI
 import ClusterView
 import Core
 import Delivery
-import Jobs
+import DeliveryJobs
 import Messages
 import NIOCore
 import ObjectStore

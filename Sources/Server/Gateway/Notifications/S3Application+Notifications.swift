@@ -1,9 +1,9 @@
 import Access
 import Core
+import DeliveryJobs
 import Foundation
 import HTTPServer
 import HTTPTypes
-import Jobs
 import Messages
 import NIOCore
 import Notifications

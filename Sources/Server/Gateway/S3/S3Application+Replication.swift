@@ -1,9 +1,9 @@
 import Access
 import Core
 import Delivery
+import DeliveryJobs
 import Foundation
 import HTTPServer
-import Jobs
 import Messages
 import ObjectStore
 import Replication

@@ -1,7 +1,7 @@
 import Access
 import Core
 import Delivery
-import Jobs
+import DeliveryJobs
 import Messages
 import Notifications
 import ObjectStore

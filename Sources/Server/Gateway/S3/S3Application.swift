@@ -1,11 +1,11 @@
 import Audit
 import AdminServer
 import Access
+import DeliveryJobs
 import HTTPServer
 import AdminAPI
 import Core
 import HTTPTypes
-import Jobs
 import Logging
 import Migration
 import NIOCore

@@ -1,0 +1,136 @@
+import Backup
+import Core
+import Jobs
+
+/// Takes one backup from a source to a target, and cleans up both after a failure.
+package struct BackupJob: Sendable {
+    /// Of the range that is being written.
+    typealias Progress = (range: RangeID, done: Int, total: Int)
+
+    /// How often the writer of a backup renews its lease.
+    private static let leaseRenewal = Duration.seconds(10)
+
+    let control: JobControl<Progress>
+    private let source: any BackupSource
+    let target: any BackupTarget
+    let clocks: any Clocks
+    private let data: BackupDataPhase?
+    private let leftovers: [BackupID]
+    private let writer: BackupWriter
+    let warn: @Sendable (String, any Error) -> Void
+
+    /// - Parameters:
+    ///   - leftovers: Failed backups. Their files are removed first, unless they are complete.
+    ///   - data: For a complete backup.
+    ///   - rate: Bytes per second; `nil`: unlimited.
+    ///   - warn: Receives failures that do not decide the outcome.
+    package init(
+        source: any BackupSource, target: any BackupTarget, leftovers: [BackupID] = [],
+        data: BackupDataPhase? = nil, rate: Int? = nil, clocks: any Clocks = SystemClocks(),
+        progress: @escaping BackupWriter.Progress = { _, _, _ in },
+        warn: @escaping @Sendable (String, any Error) -> Void
+    ) {
+        self.source = source
+        self.target = target
+        self.leftovers = leftovers
+        self.warn = warn
+        self.data = data
+        self.clocks = clocks
+        let lease = JobLease.catalogue(renewEvery: Self.leaseRenewal) {
+            do {
+                if let data { try await data.renewLease() } else { try await source.renewLease() }
+            } catch {
+                if case .leaseEnded? = error as? BackupError { throw error }
+                try Task.checkCancellation()
+                warn("cannot renew the backup's lease", error)
+            }
+        }
+        control = JobControl(
+            (.system, 0, 0), lease: lease, clocks: clocks,
+            observer: { progress($0.range, $0.done, $0.total) })
+        control.throttle(to: rate)
+        writer = BackupWriter(target: target, id: source.id) { [control] range, done, total in
+            control.update { $0 = (range, done, total) }
+        }
+    }
+
+    package func run() async throws -> BackupManifest {
+        let manifest: BackupManifest
+        do {
+            manifest = try await control.run { try await write() }
+        } catch {
+            let reason = Task.isCancelled ? "it was interrupted" : "\(error)"
+            await cleanUp(reason: reason)
+            throw error
+        }
+        await data?.prune(after: manifest, for: self)
+        do {
+            try await despiteCancellation { try await source.complete(bytes: manifest.bytes) }
+        } catch {
+            // The files stay: the cluster may just have been lost.
+            throw BackupError.unrecorded(
+                location: target.location.path(of: "\(source.id)"), reason: "\(error)")
+        }
+        return manifest
+    }
+
+    private func write() async throws -> BackupManifest {
+        await removeLeftovers()
+        try await probe()
+        try await source.stream { event in
+            try await control.checkpoint()
+            try await writer.accept(event)
+            if case .data(let bytes) = event { control.charge(bytes: bytes.readableBytes) }
+        }
+        let manifest = try await writer.finish { try await data?.copy($0, for: self) }
+        guard (manifest.data == nil) == (data == nil) else {
+            throw BackupError.source("the gateway sent another kind of backup than was requested")
+        }
+        return manifest
+    }
+
+    /// Writes a small file, so that a bad target fails before any snapshot is taken. If the file
+    /// appears in the cluster, the target is the cluster itself, whatever its address.
+    private func probe() async throws {
+        let name = ".dstorage-probe-\(source.id)"
+        try await target.write(name, Array("dstorage tests this backup target\n".utf8))
+        var isOwn = Result<Bool, any Error>.success(false)
+        if let (bucket, key) = target.s3Object(named: name) {
+            do {
+                isOwn = .success(try await source.hasObject(bucket: bucket, key: key))
+            } catch {
+                isOwn = .failure(error)
+            }
+        }
+        do {
+            try await despiteCancellation { try await target.remove(name) }
+        } catch {
+            warn("cannot remove a test file from the backup target", error)
+        }
+        if try isOwn.get() { throw BackupError.sameCluster(location: "\(target.location)") }
+    }
+
+    private func removeLeftovers() async {
+        do {
+            for id in leftovers where try await target.list("\(id)").files[ManifestFile.name] == nil
+            {
+                try await target.removeBackup(id)
+            }
+        } catch {
+            warn("cannot remove the files of an earlier failed backup", error)
+        }
+    }
+
+    private func cleanUp(reason: String) async {
+        do {
+            try await despiteCancellation { try await source.fail(reason: reason) }
+        } catch {
+            warn("cannot release the failed backup's pin; it expires with the lease", error)
+        }
+        do {
+            try await despiteCancellation { try await writer.discard() }
+        } catch {
+            warn("cannot remove the failed backup's files", error)
+        }
+    }
+}

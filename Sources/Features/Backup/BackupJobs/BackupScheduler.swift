@@ -1,0 +1,128 @@
+import ClusterClient
+import Backup
+import Core
+import Jobs
+import Logging
+import Messages
+import S3
+
+/// Takes the scheduled backups. Every gateway with a schedule runs one, and the lease in the system
+/// range lets one of them take each backup.
+package struct BackupScheduler: Worker {
+    private static let pauseMilliseconds: ClosedRange<Int64> = 250...10_000
+
+    let schedule: BackupSchedule
+    let backups: BackupService
+    let keyCheck: EncryptionKeyCheck
+
+    private var records: BackupRecords { backups.records }
+    private var context: any JobContext { records.context }
+    private var plan: BackupPlan { schedule.plan }
+    private var target: any BackupTarget { schedule.target }
+
+    /// - Returns: `nil` if this gateway has no schedule.
+    package init?(backups: BackupService, keyCheck: EncryptionKeyCheck) {
+        guard let schedule = backups.schedule else { return nil }
+        (self.schedule, self.backups, self.keyCheck) = (schedule, backups, keyCheck)
+    }
+
+    /// Goes on until cancelled.
+    package func run() async throws {
+        let limits = Self.pauseMilliseconds
+        let pause = min(max(plan.intervalMilliseconds / 8, limits.lowerBound), limits.upperBound)
+        var hasWarned = false
+        while true {
+            try await context.clocks.sleep(for: .milliseconds(pause))
+            guard context.follower.isFresh, keyCheck.refusal == nil else { continue }
+            let version = context.follower.state.featureVersion
+            if version >= FeatureVersion.recovery {
+                await logging("cannot check the backup schedule") { try await round() }
+            } else if version != 1, !hasWarned {
+                hasWarned = true
+                context.logger.warning("scheduled backups cannot begin yet: finish the upgrade")
+            }
+        }
+    }
+
+    private func round() async throws {
+        let known = try await records.list()
+        let now = context.clocks.wall
+        let isOnHold = context.follower.state.hold.isSet
+        for id in plan.pinsToExtend(known, at: now, isOnHold: isOnHold) {
+            try await records.change(id, .extendPinMs(now.milliseconds + plan.pinMilliseconds))
+        }
+        let rotated = context.follower.state.keyRing.rotatedMs
+        guard plan.isDue(known, at: now, rotatedMilliseconds: rotated),
+            let producer = try await begin(after: known)
+        else { return }
+        let metadata: Logger.Metadata = [
+            "backup": "\(producer.id)", "target": "\(target.location)",
+        ]
+        if schedule.withData, !producer.record.hasData {
+            context.logger.warning(
+                "the scheduled backup holds only the catalogue: finish the upgrade",
+                metadata: metadata)
+        }
+        let job = backups.job(
+            producer, by: schedule,
+            leftovers: known.filter { $0.state == .failed }.compactMap { BackupID($0.id) })
+        do {
+            let manifest = try await job.run()
+            context.logger.notice(
+                "scheduled backup complete",
+                metadata: metadata.merging(["bytes": "\(manifest.bytes)"]) { $1 })
+            await logging("cannot prune old backups") { try await prune(after: manifest) }
+        } catch {
+            try Task.checkCancellation()
+            context.logger.error(
+                "scheduled backup failed", metadata: metadata.merging(["error": "\(error)"]) { $1 })
+        }
+        await backups.refresh()
+    }
+
+    /// - Returns: `nil` if another backup has the lease.
+    private func begin(after known: [ProtoBackupRecord]) async throws -> BackupProducer? {
+        let withData = schedule.withData && backups.canCopyData
+        do {
+            return try await backups.begin(
+                target: "\(target.location)", pinMilliseconds: withData ? 0 : plan.pinMilliseconds,
+                withData: withData,
+                schedule: (plan.intervalMilliseconds, known.last(where: \.isScheduled)?.id ?? ""))
+        } catch let error as S3Error {
+            if error.code == .conditionalRequestConflict { return nil }
+            throw error
+        }
+    }
+
+    private func prune(after newest: BackupManifest) async throws {
+        guard !context.follower.state.hold.isSet else { return }
+        let known = try await records.list(isConfirmed: true)
+        let stored = try await BackupInventory(of: target).entries.compactMap(\.backup)
+            .filter { $0.manifest.isScheduled && $0.manifest.cluster == newest.cluster }
+        let withData = stored.filter { $0.manifest.data != nil }
+        let pruned = plan.pruned(
+            known, stored: stored.map(\.manifest.id), newest: newest.id,
+            whole: withData.filter { $0.omittedCount == 0 }.map(\.manifest.id))
+        for id in pruned {
+            guard context.follower.isFresh, !context.follower.state.hold.isSet else { return }
+            try await target.removeBackup(id)
+            if known.contains(where: { $0.id == "\(id)" }) {
+                try await records.change("\(id)", .delete(true))
+            }
+            context.logger.info("scheduled backup pruned", metadata: ["backup": "\(id)"])
+        }
+        guard withData.contains(where: { pruned.contains($0.manifest.id) }) else { return }
+        let freed = try await PackPruner(target).run(cluster: newest.cluster)
+        context.logger.info("unused backup data pruned", metadata: ["bytes": "\(freed)"])
+    }
+
+    private func logging(_ message: Logger.Message, _ body: () async throws -> Void) async {
+        do {
+            try await body()
+        } catch {
+            if !Task.isCancelled {
+                context.logger.warning(message, metadata: ["error": "\(error)"])
+            }
+        }
+    }
+}

@@ -1,0 +1,75 @@
+import Access
+import ClusterClient
+import ClusterView
+import Core
+import Jobs
+import Logging
+import Messages
+import Migration
+import ObjectStore
+import S3
+
+/// What the parts of a migration share on one gateway.
+struct MigrationContext: Sendable {
+    private static let bucketsAtOnce = 16
+
+    let base: any JobContext
+    let kms: KMSKeyRules?
+    let catalogue: MigrationCatalogue
+    let sources: MigrationSources
+
+    init(_ base: any JobContext, keys: AccessKeys, kms: KMSKeyRules?) {
+        self.base = base
+        self.kms = kms
+        catalogue = MigrationCatalogue(system: base.system)
+        sources = MigrationSources(catalogue: catalogue, follower: base.follower, keys: keys)
+    }
+
+    var objects: ObjectService { base.objects }
+    var follower: ClusterFollower { base.follower }
+    var clocks: any Clocks { base.clocks }
+    var logger: Logger { base.logger }
+
+    /// Passes delete versions, which no background work may do during a hold.
+    var holdReason: String? {
+        follower.state.hold.isSet ? "the cluster is on hold: see `dstnode hold status`" : nil
+    }
+
+    /// Whether the catalogue keeps what a later migration needs to take a bucket up again.
+    var canResume: Bool { follower.state.featureVersion >= FeatureVersion.integrity }
+
+    func origin(of bucket: String) async throws -> ProtoMigrationOrigin {
+        try await catalogue.system.ask(.getBucket(.with { $0.name = bucket })).bucket
+            .migrationOrigin
+    }
+
+    var settingsTarget: SettingsTarget {
+        SettingsTarget(access: base.access, kms: kms)
+    }
+
+    func bucket(named name: String) async throws(ObjectStoreError) -> BucketInfo? {
+        do {
+            return try await objects.bucket(name)
+        } catch .noSuchBucket {
+            return nil
+        }
+    }
+
+    /// Runs `body` for several buckets at a time. The results are in no order.
+    @discardableResult
+    func each<Value: Sendable>(
+        of buckets: [String], _ body: @escaping @Sendable (String) async throws -> Value
+    ) async throws -> [Value] {
+        try await withThrowingTaskGroup(of: Value.self) { group in
+            var values: [Value] = []
+            for (number, name) in buckets.enumerated() {
+                if number >= Self.bucketsAtOnce, let value = try await group.next() {
+                    values.append(value)
+                }
+                group.addTask { try await body(name) }
+            }
+            for try await value in group { values.append(value) }
+            return values
+        }
+    }
+}

@@ -1,0 +1,226 @@
+import Access
+import AdminAPI
+import ClusterClient
+import ClusterView
+import Core
+import Foundation
+import Jobs
+import Logging
+import Messages
+import Migration
+import ObjectStore
+import S3
+
+/// The requests to the cluster's migration. Each commits one change of its record; the gateway that
+/// holds the lease does the rest, so a request that is cut off is never left half done.
+package struct MigrationService: Worker {
+    /// How long a request waits for the job to act on it. After that its client polls.
+    private static let waitMilliseconds: UInt64 = 10_000
+    private static let refusalsShownMax = 10
+
+    private let context: MigrationContext
+    private let runner: MigrationRunner
+
+    package init(
+        _ base: any JobContext, keys: AccessKeys, kms: KMSKeyRules?, keyCheck: EncryptionKeyCheck
+    ) {
+        context = MigrationContext(base, keys: keys, kms: kms)
+        runner = MigrationRunner(context, keyCheck: keyCheck)
+    }
+
+    package var directory: any ImportDirectory { context.sources }
+
+    package func run() async throws { try await runner.run() }
+
+    // MARK: Status
+
+    private func state() async throws -> ProtoMigrationState {
+        // Older coordinators do not know the query.
+        guard context.follower.state.featureVersion >= FeatureVersion.interoperability else {
+            return ProtoMigrationState()
+        }
+        return try await runner.readState()
+    }
+
+    private func status(of state: ProtoMigrationState) -> MigrationStatus {
+        var status = MigrationStatus(state, now: context.clocks.wall)
+        let nodes = context.follower.state.nodes
+        status.gateway = NodeID(bytes: state.lease.holder).flatMap { nodes[$0]?.label }
+        return status
+    }
+
+    /// Without a query, and without the buckets; `nil` unless a migration is in progress.
+    package var recentStatus: MigrationStatus? {
+        // A restore may have gone back to before the first migration.
+        guard context.follower.state.migrationRevision != 0 else { return nil }
+        let state = runner.lastState
+        return state.migration.isActive ? status(of: state) : nil
+    }
+
+    package func describe(in report: inout ClusterReport) {
+        guard context.follower.isFresh, let status = recentStatus else { return }
+        report.migration = status
+        report.problems += status.problems
+    }
+
+    package func status() async throws -> MigrationStatus {
+        var status = status(of: try await state())
+        status.add(status.state == .none ? .init() : try await context.catalogue.buckets())
+        return status
+    }
+
+    package func failures() async throws -> MigrationFailureList {
+        let buckets = try await buckets()
+        return MigrationFailureList(
+            buckets: buckets,
+            versions: buckets.isEmpty ? [] : try await context.catalogue.failures())
+    }
+
+    // MARK: For the dry run and verify
+
+    /// The running or last one; empty if there has been none.
+    package func current() async throws -> ProtoMigration { try await state().migration }
+
+    package func buckets() async throws -> [ProtoMigrationBucket] {
+        try await state().bucketCount == 0 ? [] : context.catalogue.buckets().buckets
+    }
+
+    package func appliedSettings(of bucket: String) async throws -> Data {
+        try await context.catalogue.settings(of: bucket).applied
+    }
+
+    /// What `start` would report about an earlier migration of the bucket.
+    package func notice(of bucket: BucketInfo, at store: SourceStore) async throws
+        -> MigrationOmission?
+    {
+        guard bucket.migration == .ended else { return nil }
+        let source = SourceBuckets(context, store: store, isListNeeded: false)
+        do {
+            let notice = try await EarlierMigration(of: bucket, source, context).notice
+            return MigrationOmission(
+                bucket: bucket.name, subject: MigrationStatus.noticeSubject, reason: notice)
+        } catch {
+            // The checks of `start` report it as a refusal.
+            guard MigrationFault(error).kind == .permanent else { throw error }
+            return nil
+        }
+    }
+
+    package var settingsTarget: SettingsTarget {
+        context.settingsTarget
+    }
+
+    /// The source of the running migration.
+    package func store() async throws -> SourceStore {
+        let migration = try await current()
+        try migration.requireCopying()
+        return try context.sources.store(of: migration)
+    }
+
+    package func store(for request: MigrationStart) async throws -> SourceStore {
+        let request = try await preflight(request).request
+        do {
+            return try context.sources.store(for: request)
+        } catch {
+            throw S3Error(.invalidRequest, MigrationFault(error).sentence)
+        }
+    }
+
+    /// The buckets that ``start(_:)`` would take, and why it would refuse.
+    package func check(_ request: MigrationStart) async throws -> (
+        buckets: [String], refusals: [String]
+    ) {
+        try await preflight(request).run()
+    }
+
+    private func preflight(_ request: MigrationStart) async throws -> MigrationPreflight {
+        let running = try await current()
+        var request = request
+        // Its normal form. The checks report a URL that has none.
+        request.url = (try? context.sources.store(for: request).url) ?? request.url
+        return MigrationPreflight(
+            context: context, running: running, request: running.completing(request))
+    }
+
+    // MARK: Changes
+
+    package func start(_ request: MigrationStart) async throws {
+        let preflight = try await preflight(request)
+        let (buckets, refusals) = try await preflight.run()
+        guard refusals.isEmpty else {
+            let rest = refusals.count - Self.refusalsShownMax
+            throw S3Error(
+                .invalidRequest,
+                refusals.prefix(Self.refusalsShownMax).joined(separator: " ")
+                    + (rest > 0 ? " --dry-run lists \(rest) more causes." : ""))
+        }
+        let source = try context.sources.encrypt(preflight.request)
+        let id = max(1, Randomness.system.next())
+        try await change("start", adding: buckets) {
+            guard ($0.id, $0.isActive) == (preflight.running.id, preflight.running.isActive) else {
+                throw S3Error(
+                    .operationAborted, "A migration began or ended during the checks. Try again.")
+            }
+            try $0.start(preflight.request, source: source, newID: id, at: context.clocks.wall)
+        }
+        try await wait { MigrationStatus.State($0) != .starting }
+    }
+
+    package func pause() async throws {
+        try await change("pause") { try $0.pause() }
+        try await wait { !$0.migration.isPaused || $0.progress.obstacle == MigrationLedger.paused }
+    }
+
+    package func resume(_ limits: MigrationResume) async throws {
+        try await change("resume") { try $0.resume(limits) }
+    }
+
+    package func finish(_ request: MigrationFinish) async throws {
+        try await change("finish") {
+            try $0.finish(
+                acceptingFailures: request.acceptFailures == true,
+                hiddenKeys: request.acceptHiddenKeys == true)
+        }
+    }
+
+    package func cancel() async throws {
+        try await change("cancel") { try $0.cancel() }
+        try await wait { $0.migration.phase != .cancelling }
+    }
+
+    /// Encrypts the source's key under the current cluster secret.
+    package func reseal() async throws -> ResealedAccessKeys {
+        var report = ResealedAccessKeys(count: 0, unreadable: [])
+        guard try await current().isActive else { return report }
+        try await context.catalogue.change {
+            guard $0.isActive else { return }
+            guard let source = try context.sources.reencrypt($0.source) else {
+                report.unreadable = ["the key of the migration's source"]
+                return
+            }
+            report.count = source == $0.source ? 0 : 1
+            $0.source = source
+        }
+        return report
+    }
+
+    private func change(
+        _ request: String, adding buckets: [String] = [],
+        _ edit: (inout ProtoMigration) throws -> Void
+    ) async throws {
+        let migration = try await context.catalogue.change(adding: buckets, edit)
+        context.sources.note(migration)
+        context.logger.notice(
+            "migration request accepted",
+            metadata: ["request": "\(request)", "source": "\(migration.source.url)"])
+    }
+
+    private func wait(until isDone: (ProtoMigrationState) -> Bool) async throws {
+        let start = context.clocks.monotonic.milliseconds
+        while try await !isDone(state()) {
+            let elapsed = context.clocks.monotonic.milliseconds - start
+            if elapsed >= Self.waitMilliseconds { return }
+            try await context.clocks.sleep(for: .milliseconds(min(20 + elapsed / 8, 250)))
+        }
+    }
+}
