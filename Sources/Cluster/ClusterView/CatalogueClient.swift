@@ -224,7 +224,7 @@ package struct LeaderSearch: Equatable {
     private var preferred: NodeID?
     private var tried: Set<NodeID> = []
     private var redirectCount = 0
-    private var pauseMilliseconds = ClusterViewLimits.retryMillisecondsMin
+    private var retries = 0
 
     package init(hint: NodeID?) { preferred = hint }
 
@@ -254,9 +254,9 @@ package struct LeaderSearch: Equatable {
     package mutating func roundEnded(using random: inout some RandomNumberGenerator) -> Int {
         tried = []
         redirectCount = 0
-        let pause = Int.random(in: pauseMilliseconds / 2...pauseMilliseconds, using: &random)
-        pauseMilliseconds = min(pauseMilliseconds * 2, ClusterViewLimits.retryMillisecondsMax)
-        return pause
+        let delay = ClusterViewLimits.retryBackoff.delay(afterRetries: retries)
+        retries += 1
+        return Int(Backoff.equalJitter(delay, using: &random).wholeMilliseconds)
     }
 }
 

@@ -64,11 +64,12 @@ package struct CertificateKeeper: Sendable {
 
     /// Until cancelled.
     package func run() async {
-        var pause = Pause()
+        var backoff = ClusterViewLimits.enrolmentBackoff
         var lastReason = ""
         while !Task.isCancelled {
             guard certificates.isDue else {
-                (pause, lastReason) = (Pause(), "")
+                backoff.reset()
+                lastReason = ""
                 try? await clocks.tick(every: ClusterViewLimits.renewalCheckPause)
                 continue
             }
@@ -88,7 +89,11 @@ package struct CertificateKeeper: Sendable {
                 try? await clocks.sleep(for: ClusterViewLimits.clockPause)
                 continue
             }
-            try? await clocks.sleep(for: pause.next(isFinal: outcome.isFinal))
+            // A final refusal needs an operator, so an early retry would not help.
+            let delay = outcome.isFinal ? backoff.maximum : backoff.current
+            backoff.increase()
+            var random = Randomness.system
+            try? await clocks.sleep(for: Backoff.equalJitter(delay, using: &random))
         }
     }
 
@@ -210,17 +215,5 @@ package struct CertificateKeeper: Sendable {
         try configuration.file.write(credential)
         try certificates.install(credential)
         logger.notice("node certificate received", metadata: ["cluster": "\(cluster)"])
-    }
-}
-
-/// Between two rounds: doubles, with jitter; long where a person has to do something.
-private struct Pause {
-    private var milliseconds = ClusterViewLimits.enrolmentPauseMin
-
-    mutating func next(isFinal: Bool) -> Duration {
-        defer { milliseconds = min(milliseconds * 2, ClusterViewLimits.enrolmentPauseMax) }
-        let bound = isFinal ? ClusterViewLimits.enrolmentPauseMax : milliseconds
-        var random = Randomness.system
-        return .milliseconds(Int.random(in: bound / 2...bound, using: &random))
     }
 }

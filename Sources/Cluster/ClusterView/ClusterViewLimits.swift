@@ -1,3 +1,4 @@
+import Core
 import NIOCore
 
 /// Every bound of this module, and how they relate.
@@ -24,8 +25,7 @@ package enum ClusterViewLimits {
     static let goodbyeMilliseconds: UInt64 = 2_000
     static let goodbyePause = Duration.milliseconds(50)
     /// Pause between two tries to find a leader, doubled from the first to the last, with jitter.
-    static let retryMillisecondsMin = 10
-    static let retryMillisecondsMax = 250
+    static let retryBackoff = Backoff(from: .milliseconds(10), to: .milliseconds(250))
     /// One try of a proposal or question: short, so that a stuck leader is left for another.
     static let attemptDeadline = TimeAmount.seconds(5)
     /// After so many checks without a response from a leader, each check probes for another one.
@@ -37,9 +37,8 @@ package enum ClusterViewLimits {
     static let electionWaitMilliseconds: UInt64 = 800
     /// How often a node looks whether its certificate is to be renewed.
     static let renewalCheckPause = Duration.seconds(1)
-    /// Milliseconds between two rounds of asking for a certificate.
-    static let enrolmentPauseMin = 250
-    static let enrolmentPauseMax = 30_000
+    /// Between two rounds of asking for a certificate.
+    static let enrolmentBackoff = Backoff(from: .milliseconds(250), to: .seconds(30))
     /// After a certificate that is due at once, since clocks differ.
     static let clockPause = Duration.seconds(600)
     /// Coordinators asked in one round.
@@ -65,7 +64,7 @@ package enum ClusterViewLimits {
             staleAfterMilliseconds > UInt64(watchDeadline.nanoseconds / 1_000_000) + 1_000,
             "one lost watch does not make a view stale")
         precondition(goodbyePause < .milliseconds(goodbyeMilliseconds), "a goodbye is tried again")
-        precondition(retryMillisecondsMin <= retryMillisecondsMax, "retries slow down")
-        precondition(enrolmentPauseMin <= enrolmentPauseMax, "asking slows down")
+        precondition(retryBackoff.initial <= retryBackoff.maximum, "retries slow down")
+        precondition(enrolmentBackoff.initial <= enrolmentBackoff.maximum, "asking slows down")
     }
 }

@@ -1,3 +1,5 @@
+import Core
+
 /// What asking a cloud may cost at most. Sources: the providers' guides for their metadata services
 /// and throttling, and the rules that clients of three clouds can share.
 package enum CloudLimits {
@@ -13,9 +15,8 @@ package enum CloudLimits {
     package static let metadataTries = 3
     /// Pause after the first try; it doubles, and chance halves it at most.
     package static let retryPause = Duration.milliseconds(200)
-    /// After errors of an API: exponential with full jitter between these.
-    package static let backoffMin = Duration.seconds(1)
-    package static let backoffMax = Duration.seconds(60)
+    /// After errors of an API: with full jitter.
+    package static let backoff = Backoff(from: .seconds(1), to: .seconds(60))
     /// A longer `Retry-After` is cut to this.
     package static let retryAfterMax = Duration.seconds(120)
 

@@ -73,7 +73,7 @@ package struct CloudShell: Sendable {
     package func metadata(
         _ request: CloudRequest, _ deadline: CloudDeadline, repeats: Set<Int> = []
     ) async throws(CloudError) -> CloudReply {
-        var pause = CloudLimits.retryPause
+        var backoff = Backoff(from: CloudLimits.retryPause, to: CloudLimits.roundTime)
         for attempt in 1...CloudLimits.metadataTries {
             let isLast = attempt == CloudLimits.metadataTries
             var wanted: Duration?
@@ -85,13 +85,12 @@ package struct CloudShell: Sendable {
             } catch {
                 guard !isLast, error.isTransient, error != .cancelled else { throw error }
             }
-            let rest = max(wanted ?? .zero, pause * (0.5 + chance() / 2))
+            let rest = max(wanted ?? .zero, backoff.next() * (0.5 + chance() / 2))
             guard let left = deadline.left(clocks.monotonic), rest < left else {
                 throw .late(request.name)
             }
             await sleep(rest)
             if Task.isCancelled { throw .cancelled }
-            pause *= 2
         }
         preconditionFailure("the last try returns or throws")
     }

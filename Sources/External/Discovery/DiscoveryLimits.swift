@@ -1,3 +1,5 @@
+import Core
+
 /// What looking for peers may cost at most.
 package enum DiscoveryLimits {
     /// Addresses that are kept and tried.
@@ -19,9 +21,8 @@ package enum DiscoveryLimits {
     package static let jitter = 0.25
     /// Between two rounds of a source that nobody pays for.
     package static let freePause = Duration.seconds(1)
-    /// After errors: exponential with full jitter between these.
-    package static let backoffMin = Duration.seconds(1)
-    package static let backoffMax = Duration.seconds(60)
+    /// After errors: with full jitter.
+    package static let backoff = Backoff(from: .seconds(1), to: .seconds(60))
     /// Errors in a row that do not make the next pause longer: where every second call fails, a
     /// group forms as long as it is asked again soon. ``callsPerMinuteMax`` holds all the same.
     package static let quickTries = 3
@@ -60,7 +61,7 @@ package enum DiscoveryLimits {
     /// Relations between limits. Run once in a test.
     package static func check() {
         precondition(joiningPause * callsPerMinuteMax >= .seconds(60), "the pace keeps the budget")
-        precondition(backoffMin <= backoffMax, "a back-off grows")
+        precondition(backoff.initial <= backoff.maximum, "a back-off grows")
         precondition(dnsTryTime * dnsServersMax < dnsTime, "every server is asked once in time")
         precondition(dnsTTLMin < dnsTTLMax, "bounds have a room")
         precondition(dnsDatagramBytes <= dnsMessageBytesMax, "a datagram is a message")

@@ -72,9 +72,8 @@ package struct DiscoverySchedule: Sendable, Equatable {
         failureCount += 1
         charge(callCount ?? lastCallCount, now)
         lastCallCount = max(lastCallCount, callCount ?? 1)
-        let exponent = min(max(1, failureCount - DiscoveryLimits.quickTries), 6)
-        let top = min(DiscoveryLimits.backoffMax, DiscoveryLimits.backoffMin * (1 << exponent))
-        let pause = max(DiscoveryLimits.backoffMin, top * chance)
+        let retries = max(1, failureCount - DiscoveryLimits.quickTries)
+        let pause = DiscoveryLimits.backoff.fullJitter(afterRetries: retries, chance: chance)
         wait(max(pause, retryAfter ?? .zero), now)
     }
 

@@ -40,7 +40,7 @@ final class PeerLink: @unchecked Sendable {
     private let counters: WireCounters
     private let logGate: LogGate
     private var state: State
-    private var backoff: TimeAmount
+    private var backoff: Backoff
     private var pending: [WireStream] = []
     private var messages = Deque<(method: Method, bytes: ByteBuffer)>()
     /// Bytes of one-way messages on their way to the socket. Any thread.
@@ -64,7 +64,8 @@ final class PeerLink: @unchecked Sendable {
         self.pool = pool
         self.counters = counters
         self.inbox = LoopInbox(eventLoop: eventLoop)
-        self.backoff = pool.settings.backoffMin
+        self.backoff = Backoff(
+            from: Duration(pool.settings.backoffMin), to: Duration(pool.settings.backoffMax))
     }
 
     // MARK: Any thread
@@ -383,7 +384,7 @@ extension PeerLink {
         case .ready(let current, let since) where current === connection:
             // A peer that hangs up at once is not asked again at once.
             if inbox.eventLoop.now - since > pool.settings.backoffMax {
-                backoff = pool.settings.backoffMin
+                backoff.reset()
                 state = .idle
             } else {
                 failed(.unreachable("connection lost: \(reason)"))
@@ -398,12 +399,11 @@ extension PeerLink {
         counters.connectionsFailed.add(1, ordering: .relaxed)
         pool.logger.debug(
             "no connection", metadata: ["to": "\(targetText)", "error": "\(error)"])
-        let nanoseconds = backoff.nanoseconds
+        let nanoseconds = TimeAmount(backoff.next()).nanoseconds
         var random = Randomness.system
         let jittered = TimeAmount.nanoseconds(
             .random(in: nanoseconds / 2...nanoseconds, using: &random))
         state = .waiting(until: inbox.eventLoop.now + jittered, error)
-        backoff = min(backoff * 2, pool.settings.backoffMax)
         failPending(error)
     }
 }

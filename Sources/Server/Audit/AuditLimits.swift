@@ -1,3 +1,5 @@
+import Core
+
 /// The bounds of the audit log. docs/operate/audit-log.md states them.
 package enum AuditLimits {
     /// Below the 16 KiB at which Docker splits a line, and journald's 48 KiB.
@@ -25,7 +27,7 @@ package enum AuditLimits {
     package static let flushTime = Duration.seconds(3)
     /// How often a wait checks its condition.
     static let pollInterval = Duration.milliseconds(20)
-    static let retryDelays = Duration.milliseconds(100)...Duration.seconds(5)
+    static let retryDelays = Backoff(from: .milliseconds(100), to: .seconds(5))
     /// Attempts at a batch whose content the sink rejects, under `AUDIT_OVERFLOW=drop`.
     static let rejectionsMax = 3
     /// The least time between two warnings of one kind.

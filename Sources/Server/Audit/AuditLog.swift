@@ -1,3 +1,4 @@
+import Core
 import Logging
 import Synchronization
 
@@ -138,14 +139,14 @@ package final class AuditLog: Sendable {
 
     private func write(_ batch: ArraySlice<UInt8>) async {
         var rest = batch
-        var delay = AuditLimits.retryDelays.lowerBound
+        var backoff = AuditLimits.retryDelays
         var rejections = 0
         while !rest.isEmpty, !Task.isCancelled {
             do {
                 let count = try await sink.write(rest)
                 remove(rest.prefix(count), countingAs: \.written)
                 rest = rest.dropFirst(count)
-                delay = AuditLimits.retryDelays.lowerBound
+                backoff.reset()
                 warnings.withLock { $0.sinkSucceeded() }
             } catch {
                 guard !Task.isCancelled else { return }
@@ -156,9 +157,8 @@ package final class AuditLog: Sendable {
                     remove(rest, countingAs: \.dropped)
                     rest = []
                 } else {
-                    await wait(atMost: AuditLimits.retryDelays.lowerBound) { false }
-                    await wait(atMost: delay - AuditLimits.retryDelays.lowerBound) { isClosing }
-                    delay = min(delay * 2, AuditLimits.retryDelays.upperBound)
+                    await wait(atMost: backoff.initial) { false }
+                    await wait(atMost: backoff.next() - backoff.initial) { isClosing }
                 }
             }
             let dropped = statistics.dropped

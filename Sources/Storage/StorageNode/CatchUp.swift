@@ -58,7 +58,8 @@ package final class CatchUp: Sendable {
     private func fetchMissingCopies() async throws {
         var partitions = node.map.allPartitions
         var (copied, skipped) = (0, 0)
-        var backoff = StorageNodeLimits.comparisonRetryMin
+        var backoff = Backoff(
+            from: StorageNodeLimits.comparisonRetryMin, to: StorageNodeLimits.repairRetryMax)
         while true {
             if let store = node.openStore, node.isCurrent {
                 let outcome = await pass(on: store).run(over: partitions) {
@@ -75,8 +76,7 @@ package final class CatchUp: Sendable {
                     report("cannot compare copies with \(peer.label): it does not respond")
                 }
             }
-            try await clocks.sleep(for: backoff)
-            backoff = min(backoff * 2, StorageNodeLimits.repairRetryMax)
+            try await clocks.sleep(for: backoff.next())
         }
         node.base.logger.log(
             level: skipped == 0 ? .info : .warning,

@@ -99,9 +99,9 @@ struct MissingChunks: Sendable {
             try await sleep(StorageNodeLimits.comparisonRetryMin, round.damage)
         }
         var pending = Mutation.isOn(.emptyNotCompared) ? store.partitions : gate.map.allPartitions
-        var backoff = StorageNodeLimits.comparisonRetryMin
-        let backoffMax =
-            round.damage == nil ? care.comparison / 8 : StorageNodeLimits.repairRetryMax
+        var backoff = Backoff(
+            from: StorageNodeLimits.comparisonRetryMin,
+            to: round.damage == nil ? care.comparison / 8 : StorageNodeLimits.repairRetryMax)
         let end = clocks.monotonic.milliseconds + care.comparison.wholeMilliseconds
         let before = found.chunks
         while !pending.isEmpty, store.damage == round.damage {
@@ -111,8 +111,7 @@ struct MissingChunks: Sendable {
             }
             pending = try await pass(over: pending, round, foundBefore: before)
             if pending.isEmpty { return }
-            try await sleep(backoff, round.damage)
-            backoff = min(backoff * 2, backoffMax)
+            try await sleep(backoff.next(), round.damage)
             if round.damage == nil, clocks.monotonic.milliseconds >= end { return }
         }
     }

@@ -1,3 +1,5 @@
+import Core
+
 /// Schedules a node's repair traffic within a byte rate. Pure; times are seconds of the monotonic
 /// clock.
 ///
@@ -28,8 +30,8 @@ struct RepairPacer {
     static let busySecondsPerChunk = 0.002
 
     let bytesPerSecond: Int
-    private var freeAt = 0.0
-    private var lastCopyFreeAt = 0.0
+    private var all = RateLimiter()
+    private var lastCopies = RateLimiter()
     private var lastTick = 0
     /// Bit `n`: a client request arrived `n` ticks before ``lastTick``.
     private var ticks: UInt64 = 0
@@ -61,18 +63,18 @@ struct RepairPacer {
     ) -> Reservation {
         let overhead = kind == .other ? load(now: now) * Self.busySecondsPerChunk : 0
         let seconds = Double(bytes) / allowedRate(kind, now: now) + overhead
-        let earliest = now - Self.burstSeconds
-        let start = min(max(kind == .lastCopy ? lastCopyFreeAt : freeAt, earliest), now + limit)
+        let limiter = kind == .lastCopy ? lastCopies : all
+        let start = min(limiter.nextStart(at: now, burst: Self.burstSeconds), now + limit)
         let end = min(start + seconds, now + limit)
-        freeAt = max(freeAt, earliest) + (end - start)
-        if kind == .lastCopy { lastCopyFreeAt = max(lastCopyFreeAt, end) }
+        all.reserve(end - start, at: now, burst: Self.burstSeconds)
+        if kind == .lastCopy { lastCopies.freeAt = max(lastCopies.freeAt, end) }
         return Reservation(kind: kind, start: start, end: end)
     }
 
     /// Returns the part of a reservation that lies in the future, after its transfer was abandoned.
     mutating func release(_ reservation: Reservation, now: Double) {
         let unused = max(0, reservation.end - max(now, reservation.start))
-        freeAt -= unused
-        if reservation.kind == .lastCopy { lastCopyFreeAt -= unused }
+        all.freeAt -= unused
+        if reservation.kind == .lastCopy { lastCopies.freeAt -= unused }
     }
 }

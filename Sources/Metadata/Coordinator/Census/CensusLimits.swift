@@ -22,9 +22,7 @@ enum CensusLimits {
     static let tick = Duration.milliseconds(500)
     static let refreshPause = Duration.seconds(2)
     /// Before a census with findings is repeated; doubles each time.
-    static let repeatMin: UInt64 = 10_000
-    static let repeatMax: UInt64 = 600_000
+    static let repeatBackoff = Backoff(from: .seconds(10), to: .seconds(600))
     /// After a census that could not be completed; doubles each time.
-    static let retryMin: UInt64 = 1_000
-    static let retryMax: UInt64 = 16_000
+    static let retryBackoff = Backoff(from: .seconds(1), to: .seconds(16))
 }

@@ -32,7 +32,7 @@ struct CensusSchedule {
     ) -> Bool {
         let waited = now.milliseconds - lastEnd.milliseconds
         if failures > 0,
-            waited < min(CensusLimits.retryMin << (failures - 1), CensusLimits.retryMax)
+            waited < CensusLimits.retryBackoff.delay(afterRetries: failures - 1).wholeMilliseconds
         {
             return false
         }
@@ -45,7 +45,7 @@ struct CensusSchedule {
             return true
         }
         guard Self.needsRepeat(status) else { return false }
-        let backoff = min(CensusLimits.repeatMin << repeats, CensusLimits.repeatMax)
+        let backoff = CensusLimits.repeatBackoff.delay(afterRetries: repeats).wholeMilliseconds
         let duration = min(status.last.durationMs, 1 << 40)
         if waited >= max(backoff, 4 * duration) { return true }
         return waited >= max(backoff / 16, duration) && conditions != current()

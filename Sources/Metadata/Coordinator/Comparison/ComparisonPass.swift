@@ -9,7 +9,7 @@ import Messages
 struct ComparisonPass: Sendable {
     /// A member without the digest after this long is unknown for the rest of the pass.
     private static let digestWaitMilliseconds: UInt64 = 10_000
-    private static let pollMillisecondsMax: UInt64 = 128
+    private static let pollBackoff = Backoff(from: .milliseconds(1), to: .milliseconds(128))
     private static let proposalAttemptsMax = 5
     private static let pauseMillisecondsMax: UInt64 = 1_000
 
@@ -100,11 +100,10 @@ struct ComparisonPass: Sendable {
         let deadline = context.clocks.monotonic.milliseconds + Self.digestWaitMilliseconds
         var digests: [NodeID: ProtoSpanDigest] = [:]
         var waiting = tally.participants
-        var pause: UInt64 = 1
+        var backoff = Self.pollBackoff
         while !waiting.isEmpty, context.clocks.monotonic.milliseconds < deadline {
             await context.consensus.announceCommit(of: range)
-            try await context.clocks.sleep(for: .milliseconds(pause))
-            pause = min(pause * 2, Self.pollMillisecondsMax)
+            try await context.clocks.sleep(for: backoff.next())
             let replies = await peers.ask(waiting, about: range, .token(token))
             for (node, reply) in replies where reply.hasDigest { digests[node] = reply.digest }
             waiting = Set(replies.filter { !$0.value.hasDigest && !$0.value.isSuspended }.keys)

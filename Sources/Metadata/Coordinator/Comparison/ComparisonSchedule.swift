@@ -12,7 +12,7 @@ struct ComparisonSchedule: Sendable {
     }
 
     /// The pause before a follow-up doubles with each one that leaves a member unverified.
-    static let followUpMilliseconds: ClosedRange<Int64> = 1_000...600_000
+    static let followUp = Backoff(from: .seconds(1), to: .seconds(600))
     static let readErrorMilliseconds: Int64 = 60_000
 
     let last: ProtoComparisonStatus
@@ -38,8 +38,8 @@ struct ComparisonSchedule: Sendable {
         if !last.differing.isEmpty, compared != members { return true }
         let unverified = Set(nodes: last.differing + last.unknown)
         let able = replies.filter { !$0.value.isRebuilding }
-        let limits = Self.followUpMilliseconds
-        let pause = min(limits.lowerBound << min(last.attempts, 20), limits.upperBound)
+        let delay = Self.followUp.delay(afterRetries: Int(clamping: last.attempts))
+        let pause = Int64(delay.wholeMilliseconds)
         if able.contains(where: {
             $0.value.isDamaged || $0.value.wantsComparison || unverified.contains($0.key)
         }) {

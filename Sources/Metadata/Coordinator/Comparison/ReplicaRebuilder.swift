@@ -23,9 +23,10 @@ struct ReplicaRebuilder: Sendable {
 
     /// Goes on until cancelled.
     func run() async throws {
-        var pause = Self.tick
+        var backoff = Backoff(from: Self.tick, to: Self.pauseMax)
         var damagedAt: [RangeID: UInt64] = [:]
         while true {
+            let pause = backoff.next()
             if pause == Self.tick {
                 try await context.clocks.tick(every: pause)
             } else {
@@ -41,7 +42,7 @@ struct ReplicaRebuilder: Sendable {
                 let sources = await sources(of: range, health, isOverdue: isOverdue)
                 if !sources.isEmpty, try await !rebuild(range, from: sources) { isDone = false }
             }
-            pause = isDone ? Self.tick : min(pause * 2, Self.pauseMax)
+            if isDone { backoff.reset() }
         }
     }
 

@@ -59,7 +59,9 @@ package struct FormationCore: Equatable, Sendable {
     /// Proposing: when to give up. Blank: not to propose before.
     private var deadline: UInt64 = 0
     /// Doubles with each proposal that times out, since a member's disk may be slow.
-    private var timeoutMilliseconds: UInt64 = Self.proposalMilliseconds
+    private var timeout = Backoff(
+        from: .milliseconds(Self.proposalMilliseconds),
+        to: .milliseconds(Self.proposalMillisecondsMax))
     private var random: SeededRandom
 
     /// Milliseconds that a proposal may take before it is withdrawn, and the pause after that.
@@ -138,7 +140,7 @@ package struct FormationCore: Equatable, Sendable {
         case .blank: return propose(now: now)
         case .proposing(let proposal):
             if now >= deadline {
-                timeoutMilliseconds = min(timeoutMilliseconds * 2, Self.proposalMillisecondsMax)
+                timeout.increase()
             }
             if now >= deadline || !policy.mayForm { return withdraw(proposal, now: now) }
             return proposal.members
@@ -218,7 +220,7 @@ package struct FormationCore: Equatable, Sendable {
             settings: policy.settings, proposer: me.node)
         record.phase = .proposing(proposal)
         acceptedBy = [me.node]
-        deadline = now + timeoutMilliseconds
+        deadline = now + timeout.current.wholeMilliseconds
         if members.count == 1 { return form(proposal) }
         return [.persist(record)]
             + members.dropFirst().map { .propose(to: $0, proposal) }

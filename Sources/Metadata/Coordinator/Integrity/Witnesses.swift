@@ -53,13 +53,12 @@ struct Witnesses: Witnessing {
     /// The witness's part.
     func answer(_ request: ProtoWitnessRequest, of range: RangeID) async throws -> Data {
         let deadline: NIODeadline = consensus.commitDeadline(Self.timeout)
-        var pause: Int = 1
+        var backoff = Backoff(from: .milliseconds(1), to: .milliseconds(128))
         while let store = consensus.store(of: range), consensus.now < deadline {
             if store.appliedIndex >= request.index {
                 return Data(try await consensus.localAnswer(range, Array(request.query)))
             }
-            try await context.clocks.sleep(for: .milliseconds(pause))
-            pause = min(pause * 2, 128)
+            try await context.clocks.sleep(for: backoff.next())
         }
         throw WireFailure(.unavailable, "its replica of \(range) is damaged or behind")
     }

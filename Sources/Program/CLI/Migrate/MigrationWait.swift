@@ -64,7 +64,7 @@ struct MigrationWait {
 
     private mutating func wait(for goal: MigrationGoal) async throws -> MigrationGoal.Outcome {
         defer { Terminal.endProgress() }
-        var pause = Duration.milliseconds(50)
+        var backoff = Backoff(from: .milliseconds(50), to: .seconds(1), factor: 1.25)
         while true {
             if let outcome = goal.outcome(of: status, id: id) { return outcome }
             if let reason = status.waitingReason, reason != blocked?.reason {
@@ -80,8 +80,7 @@ struct MigrationWait {
                 return .stopped("the migration continues after \(timeout); \(Self.waitAgain)")
             }
             line.show(MigrationText.progress(of: status))
-            try await Task.sleep(for: pause)
-            pause = min(pause * 1.25, .seconds(1))
+            try await Task.sleep(for: backoff.next())
             do {
                 status = try await client.json(
                     "GET", AdminPaths.migration, as: MigrationStatus.self)

@@ -22,7 +22,8 @@ struct QueueWait {
     private func follow() async throws -> (DeliveryStatus, obstacle: String?) {
         let end = try ContinuousClock.now + timeout.value(of: "--timeout")
         var client = RetryingClient(client: try queues.options.connection.client(), deadline: end)
-        var (line, pause) = (ProgressLine(), Duration.milliseconds(50))
+        var line = ProgressLine()
+        var backoff = Backoff(from: .milliseconds(50), to: .seconds(1), factor: 1.25)
         var mayVanish = false
         defer { Terminal.endProgress() }
         while true {
@@ -63,8 +64,7 @@ struct QueueWait {
             line.show(
                 TargetText.summary(of: status.total) + failures.joined()
                     + (doubt.map { "; \($0)" } ?? ""))
-            try await Task.sleep(for: pause)
-            pause = min(pause * 1.25, .seconds(1))
+            try await Task.sleep(for: backoff.next())
         }
     }
 }

@@ -193,13 +193,12 @@ package final class SharedProcess: Sendable {
     /// Where the storage node and the gateway look for coordinators. Before they first join, this
     /// waits for the local coordinator to be in a cluster that supports a shared port.
     func seeds(hasJoined: Bool) async -> [String] {
-        var pause = Duration.milliseconds(2)
+        var backoff = Backoff(from: .milliseconds(2), to: Self.joinPauseMax, factor: 1.1)
         while !Task.isCancelled {
             if !replicas.isEmpty || runsWithoutReplica, hasJoined || supportsSharedPort == true {
                 return await [advertised] + peers()
             }
-            try? await Task.sleep(for: pause)
-            pause = min(pause * 1.1, Self.joinPauseMax)
+            try? await Task.sleep(for: backoff.next())
         }
         return []
     }

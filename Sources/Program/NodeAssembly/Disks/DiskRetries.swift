@@ -8,12 +8,11 @@ struct DiskRetries: Sendable {
     /// or its data would never be rebuilt.
     static let failuresMax = 3
     static let windowMilliseconds: UInt64 = 3_600_000
-    static let pauseMilliseconds: ClosedRange<UInt64> = 2_000...30_000
 
     /// The disk that the rest is about; `nil` for one that never got an identity.
     private var node: NodeID?
     private var failures: [UInt64] = []
-    private var pause: UInt64 = 0
+    private var backoff = Backoff(from: .seconds(2), to: .seconds(30))
     private var retryAt: UInt64 = 0
     private(set) var isRemoved = false
 
@@ -24,13 +23,12 @@ struct DiskRetries: Sendable {
         self.node = node
         switch end {
         case .removed: isRemoved = true
-        case .failedToStart: pause = min(pause * 2, Self.pauseMilliseconds.upperBound)
+        case .failedToStart: break
         case .failedInService:
             failures = failures.filter { now < $0 + Self.windowMilliseconds } + [now]
-            pause = 0
+            backoff.reset()
         }
-        pause = max(pause, Self.pauseMilliseconds.lowerBound)
-        retryAt = now + pause
+        retryAt = now + backoff.next().wholeMilliseconds
     }
 
     /// Another disk at the path starts at once.

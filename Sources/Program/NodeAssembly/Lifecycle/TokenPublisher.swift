@@ -72,7 +72,7 @@ final class TokenPublisher: Sendable {
 
     private func run(_ registry: any TokenRegistry) async {
         var memory = Memory()
-        var pause = Self.checkPause
+        let backoff = Backoff(from: Self.checkPause, to: Self.retryPauseMax)
         var failures = 0
         while !Task.isCancelled {
             do {
@@ -81,17 +81,14 @@ final class TokenPublisher: Sendable {
                 } else {
                     memory.storedUntil = 0
                 }
-                (pause, failures) = (Self.checkPause, 0)
+                failures = 0
                 failure.withLock { $0 = nil }
             } catch {
                 failures += 1
                 // A single failure is usually an election.
-                if failures > 1, !Task.isCancelled {
-                    report(error)
-                    pause = min(pause * 2, Self.retryPauseMax)
-                }
+                if failures > 1, !Task.isCancelled { report(error) }
             }
-            try? await clocks.sleep(for: pause)
+            try? await clocks.sleep(for: backoff.delay(afterRetries: failures - 1))
         }
     }
 

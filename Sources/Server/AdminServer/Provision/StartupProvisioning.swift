@@ -17,8 +17,9 @@ package final class StartupProvisioning: Sendable {
         case failed(String)
     }
 
-    private static let pollDelays = Duration.milliseconds(5)...Duration.milliseconds(250)
-    private static let retryDelays = Duration.milliseconds(50)...Duration.seconds(5)
+    private static let pollDelays = Backoff(
+        from: .milliseconds(5), to: .milliseconds(250), factor: 1.03)
+    private static let retryDelays = Backoff(from: .milliseconds(50), to: .seconds(5))
 
     private let spec: ProvisionSpec
     /// Holds the fingerprint of the last completed declaration. Any other content counts as none.
@@ -52,20 +53,18 @@ package final class StartupProvisioning: Sendable {
     package func run(_ provisioner: Provisioner, once hasJoined: () -> Bool) async throws {
         guard !spec.isEmpty else { return }
         let context = provisioner.context
-        var delay = Self.pollDelays.lowerBound
+        var backoff = Self.pollDelays
         while !hasJoined() {
-            try await context.clocks.sleep(for: delay)
-            delay = min(delay * 1.03, Self.pollDelays.upperBound)
+            try await context.clocks.sleep(for: backoff.next())
         }
-        delay = Self.retryDelays.lowerBound
+        backoff = Self.retryDelays
         while let reason = await attempt(provisioner) {
             try Task.checkCancellation()
             if phase.withLock({ exchange(&$0, with: .failed(reason)) }) != .failed(reason) {
                 context.logger.error(
                     "provisioning is incomplete: retrying", metadata: ["reason": "\(reason)"])
             }
-            try await context.clocks.sleep(for: delay)
-            delay = min(delay * 2, Self.retryDelays.upperBound)
+            try await context.clocks.sleep(for: backoff.next())
         }
         phase.withLock { $0 = .complete }
         guard !wasCompleted else { return }

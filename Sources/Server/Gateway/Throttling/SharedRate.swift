@@ -7,8 +7,8 @@ import Core
 /// the gateway with the emptiest one: so each may always use half of an equal share.
 struct SharedRate {
     let perSecond: Int
-    /// When the bucket is full again, in monotonic milliseconds.
-    private var fullAt = 0.0
+    /// Free when the bucket is full again, in monotonic milliseconds.
+    private var limiter = RateLimiter()
     /// When this gateway's guaranteed share allows more.
     private var guaranteedAt = 0.0
 
@@ -19,7 +19,7 @@ struct SharedRate {
 
     /// Milliseconds until the bucket holds `amount`.
     func backlog(for amount: Int, at time: MonotonicTime) -> Double {
-        let debt = max(0, fullAt - Double(time.milliseconds))
+        let debt = limiter.delay(at: Double(time.milliseconds))
         return max(0, debt + cost(amount) - ThrottleLimits.burstMilliseconds)
     }
 
@@ -43,7 +43,8 @@ struct SharedRate {
     }
 
     private mutating func charge(_ amount: Int, since start: Double) {
-        fullAt = min(max(fullAt, start) + cost(amount), start + ThrottleLimits.debtMillisecondsMax)
+        limiter.reserve(cost(amount), at: start)
+        limiter.freeAt = min(limiter.freeAt, start + ThrottleLimits.debtMillisecondsMax)
     }
 
     private func cost(_ amount: Int) -> Double { Double(amount) * 1_000 / Double(perSecond) }
