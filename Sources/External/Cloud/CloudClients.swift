@@ -1,4 +1,5 @@
 import Core
+import HTTPTransport
 import Synchronization
 
 /// The clients of all clouds in one process: each is made once, so that tokens are shared.

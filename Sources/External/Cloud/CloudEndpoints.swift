@@ -1,3 +1,5 @@
+import HTTPTransport
+
 /// Where the services of the clouds are: the public ones unless the environment says otherwise, for
 /// private endpoints and for tests. Read in one place.
 package struct CloudEndpoints: Sendable, Equatable {

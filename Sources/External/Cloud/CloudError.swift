@@ -1,3 +1,5 @@
+import HTTPTransport
+
 /// Asking the cloud failed. Each says what to do; all are expected, none stops a node.
 package enum CloudError: Error, Equatable, Sendable {
     /// Nobody listens there, or the connection broke. Asked again later.
@@ -23,7 +25,7 @@ package enum CloudError: Error, Equatable, Sendable {
     case credentialsRefused(String, detail: String)
     /// The clocks differ by minutes.
     case clockWrong(String)
-    /// Too many calls; `after`: what the cloud asks for, cut to ``CloudLimits/retryAfterMax``.
+    /// Too many calls; `after`: what the cloud asks for, cut to `TransportLimits.retryAfterMax`.
     case throttled(String, after: Duration?)
     /// The service has a problem of its own.
     case unavailable(String, status: Int, detail: String, after: Duration?)
@@ -84,11 +86,10 @@ extension CloudError: CustomStringConvertible {
     package var description: String {
         switch self {
         case .unreachable(let host, let reason):
-            "\(host) can't be reached (\(reason)); check the route, the firewall and, for a "
-                + "private endpoint, its DNS name"
-        case .late(let host): "\(host) did not respond in time"
+            TransportError.unreachable(host, reason: reason).description
+        case .late(let host): TransportError.late(host).description
         case .tooLong(let host, let max):
-            "\(host) returned more than \(max) bytes; check what listens there"
+            TransportError.tooLong(host, bytesMax: max).description
         case .malformed(let host, let what):
             "\(host) returned an unexpected response (\(what)); check what listens there"
         case .notThisCloud(let cloud):

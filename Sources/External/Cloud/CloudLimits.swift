@@ -1,4 +1,5 @@
 import Core
+import HTTPTransport
 
 /// What asking a cloud may cost at most. Sources: the providers' guides for their metadata services
 /// and throttling, and the rules that clients of three clouds can share.
@@ -17,8 +18,6 @@ package enum CloudLimits {
     package static let retryPause = Duration.milliseconds(200)
     /// After errors of an API: with full jitter.
     package static let backoff = Backoff(from: .seconds(1), to: .seconds(60))
-    /// A longer `Retry-After` is cut to this.
-    package static let retryAfterMax = Duration.seconds(120)
 
     /// Pages of one list.
     package static let pagesMax = 50
@@ -31,15 +30,13 @@ package enum CloudLimits {
     package static let instancesMax = 10_000
 
     /// Bytes of one reply of a metadata service.
-    package static let metadataBytesMax = 256 << 10
+    package static let metadataBytesMax = TransportLimits.replyBytesMax
     /// Bytes of one page of a list: a thousand instances with everything EC2 tells of them.
     package static let pageBytesMax = 16 << 20
     /// Elements of one page in XML.
     package static let pageElementsMax = 1_000_000
     /// Bytes of a secret (AWS allows 64 KiB, Google 64 KiB, Azure 25 KB).
     package static let secretBytesMax = 64 << 10
-    /// Characters of another's error message that are repeated.
-    package static let messageCharactersMax = 300
     /// Versions of a Google secret that one write destroys, and the newest that it keeps.
     static let secretVersionsDestroyedMax = 10
     static let secretVersionsKept = 2

@@ -1,4 +1,5 @@
 import Core
+import HTTPTransport
 import Synchronization
 
 /// When a round of calls must be over.
@@ -32,7 +33,7 @@ package struct CloudShell: Sendable {
     ///   - sleep: Returns early when its task is cancelled.
     ///   - chance: From 0 up to 1.
     package init(
-        endpoints: CloudEndpoints, transport: any CloudTransport = HTTPTransport.shared,
+        endpoints: CloudEndpoints, transport: any CloudTransport = HTTPSender.shared,
         clocks: any Clocks = SystemClocks(),
         sleep: @escaping @Sendable (Duration) async -> Void = { try? await Task.sleep(for: $0) },
         chance: @escaping @Sendable () -> Double = { Double.random(in: 0..<1) }

@@ -1,4 +1,5 @@
 import Foundation
+import HTTPTransport
 
 /// Reads replies in JSON.
 enum JSONReply {

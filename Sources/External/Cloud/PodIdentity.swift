@@ -1,5 +1,6 @@
 import Core
 import Foundation
+import HTTPTransport
 import S3Base
 
 /// The identity that a platform gives a pod through variables: on EKS by IAM roles for service

@@ -1,3 +1,5 @@
+import HTTPTransport
+
 /// Where a secret is kept, as an operator writes it.
 ///
 /// ```

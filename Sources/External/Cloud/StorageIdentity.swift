@@ -1,4 +1,5 @@
 import Core
+import HTTPTransport
 import S3Base
 import Synchronization
 

@@ -1,5 +1,5 @@
 import AsyncHTTPClient
-import Cloud
+import HTTPTransport
 import NIOCore
 import NIOHTTP1
 import NIOSSL
@@ -22,8 +22,8 @@ package final class Download: Sendable {
     private static let connectionsPerHost = 4096
 
     private static let clients: OutboundClient = {
-        var configuration = HTTPTransport.configuration(connectionsPerHost: connectionsPerHost)
-        configuration.timeout.connect = .seconds(10)
+        var configuration = HTTPClient.Configuration.outbound(
+            connectionsPerHost: connectionsPerHost, connectTimeout: .seconds(10))
         // The library's only way to set a channel option. By default it reads 64 KiB at a time.
         configuration.http1_1ConnectionDebugInitializer = {
             let sizes = AdaptiveRecvByteBufferAllocator(

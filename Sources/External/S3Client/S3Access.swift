@@ -1,5 +1,6 @@
 import Cloud
 import Core
+import HTTPTransport
 import S3Base
 
 /// Where the requests of a client go, and the credentials that they carry.

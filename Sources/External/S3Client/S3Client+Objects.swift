@@ -1,4 +1,4 @@
-import Cloud
+import HTTPTransport
 import S3Base
 
 extension S3Client {
@@ -11,7 +11,7 @@ extension S3Client {
         guard !range.isEmpty else { return [] }
         let reply = try await send(
             "GET", path, headers: [("range", "bytes=\(range.lowerBound)-\(range.upperBound - 1)")],
-            replyBytesMax: max(range.count, CloudLimits.metadataBytesMax))
+            replyBytesMax: max(range.count, TransportLimits.replyBytesMax))
         guard reply.status == 206 || range.lowerBound == 0, reply.body.count <= range.count else {
             throw failure(.unusable("the service does not support range requests"))
         }

@@ -1,4 +1,4 @@
-import Cloud
+import HTTPTransport
 import S3Base
 
 /// Signs and sends path-style requests to one object store, and retries transient failures.
@@ -48,7 +48,7 @@ package struct S3Client: Sendable {
     /// - Returns: The response to the last attempt, whatever its status.
     package func response(
         _ method: String, _ target: String, headers: [(String, String)] = [], body: [UInt8] = [],
-        replyBytesMax: Int = documentBytesMax, receive: HTTPTransport.Receiver? = nil
+        replyBytesMax: Int = documentBytesMax, receive: HTTPSender.Receiver? = nil
     ) async throws -> CloudReply {
         var attempt = 0
         while true {
@@ -60,7 +60,7 @@ package struct S3Client: Sendable {
                 guard !isLast, let fault = S3Fault(in: reply, method: method) else { return reply }
                 let isRenewed = fault.isExpired && attempt == 0 && access.renewCredentials()
                 guard isRenewed || isRetried(fault) else { return reply }
-            } catch let error as CloudError {
+            } catch let error as TransportError {
                 try Task.checkCancellation()
                 if isLast || receive != nil { throw failure(.unreachable(error)) }
             }

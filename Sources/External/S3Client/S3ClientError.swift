@@ -1,5 +1,6 @@
 import Cloud
 import Core
+import HTTPTransport
 import S3Base
 
 /// Why an operation failed, after all retries.
@@ -7,7 +8,7 @@ package enum S3ClientError: Error, Equatable, Sendable {
     /// The instance's identity yielded no credentials.
     case noCredentials(CloudError)
     /// No complete response arrived. The request may still have taken effect.
-    case unreachable(CloudError)
+    case unreachable(TransportError)
     case refused(S3Fault)
     /// The response should be an XML document and is not.
     case notXML

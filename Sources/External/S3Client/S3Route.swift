@@ -1,4 +1,4 @@
-import Cloud
+import HTTPTransport
 import S3Base
 
 /// Where the requests for a bucket go, and the region that they are signed for.

@@ -1,4 +1,4 @@
-import Cloud
+import HTTPTransport
 import S3Base
 
 /// Writes one object by S3's multipart protocol.

@@ -1,7 +1,7 @@
 import Core
 import Foundation
+import HTTPTransport
 import Logging
-import S3Client
 import Synchronization
 
 /// A client of the transit engine of Vault or OpenBao. It caches no key.

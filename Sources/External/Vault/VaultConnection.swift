@@ -1,7 +1,6 @@
-import Cloud
 import Core
 import Foundation
-import S3Client
+import HTTPTransport
 import Synchronization
 
 /// Sends requests to Vault through a circuit breaker: during an outage one request at a time tries
@@ -13,7 +12,7 @@ final class VaultConnection: Sendable {
         var retryAt: UInt64 = 0
     }
 
-    private static let http = HTTPTransport(connectionsPerHost: VaultLimits.connectionsMax)
+    private static let http = HTTPSender(.outbound(connectionsPerHost: VaultLimits.connectionsMax))
 
     private let settings: VaultSettings
     private let transport: any S3Transport
@@ -97,16 +96,16 @@ final class VaultConnection: Sendable {
     private func exchange(_ request: CloudRequest) async throws -> CloudReply {
         do {
             return try await transport.send(request, receive: nil)
-        } catch CloudError.unreachable {
+        } catch TransportError.unreachable {
             return try await transport.send(request, receive: nil)
         }
     }
 
     private static func reason(_ error: any Error) -> String {
         switch error {
-        case CloudError.unreachable(_, let reason): "cannot be reached (\(reason))"
-        case CloudError.late: "did not respond in time"
-        case CloudError.tooLong: "returned too long a response: check KMS_VAULT_URL"
+        case TransportError.unreachable(_, let reason): "cannot be reached (\(reason))"
+        case TransportError.late: "did not respond in time"
+        case TransportError.tooLong: "returned too long a response: check KMS_VAULT_URL"
         default: "did not respond (\(error))"
         }
     }

@@ -1,6 +1,6 @@
-import Cloud
 import Core
 import Foundation
+import HTTPTransport
 
 /// Interprets a response of Vault. Pure.
 struct VaultReply: Sendable {

@@ -1,5 +1,5 @@
-import Cloud
 import Core
+import HTTPTransport
 
 /// Keeps a valid token: reads it or logs in, renews it, and replaces it.
 actor VaultSession {

@@ -1,5 +1,4 @@
-import Cloud
-import S3Client
+import HTTPTransport
 
 /// Where Vault or OpenBao is, and how to authenticate: the `KMS_VAULT_…` settings.
 package struct VaultSettings: Sendable, Equatable {

@@ -1,4 +1,4 @@
-import Cloud
+import HTTPTransport
 
 /// The parts of `/.well-known/openid-configuration` that are used.
 struct DiscoveryDocument: Decodable, Sendable {

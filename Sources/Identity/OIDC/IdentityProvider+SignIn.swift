@@ -1,4 +1,4 @@
-import Cloud
+import HTTPTransport
 import S3Base
 import Synchronization
 

@@ -1,36 +1,23 @@
-import AsyncHTTPClient
-import Cloud
-import NIOSSL
-import S3Client
+import HTTPTransport
 
 /// HTTP requests to one provider, limited in time and size. Redirects are not followed.
 struct ProviderClient: Sendable {
     /// Key fetches do not queue behind sign-ins.
-    private static let sockets: HTTPTransport = {
-        var configuration = HTTPClient.Configuration(
-            redirectConfiguration: .disallow, timeout: .init(connect: .init(OIDCLimits.requestTime))
-        )
-        configuration.httpVersion = .http1Only
-        configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit =
-            2 * OIDCLimits.redemptionsMax
-        configuration.connectionPool.retryConnectionEstablishment = false
-        return HTTPTransport(configuration)
-    }()
+    private static let sockets = HTTPSender(
+        .outbound(
+            connectionsPerHost: 2 * OIDCLimits.redemptionsMax,
+            connectTimeout: OIDCLimits.requestTime, idleTimeout: .seconds(60)))
 
     let issuer: Issuer
     /// `nil` if the issuer's CA certificates cannot be read.
-    let transport: (any CloudTransport)?
+    let transport: (any S3Transport)?
 
-    static func transport(for issuer: Issuer) -> (any CloudTransport)? {
-        var tls = ClientTLS()
-        if !issuer.caCertificates.isEmpty {
-            guard let roots = try? NIOSSLCertificate.fromPEMBytes(Array(issuer.caCertificates.utf8))
-            else { return nil }
-            tls.privateCAs = roots
+    static func transport(for issuer: Issuer) -> (any S3Transport)? {
+        let pem = issuer.caCertificates
+        guard let tls = try? pem.isEmpty ? ClientTLS() : ClientTLS(trusting: pem) else {
+            return nil
         }
-        var transport = sockets
-        transport.tls = tls.configuration
-        return transport
+        return TimedTransport(limit: OIDCLimits.requestTime, tls: tls, http: sockets)
     }
 
     func metadata() async throws(OIDCError) -> ProviderMetadata {
@@ -81,20 +68,8 @@ struct ProviderClient: Sendable {
             headers: headers, body: Array((form ?? "").utf8),
             replyBytesMax: OIDCLimits.responseBytesMax)
         do {
-            // The transport's own limit ends with the head of the response.
-            return try await withThrowingTaskGroup(of: CloudReply?.self) { group in
-                group.addTask { try await transport.send(request, within: OIDCLimits.requestTime) }
-                group.addTask {
-                    try await Task.sleep(for: OIDCLimits.requestTime)
-                    return nil
-                }
-                defer { group.cancelAll() }
-                guard case let reply?? = try await group.next() else {
-                    throw CloudError.late(request.name)
-                }
-                return reply
-            }
-        } catch CloudError.unreachable(let host, let reason) {
+            return try await transport.send(request, receive: nil)
+        } catch TransportError.unreachable(let host, let reason) {
             throw issuer.unavailable("cannot reach \(host) (\(reason))")
         } catch {
             throw issuer.unavailable("\(error)")

@@ -1,10 +1,10 @@
 import Core
 import Foundation
+import HTTPTransport
 import NIOCore
 import NIOPosix
 import NIOSSL
 import S3Base
-import S3Client
 
 /// Runs phases on all lanes and measures around them.
 package struct BenchRunner: Sendable {

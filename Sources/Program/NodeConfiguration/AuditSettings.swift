@@ -1,5 +1,5 @@
-import Cloud
 import Core
+import HTTPTransport
 
 /// The `AUDIT_…` settings.
 package struct AuditSettings: Sendable, Equatable {

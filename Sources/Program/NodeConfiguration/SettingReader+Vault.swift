@@ -1,5 +1,5 @@
-import Cloud
 import Core
+import HTTPTransport
 import Vault
 
 /// The `KMS_VAULT_…` settings. `VAULT_ADDR` and its kin belong to other software and are not read.

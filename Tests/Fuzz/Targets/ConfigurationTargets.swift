@@ -1,5 +1,6 @@
 import Core
 import Foundation
+import HTTPTransport
 
 @testable import Cloud
 @testable import Discovery

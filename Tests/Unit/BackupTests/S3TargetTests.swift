@@ -1,4 +1,4 @@
-import Cloud
+import HTTPTransport
 import NIOCore
 import S3Client
 import Synchronization
@@ -8,7 +8,7 @@ import Testing
 
 /// Answers each request by a closure, and records it.
 private final class ScriptedTransport: S3Transport {
-    typealias Script = @Sendable (CloudRequest, _ number: Int) -> Result<CloudReply, CloudError>
+    typealias Script = @Sendable (CloudRequest, _ number: Int) -> Result<CloudReply, TransportError>
 
     let requests = Mutex<[CloudRequest]>([])
     private let script: Script
@@ -17,7 +17,7 @@ private final class ScriptedTransport: S3Transport {
 
     var lines: [String] { requests.withLock { $0.map { "\($0.method) \($0.target)" } } }
 
-    func send(_ request: CloudRequest, receive: HTTPTransport.Receiver?) throws -> CloudReply {
+    func send(_ request: CloudRequest, receive: HTTPSender.Receiver?) throws -> CloudReply {
         let number = requests.withLock {
             $0.append(request)
             return $0.count
@@ -36,11 +36,11 @@ private final class ScriptedTransport: S3Transport {
     }
 }
 
-private func reply(_ status: Int, _ body: String = "") -> Result<CloudReply, CloudError> {
+private func reply(_ status: Int, _ body: String = "") -> Result<CloudReply, TransportError> {
     .success(CloudReply(status: status, headers: ["etag": "\"e\""], body: Array(body.utf8)))
 }
 
-private func fault(_ status: Int, _ code: String) -> Result<CloudReply, CloudError> {
+private func fault(_ status: Int, _ code: String) -> Result<CloudReply, TransportError> {
     reply(status, "<Error><Code>\(code)</Code><Message>text</Message></Error>")
 }
 

@@ -1,5 +1,6 @@
 import Core
 import Foundation
+import HTTPTransport
 import Synchronization
 import Testing
 
@@ -119,14 +120,14 @@ final class FakeCloud: Sendable {
     func set(_ state: String) async throws {
         guard let base = CloudEndpoint(endpoint) else { return }
         let request = CloudRequest("PUT", base, "/-/state", body: Array(state.utf8))
-        _ = try await HTTPTransport.shared.send(request, within: .seconds(5))
+        _ = try await HTTPSender.shared.send(request, within: .seconds(5))
     }
 
     /// The bodies and queries of everything that was asked, as JSON.
     func requests() async throws -> [Recorded] {
         guard let base = CloudEndpoint(endpoint) else { return [] }
         let request = CloudRequest("GET", base, "/-/requests", replyBytesMax: 16 << 20)
-        let reply = try await HTTPTransport.shared.send(request, within: .seconds(5))
+        let reply = try await HTTPSender.shared.send(request, within: .seconds(5))
         return try JSONDecoder().decode([Recorded].self, from: Data(reply.body))
     }
 

@@ -1,5 +1,6 @@
 import Core
 import Foundation
+import HTTPTransport
 import Testing
 
 @testable import Cloud

@@ -1,5 +1,6 @@
 import Core
 import Foundation
+import HTTPTransport
 import Testing
 
 @testable import Cloud
@@ -194,18 +195,18 @@ import Testing
         let base = try #require(CloudEndpoint(fake.endpoint))
         let long = CloudRequest("GET", base, "/-/state", replyBytesMax: 1000)
         let tooLong = await error {
-            _ = try await HTTPTransport.shared.send(long, within: .seconds(5))
+            _ = try await HTTPSender.shared.send(long, within: .seconds(5))
         }
         #expect(tooLong == .tooLong(long.name, bytesMax: 1000))
         try await fake.set(#"{"delay_seconds": 2}"#)
         let slow = CloudRequest("PUT", base, "/latest/api/token")
         let late = await error {
-            _ = try await HTTPTransport.shared.send(slow, within: .milliseconds(200))
+            _ = try await HTTPSender.shared.send(slow, within: .milliseconds(200))
         }
         #expect(late == .late(slow.name))
         let nobody = CloudRequest("GET", CloudEndpoint("http://127.0.0.1:9")!, "/")
         let refused = await error {
-            _ = try await HTTPTransport.shared.send(nobody, within: .seconds(5))
+            _ = try await HTTPSender.shared.send(nobody, within: .seconds(5))
         }
         guard case .unreachable("127.0.0.1:9", _) = refused else {
             Issue.record("\(String(describing: refused))")
@@ -219,7 +220,7 @@ import Testing
             #"{"failures": [{"path": "/latest/api/token", "status": 302, "#
                 + #""headers": {"Location": "/-/state"}}]}"#)
         let base = try #require(CloudEndpoint(fake.endpoint))
-        let reply = try await HTTPTransport.shared.send(
+        let reply = try await HTTPSender.shared.send(
             CloudRequest("GET", base, "/latest/api/token"), within: .seconds(5))
         #expect(reply.status == 302)
     }

@@ -1,4 +1,5 @@
 import Core
+import HTTPTransport
 import Testing
 
 @testable import Cloud

@@ -1,5 +1,5 @@
-import Cloud
 import Core
+import HTTPTransport
 import Testing
 
 struct ProxySettingsTests {

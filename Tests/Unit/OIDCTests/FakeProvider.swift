@@ -1,14 +1,14 @@
-import Cloud
 import Core
 import Crypto
 import Foundation
+import HTTPTransport
 import Logging
 import Synchronization
 
 @testable import OIDC
 
 /// A provider without sockets, and the clock of its client.
-final class FakeProvider: CloudTransport, Clocks {
+final class FakeProvider: S3Transport, Clocks {
     struct State {
         var milliseconds: UInt64 = 0
         var keys: [String] = []
@@ -34,7 +34,7 @@ final class FakeProvider: CloudTransport, Clocks {
             logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
     }
 
-    func send(_ request: CloudRequest, within limit: Duration) -> CloudReply {
+    func send(_ request: CloudRequest, receive: HTTPSender.Receiver?) -> CloudReply {
         state.withLock {
             $0.targets.append(request.target)
             let keys = #"{"keys": [\#($0.keys.joined(separator: ","))]}"#

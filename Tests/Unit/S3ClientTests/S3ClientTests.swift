@@ -1,4 +1,4 @@
-import Cloud
+import HTTPTransport
 import NIOCore
 import NIOHTTP1
 import S3Client

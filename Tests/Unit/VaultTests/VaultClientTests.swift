@@ -1,7 +1,6 @@
-import Cloud
 import Core
 import Foundation
-import S3Client
+import HTTPTransport
 import Synchronization
 import Testing
 
@@ -30,8 +29,7 @@ private final class FakeVault: S3Transport, Clocks {
         requests.withLock { $0.count { $0.target.hasSuffix(suffix) } }
     }
 
-    func send(_ request: CloudRequest, receive: HTTPTransport.Receiver?) async throws -> CloudReply
-    {
+    func send(_ request: CloudRequest, receive: HTTPSender.Receiver?) async throws -> CloudReply {
         requests.withLock { $0.append(request) }
         let (status, body) = try await handler(request)
         return CloudReply(status: status, body: Array(body.utf8))
@@ -95,7 +93,7 @@ struct VaultClientTests {
 
     @Test func `during an outage requests fail without being sent`() async throws {
         let server = FakeVault { request in
-            if request.target.hasSuffix("slow") { throw CloudError.late("") }
+            if request.target.hasSuffix("slow") { throw TransportError.late("") }
             return (200, FakeVault.dataKey)
         }
         let client = try server.client()

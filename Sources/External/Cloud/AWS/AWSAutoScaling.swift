@@ -1,4 +1,5 @@
 import Core
+import HTTPTransport
 import S3Base
 
 /// Answers to life-cycle hooks (Amazon EC2 Auto Scaling API Reference, 2011-01-01).

@@ -1,4 +1,5 @@
 import Core
+import HTTPTransport
 import Synchronization
 
 /// What a node asks AWS. Keeps the session of the metadata service and the role's credentials, and

@@ -1,3 +1,4 @@
+import HTTPTransport
 import S3Base
 
 /// Errors of AWS's services: EC2's `Response/Errors/Error`, the query protocol's

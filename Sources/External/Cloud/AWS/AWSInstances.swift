@@ -1,4 +1,5 @@
 import Core
+import HTTPTransport
 import S3Base
 
 /// `DescribeInstances` (Amazon EC2 API Reference, 2016-11-15).

@@ -1,4 +1,5 @@
 import Core
+import HTTPTransport
 
 /// The instance metadata service, version 2 only ("Use the Instance Metadata Service to access
 /// instance metadata", Amazon EC2 User Guide): what is asked and how the answers read.

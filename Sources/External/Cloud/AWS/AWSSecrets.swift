@@ -1,5 +1,6 @@
 import Core
 import Foundation
+import HTTPTransport
 
 /// `GetSecretValue` and `PutSecretValue` (AWS Secrets Manager API Reference), JSON protocol 1.1.
 enum AWSSecrets {

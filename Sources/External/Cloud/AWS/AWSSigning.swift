@@ -1,4 +1,5 @@
 import Core
+import HTTPTransport
 import S3Base
 
 /// Signs requests to AWS with the credentials of the instance's role.

@@ -1,4 +1,5 @@
 import Core
+import HTTPTransport
 import Synchronization
 
 /// What a node asks Azure. Keeps the tokens of the VM's identity.

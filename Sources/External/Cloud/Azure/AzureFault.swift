@@ -1,3 +1,5 @@
+import HTTPTransport
+
 /// Errors of Azure: `{"error":{"code","message"}}` of the resource manager and the vault,
 /// `{"error","error_description"}` of the identity endpoint.
 enum AzureFault {

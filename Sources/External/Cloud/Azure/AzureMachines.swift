@@ -1,4 +1,5 @@
 import Core
+import HTTPTransport
 import S3Base
 
 /// Virtual machines and their network interfaces of one resource group (Azure Resource Manager;

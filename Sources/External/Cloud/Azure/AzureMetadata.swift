@@ -1,4 +1,5 @@
 import Core
+import HTTPTransport
 import S3Base
 
 /// The instance metadata service of Azure ("Azure Instance Metadata Service", Azure documentation):

@@ -1,4 +1,5 @@
 import Core
+import HTTPTransport
 import S3Base
 
 /// `Get Secret` and `Set Secret` (Azure Key Vault REST API, 7.4).

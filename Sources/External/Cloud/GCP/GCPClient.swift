@@ -1,4 +1,5 @@
 import Core
+import HTTPTransport
 
 /// What a node asks Google Cloud. Keeps the token of its service account.
 package final class GCPClient: Sendable {

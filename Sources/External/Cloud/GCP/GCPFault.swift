@@ -1,3 +1,5 @@
+import HTTPTransport
+
 /// Errors of Google's APIs: JSON with `error.code`, `message` and `errors[].reason` ("Errors",
 /// Cloud APIs design guide).
 enum GCPFault {

@@ -1,4 +1,5 @@
 import Core
+import HTTPTransport
 import S3Base
 
 /// `instances.aggregatedList` (Compute Engine API, v1): all zones in one list.

@@ -1,4 +1,5 @@
 import Core
+import HTTPTransport
 
 /// The metadata server ("About VM metadata", Compute Engine documentation): what is asked and how
 /// the answers read.

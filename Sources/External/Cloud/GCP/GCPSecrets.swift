@@ -1,4 +1,5 @@
 import Core
+import HTTPTransport
 import S3Base
 
 /// Reading, adding and destroying versions of a secret (Secret Manager API, v1).

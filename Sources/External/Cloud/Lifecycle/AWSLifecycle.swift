@@ -1,5 +1,6 @@
 import Core
 import Foundation
+import HTTPTransport
 import Synchronization
 
 /// Auto Scaling's target life-cycle state, and the notice of Spot (Amazon EC2 Auto Scaling User

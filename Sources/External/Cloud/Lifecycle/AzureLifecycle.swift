@@ -1,5 +1,6 @@
 import Core
 import Foundation
+import HTTPTransport
 import S3Base
 
 /// Scheduled events of Azure ("Scheduled Events for Linux VMs", Azure documentation). Every VM of a

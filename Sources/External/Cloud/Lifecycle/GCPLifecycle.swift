@@ -1,4 +1,5 @@
 import Core
+import HTTPTransport
 
 /// Google's graceful shutdown and preemption, asked of the metadata server ("Graceful shutdown",
 /// "Spot VMs", Compute Engine documentation).

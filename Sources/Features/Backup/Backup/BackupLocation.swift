@@ -1,6 +1,7 @@
 import Cloud
 import Core
 import Foundation
+import HTTPTransport
 import S3Base
 import S3Client
 

@@ -1,4 +1,5 @@
 import Cloud
+import HTTPTransport
 import S3Base
 import S3Client
 

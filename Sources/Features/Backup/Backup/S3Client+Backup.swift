@@ -1,4 +1,4 @@
-import Cloud
+import HTTPTransport
 import S3Client
 
 extension S3Client {

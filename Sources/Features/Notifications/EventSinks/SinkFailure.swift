@@ -1,4 +1,4 @@
-import Cloud
+import HTTPTransport
 
 /// A failure in words for operators.
 struct SinkFailure: Error {

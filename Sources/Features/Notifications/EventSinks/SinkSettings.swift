@@ -1,9 +1,9 @@
 import Core
 import Delivery
 import Foundation
+import HTTPTransport
 import Messages
 import NIOSSL
-import S3Client
 
 /// A definition whose names fit its schema. No error repeats a value, which may be a secret.
 struct SinkSettings: Sendable {

@@ -1,6 +1,6 @@
-import Cloud
 import Core
 import Delivery
+import HTTPTransport
 import Messages
 import NIOSSL
 import S3

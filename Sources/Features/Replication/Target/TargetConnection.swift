@@ -1,5 +1,5 @@
-import Cloud
 import Core
+import HTTPTransport
 import ObjectStore
 import S3
 import S3Client

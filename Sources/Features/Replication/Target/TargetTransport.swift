@@ -1,5 +1,5 @@
 import AsyncHTTPClient
-import Cloud
+import HTTPTransport
 import NIOCore
 import NIOHTTP1
 import NIOSSL
@@ -10,13 +10,11 @@ import Synchronization
 /// Makes one attempt at a signed request. A transfer may take any time while it makes progress.
 final class TargetTransport: Sendable {
     /// Each target limits its own concurrency. This is higher, so that none waits for another.
-    private static let clients: OutboundClient = {
-        var configuration = HTTPTransport.configuration(connectionsPerHost: 4096)
-        configuration.timeout.connect = .seconds(10)
-        // Below that of the stores, so that a request seldom meets a connection that is closing.
-        configuration.connectionPool.idleTimeout = .seconds(15)
-        return OutboundClient(configuration)
-    }()
+    private static let clients = OutboundClient(
+        .outbound(
+            connectionsPerHost: 4096, connectTimeout: .seconds(10),
+            // Below that of the stores, so that a request seldom meets a closing connection.
+            idleTimeout: .seconds(15)))
 
     private let tls: TLSConfiguration?
     private let bandwidth: Mutex<BandwidthLimit>

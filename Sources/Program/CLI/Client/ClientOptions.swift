@@ -1,9 +1,9 @@
 import ArgumentParser
 import Core
 import Foundation
+import HTTPTransport
 import NodeConfiguration
 import S3Base
-import S3Client
 
 /// Which cluster a tool talks to, and as whom: flags, else a dev cluster's `client.env`, else the
 /// variables that stock S3 clients read, else, in a gateway's container, that gateway as root.

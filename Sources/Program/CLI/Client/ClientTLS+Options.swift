@@ -1,6 +1,6 @@
+import HTTPTransport
 import NIOSSL
 import NodeConfiguration
-import S3Client
 import Wire
 
 /// The CAs that flags and the environment name.

@@ -1,9 +1,8 @@
 import AsyncHTTPClient
-import Cloud
+import HTTPTransport
 import NIOCore
 import NIOHTTP1
 import NIOSSL
-import S3Client
 
 /// HTTP for the CLI. It reports an unreachable endpoint within 5 s, and gives a slow operation a
 /// minute: while a response is late, a second request shows whether the server responds at all.
@@ -26,13 +25,13 @@ struct EndpointConnection: S3Transport {
     static let responseBytesMax = 64 << 20
 
     /// Lives as long as the process.
-    private static let shared: HTTPTransport = {
+    private static let shared: HTTPSender = {
         var configuration = HTTPClient.Configuration.singletonConfiguration
         configuration.timeout = .init(
             connect: TimeAmount(connectTimeout), read: TimeAmount(requestTimeout))
         configuration.connectionPool.retryConnectionEstablishment = false
         // A proxy for the outside world would not reach the cluster.
-        return HTTPTransport(configuration, proxies: ProxySettings(environment: [:]))
+        return HTTPSender(configuration, proxies: ProxySettings(environment: [:]))
     }()
 
     /// `http://host:port` or `https://host:port`, without a slash at the end.
@@ -59,8 +58,7 @@ struct EndpointConnection: S3Transport {
     }
 
     /// - Throws: ``Unreachable``, or what `receive` throws.
-    func send(_ request: CloudRequest, receive: HTTPTransport.Receiver?) async throws -> CloudReply
-    {
+    func send(_ request: CloudRequest, receive: HTTPSender.Receiver?) async throws -> CloudReply {
         guard let receive else { return try await execute(request) }
         return try await http.exchange(request, within: Self.requestTimeout, receive: receive) {
             guard $0 as? HTTPParserError == .invalidEOFState else { return unreachable($0) }

@@ -1,7 +1,7 @@
 import ArgumentParser
-import Cloud
 import Core
 import Foundation
+import HTTPTransport
 import S3Base
 import S3Client
 
@@ -43,7 +43,7 @@ struct SignedClient: Sendable {
     /// - Throws: ``EndpointConnection/Unreachable``.
     func send(
         _ method: String, _ target: String, body: [UInt8] = [],
-        receive: HTTPTransport.Receiver? = nil
+        receive: HTTPSender.Receiver? = nil
     ) async throws -> Response {
         try await s3.response(
             method, target, body: body, replyBytesMax: EndpointConnection.responseBytesMax,

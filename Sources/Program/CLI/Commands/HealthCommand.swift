@@ -1,8 +1,8 @@
 import ArgumentParser
 import Core
 import Foundation
+import HTTPTransport
 import NodeConfiguration
-import S3Client
 
 /// `dstnode health`: asks nodes how they are, for container health checks and for scripts.
 struct HealthCommand: AsyncParsableCommand {

@@ -1,8 +1,8 @@
 import ArgumentParser
 import Core
 import Foundation
+import HTTPTransport
 import NodeConfiguration
-import S3Client
 
 /// `dstnode prove`: stores an object through one gateway, reads it back through each, compares.
 struct ProveCommand: AsyncParsableCommand {

@@ -1,9 +1,8 @@
 import Audit
 import AsyncHTTPClient
-import Cloud
+import HTTPTransport
 import NIOCore
 import NIOSSL
-import S3Client
 
 /// Posts batches of audit records as newline-delimited JSON. Errors never name the URL, which may
 /// hold a credential.
@@ -21,14 +20,14 @@ package struct HTTPAuditSink: AuditSink {
     package init(url: String, token: String?, authorities: [NIOSSLCertificate] = []) {
         self.url = url
         self.token = token
-        var tls = TLSConfiguration.makeClientConfiguration()
-        tls.minimumTLSVersion = .tlsv12
-        if !authorities.isEmpty { tls.additionalTrustRoots = [.certificates(authorities)] }
-        // A redirect could send the token to another host.
-        var configuration = HTTPClient.Configuration(
-            tlsConfiguration: tls, redirectConfiguration: .disallow,
-            timeout: .init(connect: Self.timeout, read: Self.timeout))
-        configuration.connectionPool.retryConnectionEstablishment = false
+        var tls = ClientTLS()
+        tls.privateCAs = authorities
+        var configuration = HTTPClient.Configuration.outbound(
+            connectionsPerHost: 8, connectTimeout: Duration(Self.timeout), idleTimeout: .seconds(60)
+        )
+        configuration.tlsConfiguration = tls.configuration
+        configuration.timeout.read = Self.timeout
+        configuration.httpVersion = .automatic
         clients = OutboundClient(configuration)
     }
 

@@ -1,10 +1,10 @@
 import Access
 import AdminServer
 import Audit
-import Cloud
 import Core
 import Foundation
 import HTTPServer
+import HTTPTransport
 import HTTPTypes
 import IAM
 import Messages

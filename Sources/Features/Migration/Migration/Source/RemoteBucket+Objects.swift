@@ -1,6 +1,6 @@
-import Cloud
 import Core
 import Foundation
+import HTTPTransport
 import Messages
 import NIOCore
 import ObjectStore

@@ -1,4 +1,4 @@
-import Cloud
+import HTTPTransport
 import NIOSSL
 import ObjectStore
 import S3

@@ -1,5 +1,5 @@
-import Cloud
 import Core
+import HTTPTransport
 import NIOSSL
 import ObjectStore
 import S3

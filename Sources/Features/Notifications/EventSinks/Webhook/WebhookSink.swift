@@ -1,11 +1,10 @@
 import AsyncHTTPClient
-import Cloud
 import Delivery
 import Foundation
+import HTTPTransport
 import NIOCore
 import NIOHTTP1
 import NIOSSL
-import S3Client
 
 /// Posts one event per request. Failures name the host only: a path may contain a credential.
 struct WebhookSink: EventSink {
@@ -14,11 +13,8 @@ struct WebhookSink: EventSink {
 
     /// Follows no redirects. The pool is large enough that targets on one host never wait for
     /// each other's connections.
-    private static let clients: OutboundClient = {
-        var configuration = HTTPTransport.configuration(connectionsPerHost: 1 << 14)
-        configuration.timeout.connect = .seconds(10)
-        return OutboundClient(configuration)
-    }()
+    private static let clients = OutboundClient(
+        .outbound(connectionsPerHost: 1 << 14, connectTimeout: .seconds(10)))
 
     let batchMax = 1
     let concurrencyMax: Int

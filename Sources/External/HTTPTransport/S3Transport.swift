@@ -1,36 +1,34 @@
-import Cloud
-
 /// Makes one attempt at a request, and decides how long it may take.
 package protocol S3Transport: Sendable {
-    /// - Throws: `CloudError` for a failure that the client may retry.
-    func send(_ request: CloudRequest, receive: HTTPTransport.Receiver?) async throws -> CloudReply
+    /// - Throws: `TransportError` for a failure that the client may retry.
+    func send(_ request: CloudRequest, receive: HTTPSender.Receiver?) async throws -> CloudReply
 }
 
 /// Limits the time from connecting to the last byte of the response.
 package struct TimedTransport: S3Transport {
-    private var http: HTTPTransport
+    private var http: HTTPSender
     private let limit: Duration
 
     /// - Parameter tls: `nil`: the system's CAs.
-    package init(limit: Duration, tls: ClientTLS?, http: HTTPTransport = .shared) {
+    package init(limit: Duration, tls: ClientTLS?, http: HTTPSender = .shared) {
         self.limit = limit
         self.http = http
         self.http.tls = tls?.configuration
     }
 
     /// The HTTP client's own deadline does not cover a response body that stalls.
-    package func send(_ request: CloudRequest, receive: HTTPTransport.Receiver?) async throws
+    package func send(_ request: CloudRequest, receive: HTTPSender.Receiver?) async throws
         -> CloudReply
     {
         try await withThrowingTaskGroup(of: CloudReply.self) { group in
             group.addTask {
                 try await http.exchange(request, within: limit, receive: receive) {
-                    HTTPTransport.translated($0, request)
+                    HTTPSender.translated($0, request)
                 }
             }
             group.addTask {
                 try await Task.sleep(for: limit)
-                throw CloudError.late(request.name)
+                throw TransportError.late(request.name)
             }
             defer { group.cancelAll() }
             guard let reply = try await group.next() else { throw CancellationError() }

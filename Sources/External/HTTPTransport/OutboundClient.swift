@@ -1,4 +1,5 @@
 import AsyncHTTPClient
+import NIOCore
 
 /// The HTTP clients for one kind of request to other systems. The library has one proxy for all of
 /// a client's requests, so there is a client for each route.
@@ -30,5 +31,24 @@ package struct OutboundClient: Sendable {
 
     package func shutdown() async throws {
         for client in [direct] + proxied.map({ $0.client }) { try await client.shutdown() }
+    }
+}
+
+extension HTTPClient.Configuration {
+    /// Follows no redirects, which could send a credential to another host.
+    package static func outbound(
+        connectionsPerHost: Int, connectTimeout: Duration = .seconds(2),
+        idleTimeout: Duration = .seconds(30)
+    ) -> Self {
+        var configuration = Self(
+            redirectConfiguration: .disallow,
+            timeout: .init(connect: TimeAmount(connectTimeout)), decompression: .disabled)
+        configuration.httpVersion = .http1Only
+        configuration.connectionPool = .init(
+            idleTimeout: TimeAmount(idleTimeout),
+            concurrentHTTP1ConnectionsPerHostSoftLimit: connectionsPerHost)
+        // Callers retry on their own schedule, and an unknown host name fails at once.
+        configuration.connectionPool.retryConnectionEstablishment = false
+        return configuration
     }
 }

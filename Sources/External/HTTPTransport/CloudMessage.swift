@@ -57,6 +57,8 @@ package struct CloudRequest: Sendable, Equatable {
         /// In lower case.
         package let name: String
         package let value: String
+
+        package init(name: String, value: String) { (self.name, self.value) = (name, value) }
     }
 
     package var method: String
@@ -72,7 +74,7 @@ package struct CloudRequest: Sendable, Equatable {
     package init(
         _ method: String, _ endpoint: CloudEndpoint, _ target: String,
         headers: [(String, String)] = [], body: [UInt8] = [],
-        replyBytesMax: Int = CloudLimits.metadataBytesMax
+        replyBytesMax: Int = TransportLimits.replyBytesMax
     ) {
         self.method = method
         self.endpoint = endpoint
@@ -119,7 +121,7 @@ package struct CloudReply: Sendable, Equatable {
     /// The body as a line of text, without spaces around it.
     ///
     /// - Returns: `nil` for what is not printable ASCII or longer than `max`.
-    func word(max: Int = 4096) -> String? {
+    package func word(max: Int = 4096) -> String? {
         let text = body.drop { $0 == 32 || $0 == 10 || $0 == 13 }
         let end = text.lastIndex { $0 != 32 && $0 != 10 && $0 != 13 }.map { $0 + 1 }
         let word = text[..<(end ?? text.startIndex)]
@@ -130,11 +132,11 @@ package struct CloudReply: Sendable, Equatable {
     }
 
     /// `Retry-After` in seconds (RFC 9110 section 10.2.3; its form as a date is not used by the
-    /// clouds), cut to ``CloudLimits/retryAfterMax``.
+    /// clouds), cut to ``TransportLimits/retryAfterMax``.
     package var retryAfter: Duration? {
         guard let text = headers["retry-after"], let seconds = Int(text), seconds >= 0 else {
             return nil
         }
-        return min(.seconds(min(seconds, 86400)), CloudLimits.retryAfterMax)
+        return min(.seconds(min(seconds, 86400)), TransportLimits.retryAfterMax)
     }
 }

@@ -1,0 +1,12 @@
+/// Makes others' words fit for a log line.
+package enum Words {
+    /// One line of printable characters, at most ``TransportLimits/messageCharactersMax``.
+    package static func short(_ text: String) -> String {
+        var output = ""
+        for scalar in text.unicodeScalars.prefix(TransportLimits.messageCharactersMax) {
+            let isPlain = scalar.value >= 32 && scalar.value != 127
+            output.unicodeScalars.append(isPlain ? scalar : " ")
+        }
+        return output
+    }
+}
