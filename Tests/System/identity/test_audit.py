@@ -261,6 +261,19 @@ class Audit(ClusterCase):
         self.assertEqual(node.start().process.wait(60), 78)
         self.assertIn("AUDIT_LOG: cannot open", node.tail())
 
+    def test_endpoint_key_types(self):
+        """an HTTPS endpoint may have a P-521 or an Ed25519 certificate"""
+        authority = Authority(self.cluster.directory / "key-types-ca")
+        for key_type in ("p521", "ed25519"):
+            with self.subTest(key_type):
+                collector = self.collector(authority.issue(key_type=key_type))
+                node, client = self.gateway(
+                    key_type, AUDIT_LOG=collector.url, TLS_CA_FILE=str(authority.file)
+                )
+                client.put_object(Bucket=self.name, Key=key_type, Body=b"")
+                self.wait_for(node, "records_total")
+                self.assertEqual([record["key"] for record in collector.records()], [key_type])
+
     def test_endpoint_drop(self):
         """a failing HTTPS endpoint costs records beyond the buffer, counted, and no request"""
         authority = Authority(self.cluster.directory / "ca")

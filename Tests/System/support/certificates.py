@@ -27,6 +27,7 @@ distinguished_name = policy
 """
 KEY_TYPES = {
     "ec": ["ec", "-pkeyopt", "ec_paramgen_curve:P-256"],
+    "p521": ["ec", "-pkeyopt", "ec_paramgen_curve:P-521"],
     "ed25519": ["ed25519"],
     "rsa": ["rsa:2048"],
 }
