@@ -6,9 +6,9 @@ The noisy account downloads on 96 connections, which pause for 0.1 s after SlowD
 downloads 1 MiB at a time through the first gateway.
 """
 
+import argparse
 import json
 import statistics
-import sys
 import time
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from http.client import HTTPConnection
@@ -97,4 +97,6 @@ def main(seconds: float) -> None:
 
 
 if __name__ == "__main__":
-    main(float(sys.argv[1]) if len(sys.argv) > 1 else 10)
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("seconds", nargs="?", type=float, default=10)
+    main(parser.parse_args().seconds)

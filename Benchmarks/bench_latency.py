@@ -7,6 +7,7 @@ the gateway runs beside no storage node, so every chunk crosses a delayed link. 
 forwards all packets: compare the rows with each other, not with loopback.
 """
 
+import argparse
 import sys
 
 from bench_regions import median_ms
@@ -40,4 +41,6 @@ def main(delays):
 
 
 if __name__ == "__main__":
-    main([int(word) for word in sys.argv[1:]] or [0, 1])
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("delay_ms", nargs="*", type=int, default=[0, 1])
+    main(parser.parse_args().delay_ms)

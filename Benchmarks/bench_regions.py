@@ -5,8 +5,8 @@
 A gateway is near if the leader of the bucket's range is in its region, and far otherwise.
 """
 
+import argparse
 import statistics
-import sys
 import time
 
 from cluster import wait_until
@@ -57,5 +57,7 @@ def run(round_trip_ms):
 
 
 if __name__ == "__main__":
-    for word in sys.argv[1:] or ["0", "80", "150"]:
-        run(int(word))
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("round_trip_ms", nargs="*", type=int, default=[0, 80, 150])
+    for milliseconds in parser.parse_args().round_trip_ms:
+        run(milliseconds)

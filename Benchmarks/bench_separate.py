@@ -1,12 +1,9 @@
-"""Runs `dstnode bench` against ten separate processes: bench_separate.py DSTNODE [ARGUMENT…]."""
+"""Runs `dstnode bench` against ten separate processes, with the given arguments."""
 
-import os
 import subprocess
 import sys
 
-os.environ["DSTNODE"] = sys.argv[1]
-
-from cluster import Cluster  # noqa: E402  (reads DSTNODE when imported)
+from cluster import DSTNODE, Cluster
 
 
 def main():
@@ -14,9 +11,9 @@ def main():
     try:
         cluster.start()
         pids = ",".join(str(node.pid) for node in cluster.nodes)
-        command = [sys.argv[1], "bench", "--endpoint", cluster.endpoint, "--pids", pids]
+        command = [DSTNODE, "bench", "--endpoint", cluster.endpoint, "--pids", pids]
         return subprocess.run(
-            command + sys.argv[2:], env=cluster.client_environment()
+            command + sys.argv[1:], env=cluster.client_environment()
         ).returncode
     finally:
         cluster.close()
