@@ -148,7 +148,10 @@ package struct ChunkID: Identifier128 {
         self.low = random.next()
     }
 
-    package var partition: PartitionID { PartitionID(idPrefix: UInt16(high >> 48)) }
+    /// For code that indexes, fences or reports by partition. To find a chunk's nodes, use
+    /// `PartitionMap.place(of:)`. Only a file that imports this SPI sees the property.
+    @_spi(ChunkPartition)
+    public var partition: PartitionID { PartitionID(idPrefix: UInt16(high >> 48)) }
 
     /// `nil` for a chunk that is stored as copies. All fragments of a chunk have the chunk's id.
     package var profile: ErasureProfile? { partition.profile }

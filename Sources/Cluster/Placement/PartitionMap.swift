@@ -1,4 +1,4 @@
-import Core
+@_spi(ChunkPartition) import Core
 
 /// Where a partition is, and where it is going.
 package struct PartitionPlace: Hashable, Sendable {

@@ -1,5 +1,5 @@
 import ClusterView
-import Core
+@_spi(ChunkPartition) import Core
 import Messages
 
 /// Answers `cluster.status`: what this coordinator knows of its groups; from the system range's

@@ -1,6 +1,6 @@
 import ChunkStore
 import ClusterView
-import Core
+@_spi(ChunkPartition) import Core
 import Messages
 import StorageNode
 

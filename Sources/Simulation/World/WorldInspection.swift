@@ -1,6 +1,6 @@
 import ChunkStore
 import ClusterView
-import Core
+@_spi(ChunkPartition) import Core
 
 /// Looks at all disks of a world at once, as nobody in it can: whether catalogues agree, whether
 /// every chunk that they name is where the map wants it, and whether nothing else is there.

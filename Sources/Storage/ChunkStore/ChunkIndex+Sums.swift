@@ -1,4 +1,4 @@
-import Core
+@_spi(ChunkPartition) import Core
 import SQLite
 
 /// Chunks that live in a segment by the index, or by how much they change.

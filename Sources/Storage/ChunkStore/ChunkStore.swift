@@ -1,4 +1,4 @@
-import Core
+@_spi(ChunkPartition) import Core
 import Foundation
 import Synchronization
 
@@ -321,6 +321,12 @@ package final class ChunkStore: Sendable {
     /// Partitions of which chunks are stored here, in order. Never waits for the disk.
     package var partitions: [PartitionID] {
         state.withLock { $0.segments.partitionCounts }.keys.sorted()
+    }
+
+    /// The partitions left to list after `cursor`, each with the chunk to continue after.
+    package func partitions(from cursor: ChunkID?) -> [(PartitionID, after: ChunkID?)] {
+        partitions.filter { $0 >= cursor?.partition ?? $0 }
+            .map { ($0, $0 == cursor?.partition ? cursor : nil) }
     }
 
     // MARK: Close

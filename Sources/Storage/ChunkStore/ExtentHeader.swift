@@ -1,4 +1,4 @@
-import Core
+@_spi(ChunkPartition) import Core
 
 /// What stands before the bytes of a chunk in its segment. Little-endian.
 ///

@@ -1,4 +1,4 @@
-import Core
+@_spi(ChunkPartition) import Core
 
 /// Changes that are durable in the segments and tombstone files but not in the index yet: looked at
 /// before the index is. One generation takes what is new while the other is written.

@@ -1,4 +1,4 @@
-import Core
+@_spi(ChunkPartition) import Core
 import Synchronization
 
 /// Which segments there are, what is taken of them, and how much of that is alive. Pure.

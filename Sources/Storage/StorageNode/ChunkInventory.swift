@@ -55,9 +55,9 @@ struct ChunkInventory: Sendable {
     private func list(after: ChunkID?) async throws(ChunkStoreError) -> ProtoChunkOwnersReply {
         try await store.onReadThread { () throws(ChunkStoreError) in
             var reply = ProtoChunkOwnersReply.with { $0.status = .done }
-            for partition in store.partitions where partition >= after?.partition ?? partition {
+            for (partition, start) in store.partitions(from: after) {
                 let page = try store.list(
-                    partition, after: partition == after?.partition ? after : nil,
+                    partition, after: start,
                     limit: StorageNodeLimits.chunksPerInventoryPage - reply.chunks.count)
                 reply.chunks += page.chunks.map { chunk in .with { $0.chunk = chunk.data } }
                 reply.isTruncated =

@@ -1,5 +1,5 @@
 import ChunkStore
-import Core
+@_spi(ChunkPartition) import Core
 import Logging
 import Messages
 import NIOCore

@@ -43,8 +43,8 @@ struct ChunkScrub: Sendable {
         var pause: Duration?
         let position = ChunkID(bytes: round.position)
         if position == nil { try await verifyIndex() }
-        for partition in store.partitions where partition >= position?.partition ?? partition {
-            var after = partition == position?.partition ? position : nil
+        for (partition, start) in store.partitions(from: position) {
+            var after = start
             repeat {
                 let last = after
                 let (chunks, isTruncated) = try await whenFree { store throws(ChunkStoreError) in

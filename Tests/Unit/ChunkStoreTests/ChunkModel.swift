@@ -1,4 +1,4 @@
-import Core
+@_spi(ChunkPartition) import Core
 import Foundation
 
 @testable import ChunkStore

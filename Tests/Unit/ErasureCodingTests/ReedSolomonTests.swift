@@ -1,4 +1,4 @@
-import Core
+@_spi(ChunkPartition) import Core
 import ErasureCoding
 import NIOCore
 import Testing

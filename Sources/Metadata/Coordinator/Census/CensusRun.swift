@@ -134,7 +134,7 @@ struct CensusRun {
         var again: [Item] = []
         for (var item, var verdict) in zip(items, verdicts) {
             let chunk = item.chunk
-            guard before.epoch(of: chunk.partition) == map.epoch(of: chunk.partition),
+            guard before.epoch(ofChunk: chunk) == map.epoch(ofChunk: chunk),
                 before.place(of: chunk) == map.place(of: chunk), verdict.hasCopy || !item.hasCopy
             else {
                 item.hasCopy = verdict.isReadableFromReplicas
