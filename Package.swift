@@ -1,124 +1,294 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-/// Set by scripts/fuzz alone: instruments this package's modules, and adds the program that feeds
-/// them, instead of the tests that do.
-let isFuzzed = Context.environment["DST_FUZZ"] != nil
+// MARK: Modules
 
-/// The trait that compiles in the deliberate bugs of ``Mutation``, for `scripts/test mutations`.
-let mutations = "DST_MUTATIONS"
-
-/// Tests link the modules of the release binary, so those are testable.
-let instruments: [SwiftSetting] =
-    [
-        .unsafeFlags(["-enable-testing"]),
-        // Failed preconditions print their message, which the mutation tests look for.
-        .unsafeFlags(["-assert-config", "Debug"], .when(traits: [mutations])),
-    ]
-    + (isFuzzed ? [.unsafeFlags(["-sanitize=fuzzer,address", "-assert-config", "Debug"])] : [])
-
-/// The program that users have brings Swift's libraries, so that it runs where there are none. Said
-/// here and not by `--static-swift-stdlib`, which compiles all dependencies in a way that tests
-/// can't use.
-let standalone = ["-static-stdlib"]
-let isStandalone = BuildSettingCondition.when(platforms: [.linux], configuration: .release)
-/// A static link exports every symbol, for plug-ins. There are none, and the table takes 9 MB.
-let unexported = ["-Xlinker", "--no-export-dynamic"]
-/// See Sources/Base/CCore/dispatch_open.c.
-let wrappedOpen = ["-Xlinker", "--wrap=open"]
-
-/// For the ground that simulated nodes stand on, never for nodes: a twentieth of a world's time
-/// goes into looking for overlapping accesses there. Debug builds look for them everywhere.
-let uncheckedAccess = SwiftSetting.unsafeFlags(
-    ["-enforce-exclusivity=unchecked"], .when(configuration: .release))
-
-/// What is built, said by the scripts: a seed means the same only where the code is the same.
-let commit: [CSetting] =
-    Context.environment["DST_COMMIT"].map { [.define("DST_COMMIT", to: $0)] } ?? []
-
-let language: [SwiftSetting] = [.swiftLanguageMode(.v6), .enableUpcomingFeature("ExistentialAny")]
-
-let settings: [SwiftSetting] = language + instruments
-
-/// Without optimization, the driver would start a second compiler for the module file.
-let noOptimization = SwiftSetting.unsafeFlags(
-    ["-Onone", "-no-emit-module-separately-wmo"], .when(configuration: .release))
-
-/// These handle neither requests nor bytes in bulk, and compile in a third of the time this way.
-let unoptimized: Set<String> = [
-    "AdminAPI", "AdminServer", "CLI", "Cloud", "Discovery", "IAMAPI", "Jobs", "MinIO",
-    "NodeAssembly", "NodeConfiguration", "OIDC", "Provisioning", "SystemMessageTypes", "Vault",
+/// The groups of Sources, from the bottom up. A module may use its own group and lower ones. It
+/// lists every import, because SwiftPM rebuilds a target only when a direct dependency changes.
+let groups: KeyValuePairs<String, [Target]> = [
+    "Base": [
+        .target(name: "CCore", dependencies: ["CLibCrypto", "Crypto"]),
+        .systemLibrary(
+            name: "CLibCrypto", pkgConfig: "libcrypto", providers: [.apt(["libssl-dev"])]),
+        .target(
+            name: "CSQLite", dependencies: ["CCore"], linkerSettings: [.linkedLibrary("sqlite3")]),
+        .target(name: "CTasks", dependencies: ["CCore"]),
+        .systemLibrary(name: "CZlib", providers: [.apt(["zlib1g-dev"])]),
+        module("Core", uses: "CCore", "CLibCrypto"),
+        module("SQLite", uses: "CSQLite", "Core"),
+    ],
+    "Protocols": [
+        module("AdminAPI", .unoptimized),
+        module("MessageTypes", uses: "SwiftProtobuf"),
+        module(
+            "Messages", excluding: ["Protos"], uses: "Core", "MessageTypes", "SystemMessageTypes",
+            "SwiftProtobuf"),
+        module("S3", uses: "Core", "S3Base"),
+        module("S3Base", uses: "Core"),
+        module("S3Lifecycle", uses: "Core", "S3Base"),
+        module("SystemMessageTypes", .unoptimized, uses: "MessageTypes", "SwiftProtobuf"),
+        module(
+            "Wire", uses: "Core", "Messages", "Crypto", "DequeModule", "Logging", "NIOCore",
+            "NIOPosix", "NIOSSL", "NIOTLS", "SwiftASN1", "SwiftProtobuf", "X509"),
+    ],
+    "External": [
+        module("Cloud", .unoptimized, uses: "Core", "HTTPTransport", "S3Base"),
+        module(
+            "Discovery", .unoptimized, uses: "Cloud", "Core", "HTTPTransport", "Logging", "NIOCore",
+            "NIOPosix"),
+        module(
+            "HTTPTransport", .unoptimized, uses: "Core", "S3Base", "AsyncHTTPClient", "NIOCore",
+            "NIOHTTP1", "NIOPosix", "NIOSSL"),
+        module(
+            "S3Client", uses: "Cloud", "Core", "HTTPTransport", "S3Base", "AsyncHTTPClient",
+            "NIOCore", "NIOHTTP1", "NIOSSL"),
+        module("Vault", .unoptimized, uses: "Core", "HTTPTransport", "Logging"),
+    ],
+    "Cluster": [
+        module(
+            "ClusterView", uses: "Core", "Messages", "Placement", "Wire", "Logging", "NIOCore",
+            "SwiftProtobuf"),
+        module("Placement", uses: "Core"),
+    ],
+    "Storage": [
+        .systemLibrary(name: "CISAL", pkgConfig: "libisal", providers: [.apt(["libisal-dev"])]),
+        module("ChunkStore", uses: "CCore", "CSQLite", "Core", "SQLite"),
+        module("ErasureCoding", uses: "CISAL", "Core", "NIOCore"),
+        module(
+            "StorageNode", uses: "ChunkStore", "ClusterView", "Core", "ErasureCoding", "Messages",
+            "Placement", "SQLite", "Wire", "Logging", "NIOCore", "ServiceLifecycle"),
+    ],
+    "Metadata": [
+        module("Catalogue", uses: "CSQLite", "Core", "Messages", "SQLite", "SwiftProtobuf"),
+        module(
+            "Coordinator", uses: "Catalogue", "ClusterView", "Core", "Messages", "Placement",
+            "Raft", "RaftLog", "S3Base", "S3Lifecycle", "SQLite", "Wire", "Logging", "NIOCore",
+            "ServiceLifecycle", "SwiftProtobuf"),
+        module("Raft", uses: "Core", "DequeModule"),
+        module("RaftLog", uses: "Core", "Raft"),
+    ],
+    "Objects": [
+        module(
+            "ClusterClient", uses: "ClusterView", "Core", "Messages", "ObjectStore", "Placement",
+            "S3", "Vault", "Wire", "Logging", "NIOCore", "SwiftProtobuf"),
+        module(
+            "ObjectStore", uses: "Core", "ErasureCoding", "Messages", "Placement", "S3", "NIOCore"),
+    ],
+    "Identity": [
+        module(
+            "Access", uses: "ClusterClient", "ClusterView", "Core", "IAM", "Messages",
+            "ObjectStore", "S3", "S3Lifecycle", "Logging"),
+        module("IAM", uses: "Core", "Messages", "S3"),
+        module("IAMAPI", .unoptimized, uses: "Core", "IAM", "Messages", "S3"),
+        module("OIDC", .unoptimized, uses: "Core", "HTTPTransport", "S3Base", "JWTKit", "Logging"),
+    ],
+    "Features": [
+        module(
+            "Backup/Backup", uses: "Cloud", "Core", "HTTPTransport", "S3Base", "S3Client", "NIOCore"
+        ),
+        module(
+            "Backup/BackupJobs", .unoptimized, uses: "Access", "AdminAPI", "Backup",
+            "ClusterClient", "ClusterView", "Core", "Delivery", "Jobs", "Messages", "ObjectStore",
+            "S3", "Wire", "Logging", "NIOCore"),
+        module(
+            "Backup/BackupRestore", .unoptimized, uses: "Access", "AdminAPI", "Backup",
+            "BackupJobs", "Catalogue", "ClusterView", "Core", "Messages", "MigrationJobs",
+            "ObjectStore", "S3", "NIOCore"),
+        module(
+            "Delivery/Delivery", uses: "ClusterClient", "ClusterView", "Core", "Messages",
+            "ObjectStore", "DequeModule", "Logging"),
+        module(
+            "Delivery/DeliveryJobs", .unoptimized, uses: "Access", "ClusterClient", "ClusterView",
+            "Core", "Delivery", "EventSinks", "Jobs", "Messages", "Notifications", "Replication",
+            "S3"),
+        module(
+            "Jobs", .unoptimized, uses: "Access", "ClusterClient", "ClusterView", "Core",
+            "ObjectStore", "Wire", "Logging"),
+        module(
+            "Maintenance", .unoptimized, uses: "AdminAPI", "ClusterClient", "ClusterView", "Core",
+            "Jobs", "Messages", "ObjectStore", "Placement", "S3", "Logging", "NIOCore"),
+        module(
+            "Migration/Migration", uses: "Access", "AdminAPI", "Core", "HTTPTransport", "Messages",
+            "MinIO", "ObjectStore", "Placement", "S3", "S3Client", "S3Lifecycle", "NIOCore",
+            "NIOSSL"),
+        module(
+            "Migration/MigrationJobs", .unoptimized, uses: "Access", "AdminAPI", "ClusterClient",
+            "ClusterView", "Core", "Jobs", "Messages", "Migration", "ObjectStore", "S3", "Logging"),
+        module(
+            "Migration/MinIO", .unoptimized, uses: "AdminAPI", "CZlib", "Core", "IAM", "Messages",
+            "S3"),
+        .target(name: "Notifications/CKafka"),
+        module(
+            "Notifications/EventSinks", uses: "CKafka", "Core", "Delivery", "HTTPTransport",
+            "Messages", "S3Base", "AsyncHTTPClient", "Crypto", "NIOCore", "NIOHTTP1", "NIOPosix",
+            "NIOSSL"),
+        module(
+            "Notifications/Notifications", uses: "Core", "Delivery", "EventSinks", "Messages",
+            "ObjectStore", "S3"),
+        module(
+            "Provisioning", .unoptimized, uses: "AdminAPI", "Core", "IAM", "Messages", "S3",
+            "S3Lifecycle"),
+        module(
+            "Replication", uses: "Access", "AdminAPI", "Core", "Delivery", "HTTPTransport",
+            "Messages", "ObjectStore", "S3", "S3Client", "AsyncHTTPClient", "NIOCore", "NIOHTTP1",
+            "NIOSSL"),
+    ],
+    "Server": [
+        .target(
+            name: "CConsole", exclude: ["Assets", "biome.json", "tsconfig.json", "types"],
+            linkerSettings: [.linkedLibrary("z")]),
+        module(
+            "AdminServer", .unoptimized, uses: "Access", "AdminAPI", "Audit", "Backup",
+            "BackupJobs", "ClusterClient", "ClusterView", "Core", "Delivery", "DeliveryJobs",
+            "EventSinks", "HTTPServer", "IAM", "IAMAPI", "Jobs", "Maintenance", "Messages",
+            "Migration", "MigrationJobs", "MinIO", "ObjectStore", "Placement", "Provisioning",
+            "Replication", "S3", "Vault", "Wire", "HTTPTypes", "Logging", "NIOCore", "SwiftProtobuf"
+        ),
+        module(
+            "Audit", uses: "Access", "AdminAPI", "Core", "HTTPServer", "IAM", "Messages", "S3",
+            "Logging", "NIOCore"),
+        module(
+            "Gateway", uses: "Access", "AdminAPI", "AdminServer", "Audit", "BackupJobs", "CConsole",
+            "ClusterClient", "ClusterView", "Core", "Delivery", "DeliveryJobs", "HTTPServer",
+            "HTTPTransport", "IAM", "IAMAPI", "Jobs", "Messages", "Migration", "Notifications",
+            "OIDC", "ObjectStore", "Placement", "Provisioning", "Replication", "S3", "S3Lifecycle",
+            "Vault", "Wire", "HTTPTypes", "Logging", "Metrics", "NIOCore", "NIOHTTP1",
+            "ServiceLifecycle"),
+        module(
+            "HTTPServer", uses: "Access", "Core", "ObjectStore", "S3", "Wire", "HTTPTypes",
+            "HummingbirdCore", "Logging", "Metrics", "NIOCore", "NIOHTTP1", "NIOHTTPTypes"),
+    ],
+    "Simulation": [
+        module(
+            "Simulation", .uncheckedAccess, uses: "CCore", "CSQLite", "CTasks", "Catalogue",
+            "ChunkStore", "ClusterClient", "ClusterView", "Coordinator", "Core", "Delivery",
+            "Messages", "Migration", "ObjectStore", "Placement", "Raft", "RaftLog", "SQLite",
+            "StorageNode", "Wire", "DequeModule", "Logging", "NIOCore", "ServiceLifecycle",
+            "SwiftProtobuf")
+    ],
+    "Program": [
+        .target(name: "CAllocator"),
+        .target(name: "CBuild", cSettings: Build.commit),
+        module(
+            "Benchmark", uses: "Core", "HTTPTransport", "S3Base", "Wire", "Histogram", "NIOCore",
+            "NIOPosix", "NIOSSL"),
+        module(
+            "CLI", .unoptimized, uses: "AdminAPI", "AdminServer", "Backup", "BackupJobs",
+            "BackupRestore", "Benchmark", "CTasks", "Catalogue", "ChunkStore", "Cloud",
+            "ClusterView", "Coordinator", "Core", "Discovery", "EventSinks", "HTTPTransport", "IAM",
+            "Messages", "MinIO", "NodeAssembly", "NodeConfiguration", "ObjectStore", "Provisioning",
+            "Replication", "S3", "S3Base", "S3Client", "Simulation", "Telemetry", "Vault", "Wire",
+            "ArgumentParser", "AsyncHTTPClient", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix",
+            "NIOSSL", "UnixSignals"),
+        module(
+            "NodeAssembly", .unoptimized, uses: "AdminAPI", "Audit", "Backup", "BackupJobs",
+            "CAllocator", "CLibCrypto", "CSQLite", "Catalogue", "ChunkStore", "Cloud",
+            "ClusterView", "Coordinator", "Core", "Delivery", "DeliveryJobs", "Discovery",
+            "Gateway", "HTTPServer", "Messages", "NodeConfiguration", "S3", "SQLite", "StorageNode",
+            "Telemetry", "Vault", "Wire", "Logging", "NIOCore", "NIOPosix", "NIOSSL",
+            "ServiceLifecycle", "UnixSignals"),
+        module(
+            "NodeConfiguration", .unoptimized, uses: "Backup", "Cloud", "Core", "HTTPTransport",
+            "Provisioning", "Vault", "Wire", "Configuration", "Logging", "Yams"),
+        module(
+            "Telemetry", uses: "Audit", "Core", "HTTPTransport", "NodeConfiguration",
+            "AsyncHTTPClient", "CoreMetrics", "Logging", "NIOCore", "NIOSSL"),
+        executable(
+            "dstnode", uses: "CAllocator", "CBuild", "CLI", "CSQLite", "NodeAssembly", "Telemetry"),
+    ],
 ]
 
-/// Tests themselves run once: to optimize them takes longer than it saves.
-let testSettings: [SwiftSetting] = language + [noOptimization]
+/// These must not depend on S3, the server side of the protocol, even indirectly.
+let withoutS3 = ["Coordinator", "StorageNode", "Cloud", "Backup", "S3Client"]
 
-func product(_ name: String, _ package: String) -> Target.Dependency {
-    .product(name: name, package: package)
-}
+// MARK: Tests
 
-func module(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
-    .target(
-        name: name, dependencies: dependencies,
-        swiftSettings: settings + (unoptimized.contains(name) && !isFuzzed ? [noOptimization] : []))
-}
+/// The folders of Tests/Unit.
+let unitTests: [Target] = [
+    .target(name: "CTestDefaults"),
+    module("ObjectStoreModel", .unoptimized, uses: "Core", "Messages", "ObjectStore", "NIOCore"),
+    tests(
+        "Backup", uses: "AdminAPI", "Backup", "BackupJobs", "Core", "HTTPTransport", "Jobs",
+        "S3Client", "NIOCore"),
+    tests(
+        "Catalogue", uses: "Catalogue", "Core", "IAM", "Messages", "SQLite", "Simulation",
+        "SwiftProtobuf"),
+    tests("ChunkStore", uses: "ChunkStore", "Core", "SQLite", "Simulation"),
+    tests("Cloud", uses: "Cloud", "Core", "HTTPTransport"),
+    tests(
+        "ClusterView", uses: "ClusterView", "Core", "Messages", "Wire", "Logging", "NIOCore",
+        "NIOPosix"),
+    tests(
+        "Coordinator", uses: "Catalogue", "ClusterView", "Coordinator", "Core", "Messages",
+        "Placement", "Raft", "RaftLog", "S3Lifecycle", "Wire", "Logging", "NIOCore", "NIOPosix"),
+    tests("Core", uses: "Core"),
+    tests("Delivery", uses: "Core", "Delivery", "Messages"),
+    tests("Discovery", uses: "Cloud", "Core", "Discovery", "Logging", "NIOCore", "NIOPosix"),
+    tests("ErasureCoding", uses: "Core", "ErasureCoding", "NIOCore"),
+    tests("EventSinks", uses: "Delivery", "EventSinks", "Messages"),
+    tests(
+        "Gateway", uses: "Access", "AdminAPI", "AdminServer", "Audit", "Backup", "BackupJobs",
+        "ClusterClient", "ClusterView", "Core", "Gateway", "HTTPServer", "IAM", "Messages",
+        "ObjectStore", "ObjectStoreModel", "Placement", "S3", "Wire", "HTTPTypes", "Logging",
+        "NIOCore", "NIOEmbedded", "NIOHTTP1", "NIOPosix"),
+    tests("IAMAPI", uses: "Core", "IAM", "IAMAPI", "Messages", "S3"),
+    tests(
+        "Jobs", uses: "AdminAPI", "ClusterView", "Core", "Jobs", "Maintenance", "Messages",
+        "Migration", "MigrationJobs", "ObjectStore"),
+    tests(
+        "Migration", uses: "AdminAPI", "Core", "HTTPTransport", "Messages", "Migration",
+        "ObjectStore", "Placement", "S3", "S3Client", "S3Lifecycle"),
+    tests("MinIO", uses: "AdminAPI", "Catalogue", "Core", "IAM", "Messages", "MinIO", "S3"),
+    tests(
+        "Node", uses: "AdminAPI", "Benchmark", "CLI", "ChunkStore", "Cloud", "ClusterView",
+        "Coordinator", "Core", "Discovery", "NodeAssembly", "NodeConfiguration", "RaftLog", "S3",
+        "Telemetry", "Wire", "ArgumentParser", "CoreMetrics", "Logging", "NIOCore", "NIOHTTP1",
+        "NIOPosix"),
+    tests("NodeConfiguration", uses: "Backup", "Core", "NodeConfiguration", "Vault", "Logging"),
+    tests("Notifications", uses: "EventSinks", "Messages", "Notifications", "S3"),
+    tests("OIDC", uses: "Core", "HTTPTransport", "OIDC", "Crypto", "Logging"),
+    tests(
+        "ObjectStore", uses: "Catalogue", "Core", "Messages", "Migration", "ObjectStore",
+        "ObjectStoreModel", "Placement", "S3", "NIOCore"),
+    tests("Placement", uses: "Core", "Placement"),
+    tests(
+        "Provisioning", uses: "AdminAPI", "IAM", "Messages", "NodeConfiguration", "Provisioning",
+        "S3", "S3Lifecycle"),
+    tests("Raft", excluding: ["Scripts"], uses: "Core", "Raft"),
+    tests("RaftLog", uses: "Core", "Raft", "RaftLog", "Simulation"),
+    tests("Replication", uses: "Core", "Delivery", "Messages", "ObjectStore", "Replication", "S3"),
+    tests("S3", uses: "Core", "S3", "S3Lifecycle"),
+    tests(
+        "S3Client", uses: "HTTPTransport", "S3Base", "S3Client", "NIOCore", "NIOHTTP1", "NIOPosix"),
+    tests(
+        "Simulation", uses: "CSQLite", "ChunkStore", "Core", "Messages", "SQLite", "Simulation",
+        "Wire", "Logging", "NIOCore"),
+    tests(
+        "StorageNode", uses: "ChunkStore", "ClusterView", "Core", "ErasureCoding", "Messages",
+        "StorageNode", "Wire", "Logging", "NIOCore", "NIOPosix"),
+    tests("Tidy"),
+    tests("Vault", uses: "Core", "HTTPTransport", "Vault"),
+    tests(
+        "Wire", uses: "Core", "Messages", "Wire", "Crypto", "Logging", "NIOCore", "NIOEmbedded",
+        "NIOPosix", "NIOSSL", "NIOTLS", "X509"),
+]
 
-func tests(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
-    .testTarget(
-        name: name + "Tests", dependencies: dependencies + ["CTestDefaults"],
-        exclude: name == "Raft"
-            ? ["Scripts"]
-            : name == "Cloud"
-                ? [
-                    "fakes", "cloud_cluster.py", "cloud_machines.py", "dns_server.py",
-                    "test_departure.py", "test_dns.py", "test_formation.py",
-                    "test_metadata_address.py",
-                    "instance_group.py", "test_backup_targets.py", "test_instance_refresh.py",
-                    "test_join_tokens.py", "test_regions.py",
-                ] : [],
-        swiftSettings: testSettings)
-}
+/// The imports of Tests/Fuzz.
+let fuzzed: [Target.Dependency] = [
+    "Catalogue", "ChunkStore", "Cloud", "Coordinator", "Core", "Discovery", "EventSinks",
+    "HTTPTransport", "IAM", "IAMAPI", "Messages", "Migration", "MinIO", "NodeConfiguration",
+    "Notifications", "OIDC", "ObjectStore", "Provisioning", "Raft", "RaftLog", "Replication", "S3",
+    "S3Client", "S3Lifecycle", "SQLite", "Vault", "Wire", "Logging", "NIOCore", "NIOEmbedded",
+    "NIOTLS", "SwiftProtobuf",
+]
 
-let nioCore = product("NIOCore", "swift-nio")
-let nioPosix = product("NIOPosix", "swift-nio")
-let nioEmbedded = product("NIOEmbedded", "swift-nio")
-let nioSSL = product("NIOSSL", "swift-nio-ssl")
-let nioTLS = product("NIOTLS", "swift-nio")
-let nioHTTP1 = product("NIOHTTP1", "swift-nio")
-let nioHTTPTypes = product("NIOHTTPTypes", "swift-nio-extras")
-let protobuf = product("SwiftProtobuf", "swift-protobuf")
-let crypto = product("Crypto", "swift-crypto")
-let x509 = product("X509", "swift-certificates")
-let asn1 = product("SwiftASN1", "swift-asn1")
-let logging = product("Logging", "swift-log")
-let metrics = product("Metrics", "swift-metrics")
-let coreMetrics = product("CoreMetrics", "swift-metrics")
-let collections = product("DequeModule", "swift-collections")
-let lifecycle = product("ServiceLifecycle", "swift-service-lifecycle")
-let unixSignals = product("UnixSignals", "swift-service-lifecycle")
-let hummingbirdCore = product("HummingbirdCore", "hummingbird")
-let httpTypes = product("HTTPTypes", "swift-http-types")
-let asyncHTTPClient = product("AsyncHTTPClient", "async-http-client")
-let argumentParser = product("ArgumentParser", "swift-argument-parser")
-let configuration = product("Configuration", "swift-configuration")
-let yams = product("Yams", "Yams")
-let histogram = product("Histogram", "hdrhistogram-swift")
-let jwtKit = product("JWTKit", "jwt-kit")
-
-/// SwiftPM warns about a pinned package that no target names. The condition never holds.
-let pinnedOnly: [Target.Dependency] = [
-    ("Algorithms", "swift-algorithms"), ("AsyncAlgorithms", "swift-async-algorithms"),
-    ("Atomics", "swift-atomics"), ("Tracing", "swift-distributed-tracing"),
-    ("StructuredFieldValues", "swift-http-structured-headers"), ("NIOHTTP2", "swift-nio-http2"),
-    ("NIOTransportServices", "swift-nio-transport-services"), ("RealModule", "swift-numerics"),
-    ("ServiceContextModule", "swift-service-context"), ("SystemPackage", "swift-system"),
-].map { .product(name: $0, package: $1, condition: .when(platforms: [.wasi])) }
+// MARK: Libraries
 
 let package = Package(
     name: "dstorage",
     platforms: [.macOS(.v15)],
     products: [.executable(name: "dstnode", targets: ["dstnode"])],
-    traits: [.trait(name: mutations, description: "Deliberate bugs, to test the tests.")],
+    traits: [.trait(name: Build.mutations, description: "Deliberate bugs, to test the tests.")],
     // Exact versions, so that every build compiles the code that was tested.
     dependencies: [
         .package(url: "https://github.com/apple/swift-nio", exact: "2.101.2"),
@@ -154,335 +324,175 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-numerics", exact: "1.1.1"),
         .package(url: "https://github.com/apple/swift-service-context.git", exact: "1.5.1"),
         .package(url: "https://github.com/apple/swift-system", exact: "1.8.1"),
-    ],
-    targets: [
-        // 0: the floor. Everything may use it; it uses libraries only.
-        .target(name: "CAllocator"),
-        .target(name: "CCore", dependencies: ["CLibCrypto", crypto]),
-        .target(name: "CTasks", dependencies: ["CCore"]),
-        // Of the program alone: it changes with each commit, and what needs it is built anew.
-        .target(name: "CBuild", cSettings: commit),
-        .target(
-            name: "CConsole", exclude: ["Assets", "biome.json", "tsconfig.json", "types"],
-            linkerSettings: [.linkedLibrary("z")]),
-        .target(name: "CKafka"),
-        .target(
-            name: "CSQLite", dependencies: ["CCore"], linkerSettings: [.linkedLibrary("sqlite3")]),
-        .systemLibrary(
-            name: "CLibCrypto", pkgConfig: "libcrypto", providers: [.apt(["libssl-dev"])]),
-        .systemLibrary(name: "CISAL", pkgConfig: "libisal", providers: [.apt(["libisal-dev"])]),
-        .systemLibrary(name: "CZlib", providers: [.apt(["zlib1g-dev"])]),
-        module("Core", ["CCore", "CLibCrypto"]),
-
-        // 1: pure rules, and the doors to the network.
-        module("MessageTypes", [protobuf]),
-        module("SystemMessageTypes", ["MessageTypes", protobuf]),
-        .target(
-            name: "Messages",
-            dependencies: ["Core", "MessageTypes", "SystemMessageTypes", protobuf],
-            exclude: ["Protos"],
-            swiftSettings: settings),
-        module("AdminAPI", []),
-        module("Raft", ["Core", collections]),
-        module("Placement", ["Core"]),
-        module("ErasureCoding", ["Core", "CISAL", nioCore]),
-        module("S3Base", ["Core"]),
-        module("S3Lifecycle", ["Core", "S3Base"]),
-        module("S3", ["Core", "S3Base", crypto]),
-        module("IAM", ["Core", "Messages", "S3"]),
-        module("IAMAPI", ["Core", "Messages", "S3", "IAM"]),
-        module("MinIO", ["Core", "CZlib", "Messages", "IAM", "S3", "AdminAPI"]),
-        module("Provisioning", ["Core", "Messages", "IAM", "S3", "S3Lifecycle", "AdminAPI"]),
-        module(
-            "Wire",
-            [
-                "Core", "Messages", nioCore, nioPosix, nioSSL, nioTLS, protobuf, crypto, x509,
-                asn1, logging, collections,
-            ]),
-        module("Cloud", ["Core", "S3Base", asyncHTTPClient, nioCore, nioPosix, nioSSL, nioHTTP1]),
-        module(
-            "S3Client", ["Core", "S3Base", "Cloud", asyncHTTPClient, nioCore, nioHTTP1, nioSSL]),
-        module("Vault", ["Core", "Cloud", "S3Client", nioSSL, logging]),
-        module(
-            "OIDC",
-            ["Core", "S3Base", "Cloud", "S3Client", asyncHTTPClient, nioSSL, logging, jwtKit]),
-        module("Discovery", ["Core", "Cloud", nioCore, nioPosix, logging]),
-
-        // 2: what is on disk.
-        module("SQLite", ["CSQLite", "Core"]),
-        module("RaftLog", ["Core", "Raft"]),
-        module("ChunkStore", ["CCore", "Core", "SQLite"]),
-        module("Backup", ["Core", "S3Base", "S3Client", "Cloud", nioCore]),
-        module("Catalogue", ["Core", "Messages", "Placement", "SQLite"]),
-
-        // 3: operations on objects, without HTTP and without sockets; and how a node follows the
-        // catalogue.
-        module(
-            "ClusterView",
-            ["Core", "Messages", "Placement", "Wire", nioCore, logging, protobuf]),
-        module("ObjectStore", ["Core", "Messages", "Placement", "ErasureCoding", "S3", nioCore]),
-        module(
-            "Migration",
-            [
-                "Core", "Messages", "AdminAPI", "S3Base", "S3", "S3Lifecycle", "Cloud", "S3Client",
-                "ObjectStore", "Access", "MinIO", "Placement", nioCore, nioSSL,
-            ]),
-
-        // 4: the parts of a gateway. Each may use those before it.
-        module(
-            "ClusterClient",
-            [
-                "Core", "Messages", "Placement", "S3", "Wire", "ClusterView", "ObjectStore",
-                "Vault", nioCore, logging, protobuf,
-            ]),
-        module(
-            "Access",
-            [
-                "Core", "Messages", "S3", "S3Lifecycle", "IAM", "ClusterView", "ObjectStore",
-                "ClusterClient", logging,
-            ]),
-        module(
-            "HTTPServer",
-            [
-                "Core", "S3", "Wire", "ObjectStore", "Access", hummingbirdCore, httpTypes, nioCore,
-                nioHTTP1, nioHTTPTypes, logging, metrics,
-            ]),
-        module(
-            "Audit",
-            ["Core", "Messages", "IAM", "AdminAPI", "S3", "Access", "HTTPServer", nioCore, logging]),
-        module(
-            "Delivery",
-            [
-                "Core", "Messages", "ClusterView", "ObjectStore", "ClusterClient", collections,
-                logging,
-            ]),
-        module(
-            "EventSinks",
-            [
-                "CKafka", "Core", "Messages", "Delivery", "Cloud", "S3Base", "S3Client",
-                asyncHTTPClient, crypto, nioCore, nioHTTP1, nioPosix, nioSSL,
-            ]),
-        module(
-            "Replication",
-            [
-                "Core", "Messages", "S3", "Cloud", "S3Client", "ObjectStore", "Access", "Delivery",
-                "AdminAPI", "HTTPServer", asyncHTTPClient, nioCore, nioHTTP1, nioSSL, protobuf,
-            ]),
-        module(
-            "Notifications", ["Core", "Messages", "S3", "ObjectStore", "Delivery", "EventSinks"]),
-        module(
-            "Jobs",
-            [
-                "EventSinks", "Notifications", "Replication",
-                "Core", "Messages", "AdminAPI", "Placement", "S3", "Wire", "Backup", "ClusterView",
-                "ObjectStore", "ClusterClient", "Access", "Migration", "Delivery", nioCore, logging,
-            ]),
-        module(
-            "AdminServer",
-            [
-                "Core", "Messages", "AdminAPI", "Placement", "S3", "Provisioning", "Wire", "Backup",
-                "ClusterView", "ObjectStore", "ClusterClient", "Access", "HTTPServer", "Audit",
-                "Migration", "Jobs", "IAM", "IAMAPI", "MinIO", "Vault", httpTypes, nioCore, logging,
-                protobuf, "Delivery", "EventSinks", "Replication",
-            ]),
-
-        // 5: the roles.
-        module(
-            "Gateway",
-            [
-                "IAMAPI", "Migration", "Notifications", "Replication", "Delivery",
-                "CConsole", "Core", "Messages", "AdminAPI", "Placement", "S3", "S3Lifecycle",
-                "Provisioning", "Wire", "ClusterView", "ObjectStore", "ClusterClient", "Access",
-                "HTTPServer", "Audit", "Jobs", "AdminServer", httpTypes, nioCore, nioHTTP1, logging,
-                "Cloud", "OIDC", "IAM", "Vault", metrics, lifecycle,
-            ]),
-        module(
-            "Coordinator",
-            [
-                "Core", "Messages", "Raft", "Placement", "ClusterView", "Wire", "Discovery",
-                "RaftLog", "Catalogue", "SQLite", "S3Base", "S3Lifecycle", lifecycle, logging,
-                metrics,
-                nioCore, nioPosix,
-            ]),
-        module(
-            "StorageNode",
-            [
-                "Core", "Messages", "Placement", "ErasureCoding", "ClusterView", "Wire",
-                "ChunkStore", "SQLite", lifecycle,
-                logging, metrics, nioCore, nioPosix,
-            ]),
-        .target(
-            name: "Simulation",
-            dependencies: [
-                "CCore", "CTasks", "Core", "Messages", "Raft", "RaftLog", "Catalogue", "ChunkStore",
-                "ClusterView", "Wire", "Coordinator", "StorageNode", "ObjectStore", "ClusterClient",
-                "Placement", "Migration", "Delivery", collections, "SQLite", logging, lifecycle,
-                nioCore, protobuf,
-            ],
-            swiftSettings: settings + (isFuzzed ? [] : [uncheckedAccess])),
-        module(
-            "NodeConfiguration",
-            [
-                "Core", "Backup", "Cloud", "Provisioning", "Vault", "Wire", configuration, yams,
-                logging,
-            ]),
-
-        // 6: the program.
-        module(
-            "Telemetry",
-            [
-                "Audit", "Cloud", "Core", "NodeConfiguration", "S3Client", asyncHTTPClient,
-                coreMetrics, logging, nioCore, nioSSL,
-            ]),
-        module(
-            "Benchmark",
-            ["Core", "S3Base", "S3Client", "Wire", histogram, nioCore, nioPosix, nioSSL]),
-        module(
-            "NodeAssembly",
-            [
-                "AdminAPI", "Audit", "Backup", "CAllocator", "Catalogue", "ChunkStore", "Cloud",
-                "CLibCrypto", "ClusterView", "CSQLite",
-                "Coordinator", "Core", "Delivery", "Discovery", "Gateway", "HTTPServer", "Jobs",
-                "Messages", "NodeConfiguration", "S3", "SQLite", "StorageNode", "Telemetry",
-                "Vault", "Wire", lifecycle, logging, nioCore, nioPosix, nioSSL, unixSignals,
-            ]),
-        module(
-            "CLI",
-            [
-                "Access", "AdminAPI", "AdminServer", "Backup", "Benchmark", "CTasks", "Catalogue",
-                "ChunkStore", "Cloud", "ClusterView", "Coordinator", "Core", "Discovery",
-                "EventSinks", "IAM",
-                "Jobs", "Messages", "MinIO", "NodeAssembly", "NodeConfiguration", "ObjectStore",
-                "Provisioning", "Replication", "S3", "S3Client", "Simulation", "Telemetry", "Vault",
-                "Wire", argumentParser, asyncHTTPClient, logging, nioCore, nioHTTP1, nioPosix,
-                nioSSL, unixSignals,
-            ]),
-        .executableTarget(
-            name: "dstnode",
-            dependencies: ["CAllocator", "CBuild", "CLI", "CSQLite", "NodeAssembly", "Telemetry"]
-                + pinnedOnly,
-            swiftSettings: settings + [.unsafeFlags(standalone, isStandalone)],
-            linkerSettings: [.unsafeFlags(standalone + unexported + wrappedOpen, isStandalone)]),
-
-        .target(name: "CTestDefaults", path: "Tests/Unit/CTestDefaults"),
-        tests("Core", ["Core"]),
-        tests("Raft", ["Raft", "Simulation"]),
-        tests("Placement", ["Placement"]),
-        tests("ErasureCoding", ["ErasureCoding", "Core", nioCore]),
-        tests("S3", ["S3", "S3Lifecycle", crypto]),
-        tests(
-            "Wire",
-            ["Wire", "Core", "Messages", nioEmbedded, nioCore, nioPosix, nioSSL, nioTLS, logging]),
-        tests("Cloud", ["Cloud", "Core", nioCore, nioPosix, nioHTTP1]),
-        tests("S3Client", ["S3Client", "S3Base", "Cloud", nioCore, nioPosix, nioHTTP1]),
-        tests("Replication", ["Replication", "Core", "Delivery", "Messages", "ObjectStore", "S3"]),
-        tests("Notifications", ["Notifications", "EventSinks", "Messages", "S3"]),
-        tests("OIDC", ["OIDC", "Cloud", "Core", crypto, logging]),
-        tests("Vault", ["Vault", "Cloud", "Core", "S3Client"]),
-        tests("EventSinks", ["EventSinks", "Delivery", "Messages"]),
-        tests("Discovery", ["Discovery", "Cloud", "Core", nioCore, nioPosix, logging]),
-        tests("RaftLog", ["RaftLog", "Simulation"]),
-        tests("ChunkStore", ["ChunkStore", "Simulation", "SQLite"]),
-        tests("Catalogue", ["Catalogue", "IAM", "Simulation"]),
-        tests(
-            "Jobs",
-            ["Jobs", "AdminAPI", "ClusterView", "Core", "Messages", "Migration", "ObjectStore"]),
-        tests(
-            "Migration",
-            [
-                "Migration", "AdminAPI", "Cloud", "Core", "Messages", "ObjectStore", "Placement",
-                "S3", "S3Client", "S3Lifecycle",
-            ]),
-        tests("Backup", ["Backup", "AdminAPI", "Jobs", "S3Client", "Cloud", "Core", nioCore]),
-        tests("Delivery", ["Delivery", "Core", "Messages"]),
-        tests("ClusterView", ["ClusterView"]),
-        // What two test targets need: the catalogue as a dictionary.
-        .target(
-            name: "ObjectStoreModel", dependencies: ["Core", "Messages", "ObjectStore", nioCore],
-            path: "Tests/Unit/ObjectStoreModel", swiftSettings: settings + [noOptimization]),
-        tests("ObjectStore", ["ObjectStore", "ObjectStoreModel", "Catalogue", "Migration"]),
-        tests(
-            "Gateway",
-            [
-                "Gateway", "AdminAPI", "ClusterView", "ObjectStore", "ObjectStoreModel",
-                "ClusterClient", "Access", "HTTPServer", "Audit", "Jobs", "AdminServer", "Backup",
-                "Messages", "S3", "Wire", "Core", nioEmbedded,
-            ]),
-        tests(
-            "Coordinator", ["Coordinator", "ClusterView", "S3Lifecycle", "Wire", nioPosix, logging]),
-        tests(
-            "StorageNode",
-            [
-                "StorageNode", "ChunkStore", "ClusterView", "Core", "Messages", "Wire",
-                "ErasureCoding", "Placement", nioPosix, logging,
-            ]),
-        tests("Simulation", ["Simulation", "Core", "Messages", "Wire", "SQLite", nioCore]),
-        tests(
-            "NodeConfiguration", ["NodeConfiguration", "Backup", "Core", "Vault", "Wire", logging]),
-        tests("MinIO", ["MinIO", "AdminAPI", "Catalogue", "Core", "IAM", "Messages", "S3"]),
-        tests(
-            "Provisioning",
-            [
-                "Provisioning", "Core", "Messages", "IAM", "NodeConfiguration", "AdminAPI", "S3",
-                "S3Lifecycle",
-            ]),
-        tests("IAMAPI", ["IAMAPI", "IAM", "Core", "Messages", "S3"]),
-        tests("Tidy", []),
-        tests(
-            "Node",
-            [
-                "Benchmark", "CLI", "NodeAssembly", "Telemetry",
-                "NodeConfiguration", "Core", "ChunkStore", "Cloud", "ClusterView",
-                "Coordinator", "Discovery", "Gateway", "RaftLog", "Wire", argumentParser, logging,
-                coreMetrics,
-            ]),
     ]
 )
 
-// What reads what others wrote: fed by libFuzzer, and among the tests with fixed inputs. One or the
-// other, as a source belongs to one target.
-let fuzzed: [Target.Dependency] = [
-    "IAM", "IAMAPI", "MinIO", "Migration", "Replication", "Notifications", "EventSinks",
-    "Provisioning", "S3Client", "Vault",
-    "Core", "Messages", "Raft", "S3", "S3Lifecycle", "Wire", "Cloud", "Discovery", "RaftLog",
-    "ChunkStore", "Catalogue", "Coordinator", "ObjectStore", "NodeConfiguration", "OIDC", nioCore,
-    nioEmbedded, nioTLS, protobuf, logging,
+/// The products that modules may list, with at least one for each package.
+let libraries: KeyValuePairs<String, [String]> = [
+    "async-http-client": ["AsyncHTTPClient"],
+    "hdrhistogram-swift": ["Histogram"],
+    "hummingbird": ["HummingbirdCore"],
+    "jwt-kit": ["JWTKit"],
+    "swift-algorithms": ["Algorithms"],
+    "swift-argument-parser": ["ArgumentParser"],
+    "swift-asn1": ["SwiftASN1"],
+    "swift-async-algorithms": ["AsyncAlgorithms"],
+    "swift-atomics": ["Atomics"],
+    "swift-certificates": ["X509"],
+    "swift-collections": ["DequeModule"],
+    "swift-configuration": ["Configuration"],
+    "swift-crypto": ["Crypto"],
+    "swift-distributed-tracing": ["Tracing"],
+    "swift-http-structured-headers": ["StructuredFieldValues"],
+    "swift-http-types": ["HTTPTypes"],
+    "swift-log": ["Logging"],
+    "swift-metrics": ["CoreMetrics", "Metrics"],
+    "swift-nio": ["NIOCore", "NIOEmbedded", "NIOHTTP1", "NIOPosix", "NIOTLS"],
+    "swift-nio-extras": ["NIOHTTPTypes"],
+    "swift-nio-http2": ["NIOHTTP2"],
+    "swift-nio-ssl": ["NIOSSL"],
+    "swift-nio-transport-services": ["NIOTransportServices"],
+    "swift-numerics": ["RealModule"],
+    "swift-protobuf": ["SwiftProtobuf"],
+    "swift-service-context": ["ServiceContextModule"],
+    "swift-service-lifecycle": ["ServiceLifecycle", "UnixSignals"],
+    "swift-system": ["SystemPackage"],
+    "Yams": ["Yams"],
 ]
 
-if isFuzzed {
-    // libFuzzer's entrance, for Swift to import.
-    package.targets.append(.target(name: "CFuzzer", path: "Tests/Fuzz/CFuzzer"))
-    package.targets.append(
+// MARK: Compiler flags
+
+enum Build {
+    /// Set by scripts/fuzz, which needs instrumented modules.
+    static let isFuzzed = Context.environment["DST_FUZZ"] != nil
+    /// The trait that compiles in the deliberate bugs of `Mutation`, for `scripts/test mutations`.
+    static let mutations = "DST_MUTATIONS"
+    /// Only dstnode may use CBuild, which this changes with each commit.
+    static let commit: [CSetting] =
+        Context.environment["DST_COMMIT"].map { [.define("DST_COMMIT", to: $0)] } ?? []
+
+    static let language: [SwiftSetting] = [
+        .swiftLanguageMode(.v6), .enableUpcomingFeature("ExistentialAny"),
+    ]
+    static let modules: [SwiftSetting] =
+        language + [
+            // Tests link the modules of the release binary.
+            .unsafeFlags(["-enable-testing"]),
+            // Failed preconditions print their message, which the mutation tests look for.
+            .unsafeFlags(["-assert-config", "Debug"], .when(traits: [mutations])),
+        ]
+        + (isFuzzed ? [.unsafeFlags(["-sanitize=fuzzer,address", "-assert-config", "Debug"])] : [])
+    /// Tests run once, so optimizing them takes longer than it saves.
+    static let tests: [SwiftSetting] = language + [.unoptimized]
+}
+
+extension SwiftSetting {
+    /// For modules that handle neither requests nor bytes in bulk: a third of the compile time.
+    /// The second flag avoids a second compiler for the module file.
+    static let unoptimized = unsafeFlags(
+        ["-Onone", "-no-emit-module-separately-wmo"], .when(configuration: .release))
+    /// For the simulator, never for a node's code: these checks take a twentieth of a run.
+    static let uncheckedAccess = unsafeFlags(
+        ["-enforce-exclusivity=unchecked"], .when(configuration: .release))
+}
+
+/// - Parameter name: `FEATURE/NAME` for a module in a feature's folder.
+func module(
+    _ name: String, _ flags: SwiftSetting..., excluding: [String] = [], uses: Target.Dependency...
+) -> Target {
+    .target(
+        name: name, dependencies: uses, exclude: excluding,
+        swiftSettings: Build.modules + (Build.isFuzzed ? [] : flags))
+}
+
+func tests(_ name: String, excluding: [String] = [], uses: Target.Dependency...) -> Target {
+    .testTarget(
+        name: name + "Tests", dependencies: uses + ["CTestDefaults"], exclude: excluding,
+        swiftSettings: Build.tests)
+}
+
+func executable(_ name: String, uses: Target.Dependency...) -> Target {
+    let isShipped = BuildSettingCondition.when(platforms: [.linux], configuration: .release)
+    // Not `--static-swift-stdlib`, which compiles all dependencies in a way that tests cannot use.
+    let standalone = ["-static-stdlib"]
+    // A static link exports every symbol, for plug-ins. There are none, and the table takes 9 MB.
+    let unexported = ["-Xlinker", "--no-export-dynamic"]
+    // See Sources/Base/CCore/dispatch_open.c.
+    let wrappedOpen = ["-Xlinker", "--wrap=open"]
+    return .executableTarget(
+        name: name, dependencies: uses,
+        swiftSettings: Build.modules + [.unsafeFlags(standalone, isShipped)],
+        linkerSettings: [.unsafeFlags(standalone + unexported + wrappedOpen, isShipped)])
+}
+
+/// libFuzzer's driver, or tests with fixed inputs: a source can belong to only one target.
+let fuzzTargets: [Target] =
+    Build.isFuzzed
+    ? [
+        .target(name: "CFuzzer", path: "Tests/Fuzz/CFuzzer"),
         .executableTarget(
             name: "dstfuzz", dependencies: ["CFuzzer"] + fuzzed, path: "Tests/Fuzz",
-            exclude: ["README.md", "CFuzzer", "Tests"],
-            swiftSettings: settings,
-            linkerSettings: [
-                .unsafeFlags(["-sanitize=fuzzer,address", "-use-ld=lld"])
-            ]))
-} else {
-    package.targets.append(
+            exclude: ["README.md", "CFuzzer", "Tests"], swiftSettings: Build.modules,
+            linkerSettings: [.unsafeFlags(["-sanitize=fuzzer,address", "-use-ld=lld"])]),
+    ]
+    : [
         .testTarget(
             name: "FuzzTests", dependencies: fuzzed + ["CTestDefaults"], path: "Tests/Fuzz",
-            exclude: ["README.md", "CFuzzer", "Program"], swiftSettings: testSettings))
-}
+            exclude: ["README.md", "CFuzzer", "Program"], swiftSettings: Build.tests)
+    ]
 
-// Some modules are re-exported, but SwiftPM rebuilds a target only when a direct dependency
-// changes.
-for target in package.targets {
-    let names = target.dependencies.compactMap { dependency -> String? in
-        if case .byNameItem(let name, _) = dependency { name } else { nil }
+// MARK: Assembly and checks
+
+extension Target {
+    var uses: [String] {
+        dependencies.compactMap { if case .byNameItem(let name, _) = $0 { name } else { nil } }
     }
-    if names.contains("S3"), !names.contains("S3Base") { target.dependencies.append("S3Base") }
-    if names.contains("Messages") { target.dependencies += ["MessageTypes", "SystemMessageTypes"] }
 }
 
-// Set by scripts/check: one module's tests are built and linked without the others.
+var modules: [String: Target] = [:]
+for (group, members) in groups {
+    for target in members {
+        target.path = "Sources/" + (target.name == group ? group : "\(group)/\(target.name)")
+        target.name = target.name.split(separator: "/").suffix(1).joined()
+        modules[target.name] = target
+    }
+    let allowed = Set(modules.keys).union(libraries.flatMap(\.value))
+    for target in members {
+        let others = Set(target.uses).subtracting(allowed)
+        precondition(others.isEmpty, "\(target.name) uses \(others): unknown, or above \(group)")
+    }
+    package.targets += members
+}
+
+for name in withoutS3 {
+    var reached: Set = [name]
+    for _ in modules { reached.formUnion(reached.flatMap { modules[$0]?.uses ?? [] }) }
+    precondition(modules[name] != nil, "there is no module \(name)")
+    precondition(!reached.contains("S3"), "\(name) must not depend on S3, even indirectly")
+}
+
+// docker/Dockerfile sets the first variable, as its build context has no Tests directory.
+// scripts/check sets the second, to build one module's tests without the others.
+if Context.environment["DST_WITHOUT_TESTS"] == nil {
+    for target in unitTests { target.path = "Tests/Unit/" + target.name }
+    package.targets += unitTests + fuzzTargets
+}
 if let checked = Context.environment["DST_CHECK"] {
     package.targets.removeAll { $0.type == .test && $0.name != checked + "Tests" }
 }
 
-// Set by docker/Dockerfile, whose build context has no Tests directory.
-if Context.environment["DST_WITHOUT_TESTS"] != nil {
-    package.targets.removeAll { $0.type == .test || $0.path?.hasPrefix("Tests/") == true }
+let used = Set(modules.values.flatMap(\.uses))
+let reexports = ["S3": ["S3Base"], "Messages": ["MessageTypes", "SystemMessageTypes"]]
+for target in package.targets {
+    let names = Set(target.uses + target.uses.flatMap { reexports[$0] ?? [] })
+    target.dependencies = names.sorted().map { name in
+        libraries.first { $0.value.contains(name) }.map { .product(name: name, package: $0.key) }
+            ?? .target(name: name)
+    }
+}
+
+// SwiftPM warns about a pinned package that no target names. The condition never holds.
+for (name, products) in libraries where used.isDisjoint(with: products) {
+    modules["dstnode"]?.dependencies.append(
+        .product(name: products[0], package: name, condition: .when(platforms: [.wasi])))
 }
