@@ -115,7 +115,7 @@ package struct AuditRecord {
         var line = JSONLine(capacity: 768)
         line.add("type", "audit")
         line.add("version", Self.version)
-        line.add("time", timestamp)
+        line.add("time", ISODate.formatPrecise(time))
         line.add("node", node)
         line.add("requestId", requestID)
         line.add("accessKey", accessKey?.utf8)
@@ -167,12 +167,6 @@ package struct AuditRecord {
         if let subject { line.add("subject", subject.utf8, bytesMax: claim) }
         if let entity { line.add("entity", entity.utf8, bytesMax: arn) }
         if let related { line.add("related", related.utf8, bytesMax: arn) }
-    }
-
-    /// RFC 3339 with milliseconds; S3's own format always has `.000`.
-    private var timestamp: String {
-        let fraction = String(1000 + max(0, time.milliseconds) % 1000).dropFirst()
-        return "\(Substring(ISODate.format(time).utf8.dropLast(4)))\(fraction)Z"
     }
 
     /// The JSON objects, separated by commas, in runs of at most `bytesMax` or of one object.

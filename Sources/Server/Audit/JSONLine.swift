@@ -34,14 +34,8 @@ struct JSONLine {
         if !isCut, text.withContiguousStorageIfAvailable({ $0.allSatisfy(Self.isPlain) }) == true {
             bytes.append(contentsOf: text)
         } else {
-            var escaped: [UInt8] = []
-            for byte in text.prefix(bytesMax) {
-                if byte == UInt8(ascii: "\"") || byte == UInt8(ascii: "\\") {
-                    escaped.append(UInt8(ascii: "\\"))
-                }
-                escaped.append(byte)
-            }
-            bytes.append(contentsOf: String(decoding: escaped, as: UTF8.self).printable.utf8)
+            let kept = String(decoding: text.prefix(bytesMax), as: UTF8.self)
+            bytes.append(contentsOf: kept.printableJSONEscaped.utf8)
             if isCut { bytes.append(contentsOf: "…".utf8) }
         }
         bytes.append(UInt8(ascii: "\""))

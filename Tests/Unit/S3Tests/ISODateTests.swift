@@ -4,6 +4,13 @@ import Testing
 @testable import S3
 
 @Suite struct ISODateTests {
+    @Test func `only the precise form has milliseconds`() {
+        let time = WallTime(milliseconds: 1_893_456_000_042)
+        #expect(ISODate.format(time) == "2030-01-01T00:00:00.000Z")
+        #expect(ISODate.formatPrecise(time) == "2030-01-01T00:00:00.042Z")
+        #expect(ISODate.formatPrecise(WallTime(milliseconds: -1)) == "1969-12-31T23:59:59.999Z")
+    }
+
     @Test(arguments: [
         "2030-01", "2030-01-01", "2030-01-01T00:00Z", "2030-01-01T00:00:00+00:00",
         "2030-01-01T00:00:00+0000", "2030-01-01T00:00:00.000-0000", "2030-01-01T05:30:00+0530",

@@ -6,7 +6,6 @@ import Core
 import Foundation
 import NodeConfiguration
 import S3
-import Telemetry
 import UnixSignals
 
 /// `dstnode backup`: backups of the catalogue, with or without the data.
@@ -54,7 +53,7 @@ struct BackupCommand: AsyncParsableCommand {
     }
 
     static func time(_ milliseconds: Int64) -> String {
-        Timestamp.iso8601(WallTime(milliseconds: milliseconds))
+        ISODate.formatPrecise(WallTime(milliseconds: milliseconds))
     }
 
     struct Create: AsyncParsableCommand {

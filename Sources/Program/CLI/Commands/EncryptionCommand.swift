@@ -2,7 +2,7 @@ import AdminAPI
 import ArgumentParser
 import Core
 import Foundation
-import Telemetry
+import S3Base
 
 /// `dstnode encryption`: the cluster's encryption keys, through the admin API of a gateway.
 struct EncryptionCommand: AsyncParsableCommand {
@@ -122,7 +122,9 @@ struct EncryptionCommand: AsyncParsableCommand {
     }
 
     private static func rotation(of ring: EncryptionStatus.Ring) -> [String] {
-        let time = ring.rotatedMilliseconds.map { Timestamp.iso8601(WallTime(milliseconds: $0)) }
+        let time = ring.rotatedMilliseconds.map {
+            ISODate.formatPrecise(WallTime(milliseconds: $0))
+        }
         var lines = [
             ring.isRotationComplete
                 ? "rotation: " + (time.map { "complete since \($0)" } ?? "none so far")

@@ -2,7 +2,7 @@ import AdminAPI
 import ArgumentParser
 import Core
 import Foundation
-import Telemetry
+import S3Base
 
 /// `dstnode key`: access keys, through the admin API of a gateway.
 struct KeyCommand: AsyncParsableCommand {
@@ -128,7 +128,7 @@ struct KeyCommand: AsyncParsableCommand {
         }
 
         private func time(_ milliseconds: Int64?) -> String {
-            milliseconds.map { Timestamp.iso8601(WallTime(milliseconds: $0)) } ?? "-"
+            milliseconds.map { ISODate.formatPrecise(WallTime(milliseconds: $0)) } ?? "-"
         }
     }
 

@@ -3,7 +3,7 @@ import Backup
 import Coordinator
 import Core
 import Foundation
-import Telemetry
+import S3Base
 
 /// `dstnode restore`: makes a new coordinator from a backup.
 struct RestoreCommand: AsyncParsableCommand {
@@ -52,7 +52,7 @@ struct RestoreCommand: AsyncParsableCommand {
                         + "give KMS_VAULT_URL, KMS_VAULT_RING_KEY and credentials instead")
             }
             let reader = try await keyOptions.authenticate(stored, with: keys)
-            let time = Timestamp.iso8601(WallTime(milliseconds: manifest.createdMilliseconds))
+            let time = ISODate.formatPrecise(WallTime(milliseconds: manifest.createdMilliseconds))
             rebuild.explain(summary(of: stored, createdAt: time))
             if manifest.data != nil {
                 rebuild.explain(

@@ -3,7 +3,7 @@ import ArgumentParser
 import Core
 import Foundation
 import NodeConfiguration
-import Telemetry
+import S3Base
 
 /// `dstnode token`: join tokens, through the admin API of a gateway or beside a coordinator.
 struct TokenCommand: AsyncParsableCommand {
@@ -73,8 +73,8 @@ struct TokenCommand: AsyncParsableCommand {
             for token in list.tokens {
                 table.append([
                     token.id, token.role, token.state,
-                    Timestamp.iso8601(WallTime(milliseconds: token.createdMilliseconds)),
-                    Timestamp.iso8601(WallTime(milliseconds: token.expiresMilliseconds)),
+                    ISODate.formatPrecise(WallTime(milliseconds: token.createdMilliseconds)),
+                    ISODate.formatPrecise(WallTime(milliseconds: token.expiresMilliseconds)),
                     token.label,
                 ])
             }

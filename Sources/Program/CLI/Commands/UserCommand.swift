@@ -1,7 +1,7 @@
 import AdminAPI
 import ArgumentParser
 import Core
-import Telemetry
+import S3Base
 
 /// `dstnode user`: users, through the admin API of a gateway.
 struct UserCommand: AsyncParsableCommand {
@@ -56,7 +56,9 @@ struct UserCommand: AsyncParsableCommand {
             for user in list.users {
                 table.append([
                     user.name, user.isEnabled ? "enabled" : "disabled",
-                    user.createdMilliseconds.map { Timestamp.iso8601(WallTime(milliseconds: $0)) }
+                    user.createdMilliseconds.map {
+                        ISODate.formatPrecise(WallTime(milliseconds: $0))
+                    }
                         ?? "-",
                     "\(user.keyCount)", "\(user.bucketCount)", user.email ?? "-",
                     user.accountId ?? "-", user.storedText, user.limitsText,

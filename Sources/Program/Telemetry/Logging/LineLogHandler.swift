@@ -1,5 +1,6 @@
 import Core
 import Logging
+import S3Base
 
 /// Writes one line per event: text for people, JSON for machines, text for systemd's journal, which
 /// knows the time itself and reads the level from a prefix (sd-daemon(3)).
@@ -48,7 +49,7 @@ struct LineLogHandler: LogHandler {
         if let given = event.metadata { all.merge(given) { $1 } }
         if let error = event.error, all["error"] == nil { all["error"] = "\(error)" }
         let pairs = all.sorted { $0.key < $1.key }.map { ($0.key, "\($0.value)") }
-        let time = Timestamp.iso8601(clocks.wall)
+        let time = ISODate.formatPrecise(clocks.wall)
         let message = "\(event.message)"
         switch format {
         case .text: output(text(time, event.level, message, pairs))
@@ -75,7 +76,7 @@ struct LineLogHandler: LogHandler {
             let isPlain = !value.isEmpty && !value.contains { $0 == " " || $0 == "\"" || $0 == "=" }
             line +=
                 isPlain
-                ? " \(key)=\(Self.printable(value))" : " \(key)=\(JSONText.quote(value).printable)"
+                ? " \(key)=\(Self.printable(value))" : " \(key)=\"\(value.printableJSONEscaped)\""
         }
         return Self.cut(line)
     }
@@ -98,10 +99,10 @@ struct LineLogHandler: LogHandler {
         // Cut before quoting, so that a long line is still JSON.
         let share = Self.lineBytesMax / 4
         var line = "{\"time\":\"\(time)\",\"level\":\"\(level.rawValue)\",\"logger\":"
-        line += JSONText.quote(label)
-        line += ",\"message\":" + JSONText.quote(Self.cut(message, to: share))
+        line += Self.quoted(label)
+        line += ",\"message\":" + Self.quoted(Self.cut(message, to: share))
         for (key, value) in pairs {
-            let pair = ",\(JSONText.quote(key)):\(JSONText.quote(Self.cut(value, to: share)))"
+            let pair = ",\(Self.quoted(key)):\(Self.quoted(Self.cut(value, to: share)))"
             if line.utf8.count + pair.utf8.count > Self.lineBytesMax { break }
             line += pair
         }
@@ -116,6 +117,8 @@ struct LineLogHandler: LogHandler {
     /// One event is one line, whatever a peer or a client sent us.
     private static func printable(_ text: String) -> String {
         let isPlain = !text.unicodeScalars.contains(where: \.isInvisible)
-        return isPlain ? text : JSONText.quote(text).dropFirst().dropLast().printable
+        return isPlain ? text : text.printableJSONEscaped
     }
+
+    private static func quoted(_ text: String) -> String { "\"\(text.jsonEscaped)\"" }
 }

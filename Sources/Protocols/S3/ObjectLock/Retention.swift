@@ -64,10 +64,7 @@ package struct Retention: Equatable, Sendable {
     }
 
     /// `2030-01-31T12:00:00.250Z`
-    package var untilText: String {
-        let thousandths = (until.milliseconds % 1000 + 1000) % 1000
-        return "\(ISODate.format(until).dropLast(4))\(String(1000 + thousandths).dropFirst())Z"
-    }
+    package var untilText: String { ISODate.formatPrecise(until) }
 
     /// For `s3:object-lock-remaining-retention-days`. A day that has begun counts, so that a
     /// policy's maximum cannot be exceeded by hours.

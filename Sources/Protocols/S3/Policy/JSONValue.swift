@@ -28,14 +28,7 @@ package struct JSONValue: Sendable {
     package let offset: Int
 
     /// The text as a JSON string, with its quotes.
-    package static func quoted(_ text: String) -> String {
-        var escaped = ""
-        for scalar in text.unicodeScalars {
-            if scalar == "\"" || scalar == "\\" { escaped += "\\" }
-            escaped.unicodeScalars.append(scalar)
-        }
-        return "\"\(escaped.printable)\""
-    }
+    package static func quoted(_ text: String) -> String { "\"\(text.printableJSONEscaped)\"" }
 }
 
 extension JSONValue {

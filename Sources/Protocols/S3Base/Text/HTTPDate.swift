@@ -87,7 +87,15 @@ package enum HTTPDate {
 package enum ISODate {
     /// `2009-10-12T17:50:30.000Z`: the fraction is always zero, so that a listing tells the same
     /// time as `Last-Modified`. Clients that synchronize compare the two.
-    package static func format(_ time: WallTime) -> String {
+    package static func format(_ time: WallTime) -> String { format(time, fraction: 0) }
+
+    /// `2026-11-24T00:05:17.042Z`
+    package static func formatPrecise(_ time: WallTime) -> String {
+        format(time, fraction: Int(time.milliseconds % 1000 + 1000) % 1000)
+    }
+
+    @inline(__always)
+    private static func format(_ time: WallTime, fraction: Int) -> String {
         let civil = CivilTime(time)
         return DateText.make(count: 24) { text in
             text.append(civil.year, digits: 4)
@@ -101,7 +109,9 @@ package enum ISODate {
             text.append(civil.minute, digits: 2)
             text.append(":")
             text.append(civil.second, digits: 2)
-            text.append(".000Z")
+            text.append(".")
+            text.append(fraction, digits: 3)
+            text.append("Z")
         }
     }
 

@@ -59,8 +59,7 @@ struct VersionComparison: Sendable {
     private static func time(_ milliseconds: Int64) -> String {
         // Up to the year 9999.
         guard (0..<253_402_300_800_000).contains(milliseconds) else { return "\(milliseconds) ms" }
-        let seconds = ISODate.format(WallTime(milliseconds: milliseconds)).dropLast("000Z".count)
-        return "\(seconds)\(String(1_000 + milliseconds % 1_000).dropFirst())Z"
+        return ISODate.formatPrecise(WallTime(milliseconds: milliseconds))
     }
 
     /// As bytes: `String` equates different Unicode forms.
