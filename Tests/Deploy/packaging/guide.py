@@ -4,7 +4,14 @@ import re
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[3]
-PAGES = ["deploy/systemd.md", "operate/secrets.md", "operate/upgrade.md", "operate/recovery.md"]
+PAGES = [
+    "deploy/systemd.md",
+    "deploy/https.md",
+    "operate/secrets.md",
+    "operate/upgrade.md",
+    "operate/recovery.md",
+    "reference/deployment.md",
+]
 BLOCK = re.compile(r"^<!-- run: (\w+) -->\n```sh\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 
 

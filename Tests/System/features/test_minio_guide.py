@@ -1,4 +1,4 @@
-"""Runs the commands of docs/deploy/minio.md, and checks the names in its tables."""
+"""Runs the commands of docs/deploy/minio.md, and checks the names in it and in its reference."""
 
 import os
 import re
@@ -13,7 +13,7 @@ from cluster import DSTNODE, http_get, s3_client
 from migration_case import MigrationCase, put_parts
 
 DOCS = Path(__file__).resolve().parents[3] / "docs"
-PAGE = (DOCS / "deploy/minio.md").read_text()
+PAGE = (DOCS / "deploy/minio.md").read_text() + (DOCS / "reference/minio-equivalents.md").read_text()
 COPY_FIRST = ["Prepare", "Start the copy", "Import the users", "Copy first, then switch", "Finish"]
 SWITCH_FIRST = ["Prepare", "Start the copy", "Import the users", "Switch first", "Roll back"]
 
