@@ -47,7 +47,6 @@ package struct Topology: Sendable {
         self.replicationFactor = replicationFactor
     }
 
-    package var zoneCount: Int { domains.zones.count }
     package var machineCount: Int { domains.machines.count }
 
     /// The widest of ``autoProfiles`` that is not refused; `nil`: copies.

@@ -55,8 +55,7 @@ extension ChunkStore {
         try requireIntactFiles()
         // Recent changes first: they leave memory only once the index has them.
         let (recent, corrupt) = state.withLock { state in
-            state.counters.indexLookups += UInt64(chunks.count)
-            return (chunks.map { state.recent[$0] }, state.corrupt.all)
+            (chunks.map { state.recent[$0] }, state.corrupt.all)
         }
         let indexed: [ChunkEntry?]
         do { indexed = try index.entries(of: chunks) } catch { throw indexFailed(error) }

@@ -137,14 +137,12 @@ extension ChunkStore {
                     state.recent.put(chunk, .dropped, now: now)
                     state.writing[chunk]?.isCommitted = false
                     state.writing[chunk]?.isDropped = true
-                    state.counters.chunksDropped += 1
                 }
                 if let extent { state.segments.release(extent, of: chunk) }
                 state.cache.remove(chunk)
                 state.corrupt.remove(chunk)
             }
             state.tombstones = end
-            state.counters.deleteGroups += 1
             state.counters.tombstoneSyncs += 1
         }
     }

@@ -60,7 +60,6 @@ extension ChunkStore {
                 state.withLock { state in
                     state.recent.thaw()
                     state.indexed = batch.tombstones ?? state.indexed
-                    state.counters.indexWrites += 1
                 }
             } catch {
                 state.withLock { state in

@@ -105,7 +105,6 @@ extension ChunkStore {
             do {
                 let file = try files.file(number)
                 for extent in dead { try file.erase(extent.range) }
-                count { $0.extentsPunched += UInt64(dead.count) }
             } catch {
                 count { $0.punchFailures += 1 }
                 if error == .full {
@@ -158,10 +157,7 @@ extension ChunkStore {
             poison("a segment could not be removed: \(error)")
             return true
         }
-        state.withLock { state in
-            state.segments.removed(number)
-            state.counters.segmentsRemoved += 1
-        }
+        state.withLock { $0.segments.removed(number) }
         return true
     }
 }

@@ -157,7 +157,6 @@ extension ChunkStore {
         if try isKnown(
             chunk, slot: fragment?.slot, bytes: bytes, entry: found, replacing: replacing)
         {
-            count { $0.chunksKnown += 1 }
             return nil
         }
         if Mutation.isOn(.writingIsKnown),
@@ -302,7 +301,6 @@ extension ChunkStore {
             if space.capacityBytes == nil {
                 state.diskFreeBytes = max(0, state.diskFreeBytes - segmentBytes)
             }
-            state.counters.segmentsCreated += 1
         }
     }
 

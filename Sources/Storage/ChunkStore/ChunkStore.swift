@@ -241,10 +241,7 @@ package final class ChunkStore: Sendable {
     func entry(of chunk: ChunkID) throws(ChunkStoreError) -> ChunkEntry? {
         var former: ChunkEntry?
         while true {
-            let recent = state.withLock { state in
-                state.counters.indexLookups += 1
-                return state.recent[chunk]
-            }
+            let recent = state.withLock { $0.recent[chunk] }
             if let recent { return recent == .dropped ? nil : recent }
             let entry: ChunkEntry?
             do { entry = try index.entry(of: chunk) } catch { throw indexFailed(error) }

@@ -120,7 +120,6 @@ extension Recovery {
     private mutating func apply(
         _ record: TombstoneRecord, _ markOf: [UInt32: SegmentMark]
     ) throws {
-        counters.recoveredTombstones += 1
         let chunk = record.chunk
         let location = try entry(of: chunk)?.location
         let named = record.place.flatMap { isHere($0) ? $0.extent : nil }
@@ -208,7 +207,6 @@ extension Recovery {
         } else if found.isWhole {
             // All of a sealed segment was synced.
             if !isSealed { try files.file(number).writeAgain(location.extent.range) }
-            counters.recoveredExtents += 1
             try takeWhole(chunk, at: location)
         } else {
             try takeTorn(chunk, at: location, isSealed: isSealed)

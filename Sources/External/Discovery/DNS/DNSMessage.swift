@@ -4,7 +4,6 @@
 /// 0  id  2  flags  4  questions  6  answers  8  authorities  10  additionals  12  …
 /// ```
 enum DNSMessage {
-    static let headerBytes = 12
 
     /// A question for a resolver that does the work (RD), with the size of datagrams that we take
     /// (EDNS, RFC 6891).

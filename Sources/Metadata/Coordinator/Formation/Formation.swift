@@ -23,7 +23,6 @@ package actor Formation {
     private let clocks: any Clocks
     private let logger: Logger
     private var nodes: [String: NodeID] = [:]
-    private var waiters: [CheckedContinuation<FormationProposal, any Error>] = []
     private var lastWait = ""
     /// Why peers would not talk to us, by address: what an operator has to put right.
     private var refusals: [String: String] = [:]
