@@ -61,16 +61,4 @@ enum CloudPeers {
         guard inet_pton(family, host, &room) == 1 else { return nil }
         return HostPort(host: host, port: port)
     }
-
-    static func find(
-        _ cloud: Cloud, _ clients: CloudClients, cluster: String, port: Int, source: String
-    ) async throws(DiscoveryError) -> Discovered {
-        do throws(CloudError) {
-            let list = try await clients.instances(
-                of: cloud, cluster: cluster, clients.shell.round())
-            return discovered(list, port: port, source: source)
-        } catch {
-            throw .cloud(error)
-        }
-    }
 }

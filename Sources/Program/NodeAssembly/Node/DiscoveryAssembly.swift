@@ -32,10 +32,10 @@ package enum DiscoveryAssembly {
                     resolver: DNSResolver(
                         settings: discovery.dnsServer.map(ResolverSettings.only),
                         transport: NIODNSTransport(group: group), clocks: clocks))
-            case .aws: AWSDiscovery(clients: clouds, cluster: cluster, port: port)
-            case .gcp: GCPDiscovery(clients: clouds, cluster: cluster, port: port)
-            case .azure: AzureDiscovery(clients: clouds, cluster: cluster, port: port)
-            case .cloud: CloudDiscovery(clients: clouds, cluster: cluster, port: port)
+            case .aws: CloudDiscovery(.aws, clients: clouds, cluster: cluster, port: port)
+            case .gcp: CloudDiscovery(.gcp, clients: clouds, cluster: cluster, port: port)
+            case .azure: CloudDiscovery(.azure, clients: clouds, cluster: cluster, port: port)
+            case .cloud: CloudDiscovery(nil, clients: clouds, cluster: cluster, port: port)
             }
         }
     }
