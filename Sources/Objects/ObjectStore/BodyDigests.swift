@@ -3,10 +3,10 @@ import NIOCore
 import S3
 
 /// The running digests of one body: MD5 for the ETag, and the checksums that were asked for.
-struct BodyDigests: ~Copyable {
-    struct Values: Sendable {
-        let md5: [UInt8]
-        let checksum: ObjectChecksum?
+package struct BodyDigests: ~Copyable {
+    package struct Values: Sendable {
+        package let md5: [UInt8]
+        package let checksum: ObjectChecksum?
         /// See ``BodyClaims/needsDefaultCRC``; empty without it.
         let defaultCRC: [UInt8]
     }
@@ -19,7 +19,7 @@ struct BodyDigests: ~Copyable {
     private var defaultCRC: CRC64NVME?
 
     /// - Parameter lanes: Computes the MD5 together with those of other bodies.
-    init(_ claims: BodyClaims, lanes: MD5Lanes? = nil) {
+    package init(_ claims: BodyClaims, lanes: MD5Lanes? = nil) {
         if let lanes {
             md5 = nil
             sharedMD5 = MD5Lanes.Stream(lanes)
@@ -32,7 +32,7 @@ struct BodyDigests: ~Copyable {
         defaultCRC = claims.needsDefaultCRC ? CRC64NVME() : nil
     }
 
-    mutating func update(_ piece: ByteBuffer) {
+    package mutating func update(_ piece: ByteBuffer) {
         piece.withUnsafeReadableBytes { bytes in
             md5?.update(bytes)
             sharedMD5?.update(bytes)
@@ -41,7 +41,7 @@ struct BodyDigests: ~Copyable {
         }
     }
 
-    consuming func finish() -> Values {
+    package consuming func finish() -> Values {
         let value = hasher.take()?.finish().bytes
         let checksum = algorithm.flatMap { algorithm in
             value.map { ObjectChecksum(algorithm: algorithm, value: $0) }

@@ -15,7 +15,7 @@ import S3
 /// | data key         | the body's wrapped secret  |                         |
 /// | ETag             | the object's               | the MD5 of the bytes    |
 /// | checksum pad     | the object's               | the ETag, the algorithm |
-struct BodyEncryption: Sendable {
+package struct BodyEncryption: Sendable {
     /// `nil` with SSE-S3.
     private var check: ProtoCustomerKeyCheck?
     /// It has passed `check`. `nil` also in the operations that may do without it.
@@ -23,7 +23,7 @@ struct BodyEncryption: Sendable {
     /// Of a new object or upload with SSE-KMS.
     private var parameters: ProtoKMSParameters?
 
-    static let standard = BodyEncryption()
+    package static let standard = BodyEncryption()
     static let saltBytes = 16
     static let digestBytes = 32
 
@@ -101,7 +101,7 @@ struct BodyEncryption: Sendable {
     }
 
     /// Before plaintext is written.
-    func requireKey() throws(ObjectStoreError) {
+    package func requireKey() throws(ObjectStoreError) {
         if check != nil, key == nil { throw Self.keyMissing }
     }
 
@@ -159,7 +159,7 @@ struct BodyEncryption: Sendable {
     }
 
     /// The head as it is stored. Its ETag must be final.
-    func encrypt(_ head: ProtoObjectHead) -> ProtoObjectHead {
+    package func encrypt(_ head: ProtoObjectHead) -> ProtoObjectHead {
         guard let check else { return head }
         var head = decrypt(head)
         head.customerKey = check

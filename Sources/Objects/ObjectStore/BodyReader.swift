@@ -5,7 +5,7 @@ import Placement
 
 /// Reads a body step by step: fetches one step ahead, opens every block, and goes on with another
 /// copy where one fails. Used by one task.
-final class BodyReader {
+package final class BodyReader {
     private let reading: ChunkReading
     private(set) var cursor: ReadCursor
     /// Of the next byte to return; the cursor is up to two steps ahead.
@@ -50,7 +50,7 @@ final class BodyReader {
     deinit { ahead?.transfer?.cancel() }
 
     /// - Returns: the next verified bytes; `nil` at the end.
-    func next(fetchesAhead: Bool = true) async throws(ObjectStoreError) -> ByteBuffer? {
+    package func next(fetchesAhead: Bool = true) async throws(ObjectStoreError) -> ByteBuffer? {
         // Before a fetch is taken or started: nobody would cancel it.
         if Task.isCancelled { throw .slowDown("cancelled") }
         guard let (step, transfer) = try await takeStep() else { return nil }

@@ -4,33 +4,49 @@ import Messages
 import NIOCore
 
 /// Where a body belongs: what its chunks' owner records say.
-struct BodyOwner: Sendable {
+package struct BodyOwner: Sendable {
     let bucket: BucketInfo
     let key: ObjectKey
     /// Of the object.
     let headers: [ProtoNameValue]
     var upload: UploadID?
-    var part = 0
-    var encryption = BodyEncryption.standard
+    var part: Int
+    var encryption: BodyEncryption
+
+    package init(
+        bucket: BucketInfo, key: ObjectKey, headers: [ProtoNameValue], upload: UploadID? = nil,
+        part: Int = 0, encryption: BodyEncryption = .standard
+    ) {
+        (self.bucket, self.key, self.headers) = (bucket, key, headers)
+        (self.upload, self.part, self.encryption) = (upload, part, encryption)
+    }
 }
 
 /// What the client said the bytes would be.
-struct BodyClaims: Sendable {
+package struct BodyClaims: Sendable {
     var contentMD5: [UInt8]?
     var checksum: ObjectChecksum.Algorithm?
     var declared: ObjectChecksum?
     /// Compute CRC64NVME as well, whatever `checksum` is.
-    var needsDefaultCRC = false
+    var needsDefaultCRC: Bool
+
+    package init(
+        contentMD5: [UInt8]? = nil, checksum: ObjectChecksum.Algorithm? = nil,
+        declared: ObjectChecksum? = nil, needsDefaultCRC: Bool = false
+    ) {
+        (self.contentMD5, self.checksum) = (contentMD5, checksum)
+        (self.declared, self.needsDefaultCRC) = (declared, needsDefaultCRC)
+    }
 }
 
 /// A body that is durable and that nothing names yet.
-struct StoredBody: Sendable {
-    var body = ProtoBody()
-    var missing: [ProtoMissingCopy] = []
+package struct StoredBody: Sendable {
+    package var body = ProtoBody()
+    package var missing: [ProtoMissingCopy] = []
     let size: Int
     let etag: String
     /// Not yet encrypted under a customer's key, like ``defaultCRC``.
-    var checksum: ObjectChecksum?
+    package var checksum: ObjectChecksum?
     /// See ``BodyClaims/needsDefaultCRC``; empty without it.
     var defaultCRC: [UInt8] = []
     var chunks: [(id: ChunkID, nodes: [NodeID])] = []
@@ -57,7 +73,7 @@ extension StoredBody {
 /// ```
 /// source ─▶ MD5, checksum ─▶ 64 KiB blocks sealed in place ─▶ pieces of 4 blocks ─▶ R replicas
 /// ```
-struct BodyWriter: Sendable {
+package struct BodyWriter: Sendable {
     let writing: ChunkWriting
     let keys: KeyRing
     let load: (any CatalogueLoadDoor)?
@@ -65,7 +81,7 @@ struct BodyWriter: Sendable {
 
     /// - Parameter length: bytes that the source will give, exactly; `nil`: unknown.
     /// - Throws: ``ObjectStoreError``, or what the source throws; nothing is left behind then.
-    func store(
+    package func store(
         _ source: sending some ByteSource, length: Int?, owner: BodyOwner, claims: BodyClaims
     ) async throws -> StoredBody {
         // A lane's segment is small beside the memory that such a body has reserved.
@@ -104,7 +120,7 @@ struct BodyWriter: Sendable {
     }
 
     /// The catalogue has refused the body.
-    func discard(_ stored: StoredBody) {
+    package func discard(_ stored: StoredBody) {
         writing.discard(stored.chunks)
     }
 

@@ -3,7 +3,7 @@ import Foundation
 import Messages
 
 extension Identifier128 {
-    var data: Data { Data(bytes) }
+    package var data: Data { Data(bytes) }
 }
 
 // Commands and questions, with the catalogue's refusals translated.
@@ -15,7 +15,7 @@ extension ObjectService {
 
     /// - Throws: ``ObjectStoreError/uncertain(_:)`` where the command may have been applied; any
     ///   other error says that it was not, and will not be.
-    func commit(
+    package func commit(
         _ kind: ProtoRangeCommand.OneOf_Kind, bucket: BucketID,
         conditions: WriteConditions = WriteConditions()
     ) async throws(ObjectStoreError) -> ProtoRangeResult {
@@ -49,7 +49,7 @@ extension ObjectService {
         return result
     }
 
-    func ask(
+    package func ask(
         _ kind: ProtoRangeQuery.OneOf_Kind, bucket: BucketID
     ) async throws(ObjectStoreError) -> ProtoRangeAnswer {
         let answer = try await query(kind, bucket: bucket)
@@ -58,7 +58,7 @@ extension ObjectService {
     }
 
     /// The response also where the query failed: the caller looks at `failure`.
-    func query(
+    package func query(
         _ kind: ProtoRangeQuery.OneOf_Kind, bucket: BucketID
     ) async throws(ObjectStoreError) -> ProtoRangeAnswer {
         var query = ProtoRangeQuery()
@@ -82,7 +82,7 @@ extension ObjectService {
     /// a gateway that has enabled versioning.
     ///
     /// - Returns: `nil` from a range that does not know it yet.
-    func askIfKnown(
+    package func askIfKnown(
         _ kind: ProtoRangeQuery.OneOf_Kind, bucket: BucketID
     ) async throws(ObjectStoreError) -> ProtoRangeAnswer? {
         let mayBeUnknown = !cluster.snapshot.hasVersions
@@ -153,7 +153,7 @@ extension ObjectService {
     ) async throws(ObjectStoreError) -> Value {
         let bucket = try await resolve(reference)
         do throws(ObjectStoreError) {
-            for _ in 0..<(bucket.readsThrough ? ReadThroughLimits.reopeningsMax : 0) {
+            for _ in 0..<(bucket.readsThrough ? ObjectStoreLimits.reopeningsMax : 0) {
                 do { return try await body(bucket) } catch {
                     guard error == .changedAtSource else { throw error }
                 }

@@ -53,7 +53,7 @@ extension ObjectChecksum {
     ///
     /// - Parameter parts: in order, all of `algorithm`.
     /// - Returns: `nil` where there are none, or the algorithm cannot.
-    static func ofParts(
+    package static func ofParts(
         _ parts: [(value: [UInt8], size: Int)], _ algorithm: Algorithm, _ type: ChecksumType
     ) -> ObjectChecksum? {
         guard !parts.isEmpty, parts.allSatisfy({ $0.value.count == algorithm.byteCount }) else {

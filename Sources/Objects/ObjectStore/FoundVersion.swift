@@ -10,8 +10,8 @@ struct FoundVersion: Sendable {
     let body: ProtoBody
     private(set) var encryption = BodyEncryption.standard
     /// In place of ``body``, if a migration has not copied the version yet.
-    var remote: RemoteVersion?
-    /// As in ``SourceObject``.
+    var remote: (any RemoteObject)?
+    /// What the source's HEAD shows in place of the ETag, if that is not the one of a GET.
     var headETag: String?
     private(set) var remoteParts: [ProtoPart] = []
 
@@ -48,7 +48,7 @@ struct FoundVersion: Sendable {
     func unlocked(by keys: RequestKeys, at address: ObjectAddress) async throws(ObjectStoreError)
         -> FoundVersion
     {
-        if let name = remote?.object.kmsKey, let kms = keys.kms {
+        if let name = remote?.kmsKey, let kms = keys.kms {
             do { try kms.authorizeRead(ofKeyNamed: name, at: address) } catch { throw .kms(error) }
         }
         if !info.head.hasCustomerKey, keys.customer == nil { return self }

@@ -62,13 +62,17 @@ package struct KMSInfo: Hashable, Sendable {
 }
 
 /// The keys that a request has for one object.
-struct RequestKeys: Sendable {
+package struct RequestKeys: Sendable {
     var customer: CustomerKey?
     /// Without it, an SSE-KMS object shows no checksum, and its body cannot be read.
     var kms: (any KMSKeySource)?
 
+    package init(customer: CustomerKey? = nil, kms: (any KMSKeySource)? = nil) {
+        (self.customer, self.kms) = (customer, kms)
+    }
+
     /// Of a new object or upload.
-    func newEncryption(
+    package func newEncryption(
         _ options: KMSOptions?, at address: ObjectAddress, random: Randomness
     ) async throws(ObjectStoreError) -> BodyEncryption {
         guard let options else { return .new(customer, random: random) }
@@ -81,7 +85,7 @@ struct RequestKeys: Sendable {
     /// Of an object or upload that exists.
     ///
     /// - Parameter needsKey: Whether SSE-C requires the customer's key.
-    func encryption(
+    package func encryption(
         of head: ProtoObjectHead, at address: ObjectAddress, needsKey: Bool = true,
         isWrite: Bool = false
     ) async throws(ObjectStoreError) -> BodyEncryption {

@@ -81,7 +81,7 @@ package final class MemoryBudget: Sendable {
     private let state: Mutex<State>
     private let clocks: any Clocks
 
-    init(bytesMax: Int, clocks: any Clocks) {
+    package init(bytesMax: Int, clocks: any Clocks) {
         precondition(bytesMax > 0)
         let share = bytesMax / ObjectStoreLimits.smallShare
         state = Mutex(State(bytesMax: bytesMax, largeBytesMax: bytesMax - share))
@@ -90,7 +90,8 @@ package final class MemoryBudget: Sendable {
 
     var usedBytes: Int { state.withLock { $0.usedBytes } }
 
-    var largeBytesMax: Int { state.withLock { $0.largeBytesMax } }
+    package var bytesMax: Int { state.withLock { $0.bytesMax } }
+    package var largeBytesMax: Int { state.withLock { $0.largeBytesMax } }
 
     var waiterCount: Int { state.withLock { $0.smallLine.count + $0.largeLine.count } }
 
@@ -114,7 +115,7 @@ package final class MemoryBudget: Sendable {
     /// - Parameter isBrief: Most of it is returned before any client is waited for, so it counts as
     ///   a small request.
     /// - Throws: ``ObjectStoreError/slowDown(_:)`` where there is none in time.
-    func reserve(
+    package func reserve(
         _ bytes: Int, isBrief: Bool = false
     ) async throws(ObjectStoreError) -> Reservation {
         let isLarge = !isBrief && bytes > ObjectStoreLimits.smallStreamBytesMax
@@ -137,7 +138,7 @@ package final class MemoryBudget: Sendable {
         return Reservation(budget: self, bytes: bytes, isLarge: isLarge, share: share)
     }
 
-    func reserveInTurn(
+    package func reserveInTurn(
         _ bytes: Int, isLarge: Bool, share: Reservation? = nil
     ) async throws(ObjectStoreError) -> Reservation {
         guard await waitForRoom(bytes, isLarge: isLarge) else {

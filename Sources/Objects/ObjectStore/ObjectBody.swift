@@ -11,7 +11,7 @@ package struct ObjectBody: AsyncSequence, Sendable {
     private let first: ByteBuffer?
     private let rest: Rest?
     /// In place of ``rest``, for a version that a migration has not copied yet.
-    private let download: RemoteDownload?
+    private let download: (any RemoteBody)?
     /// Of memory, for as long as somebody has the body: a slow client may take long with its bytes.
     private let reservation: MemoryBudget.Reservation?
 
@@ -23,14 +23,21 @@ package struct ObjectBody: AsyncSequence, Sendable {
     }
 
     init(
-        length: Int, first: ByteBuffer?, rest: Rest?, download: RemoteDownload? = nil,
-        reservation: MemoryBudget.Reservation? = nil
+        length: Int, first: ByteBuffer?, rest: Rest?, reservation: MemoryBudget.Reservation? = nil
     ) {
         self.length = length
         self.first = first
         self.rest = rest
-        self.download = download
+        download = nil
         self.reservation = reservation
+    }
+
+    package init(
+        length: Int, first: ByteBuffer?, download: (any RemoteBody)?,
+        reservation: MemoryBudget.Reservation
+    ) {
+        (self.length, self.first, rest) = (length, first, nil)
+        (self.download, self.reservation) = (download, reservation)
     }
 
     /// All of the body, when it is here already: no iteration needed.
@@ -39,7 +46,7 @@ package struct ObjectBody: AsyncSequence, Sendable {
     package struct AsyncIterator: AsyncIteratorProtocol {
         private var first: ByteBuffer?
         private let reader: BodyReader?
-        private var download: RemoteDownload?
+        private let download: (any RemoteBody)?
         /// Held as long as the reader reads.
         private let reservation: MemoryBudget.Reservation?
 
@@ -60,7 +67,7 @@ package struct ObjectBody: AsyncSequence, Sendable {
                 try await reader?.lookAhead()
                 if first.readableBytes > 0 { return first }
             }
-            if download != nil { return try await download?.next() }
+            if let download { return try await download.next() }
             return try await reader?.next()
         }
     }

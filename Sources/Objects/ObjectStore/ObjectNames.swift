@@ -23,7 +23,7 @@ package struct ObjectKey: Hashable, Sendable, Comparable, CustomStringConvertibl
     package init(_ text: String) throws(ObjectStoreError) { try self.init(text.utf8) }
 
     /// A key that the catalogue holds: it was checked when it went in.
-    init(stored data: Data) { bytes = Array(data) }
+    package init(stored data: Data) { bytes = Array(data) }
 
     package var data: Data { Data(bytes) }
 

@@ -74,7 +74,7 @@ extension WriteConditions {
     }
 
     /// What the catalogue checks at apply, against an object that was read.
-    func check(_ info: ObjectInfo) throws(ObjectStoreError) {
+    package func check(_ info: ObjectInfo) throws(ObjectStoreError) {
         if ifNoneMatchAny || ifNoneMatch.contains(info.etag) {
             throw .preconditionFailed(condition: "If-None-Match")
         }

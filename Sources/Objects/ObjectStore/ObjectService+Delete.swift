@@ -96,7 +96,7 @@ extension ObjectService {
     }
 
     /// - Returns: One outcome for each target; they belong to the first of `entries`.
-    func delete(
+    package func delete(
         _ entries: [DeleteEntry], as targets: [ProtoDeleteTarget], in bucket: BucketInfo,
         owner: String?
     ) async throws(ObjectStoreError) -> [DeleteOutcome] {
@@ -142,7 +142,7 @@ extension DeleteEntry {
         conditions.ifNoneMatchAny || !conditions.ifNoneMatch.isEmpty
     }
 
-    var target: ProtoDeleteTarget {
+    package var target: ProtoDeleteTarget {
         var target = ProtoDeleteTarget()
         target.key = key.data
         if let version { target.version = version.data }

@@ -78,10 +78,10 @@ extension ObjectService {
         question.withBody = withBody
         question.withTags = withTags
         let answer: ProtoRangeAnswer
-        var remote: RemoteVersion?
+        var remote: (any RemoteObject)?
         var headETag: String?
         if bucket.readsThrough {
-            let visible = try await visibleVersion(question, in: bucket, allowsStale: true)
+            let visible = try await requireReadThrough().lookUp(question, in: bucket, of: self)
             (answer, remote, headETag) = (visible.answer, visible.remote, visible.headETag)
         } else {
             answer = try await query(.getObject(question), bucket: bucket.id)

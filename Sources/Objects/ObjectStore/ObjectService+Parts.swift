@@ -131,7 +131,7 @@ extension ObjectService {
     }
 
     /// Commits a stored body as a part.
-    func name(
+    package func name(
         _ stored: StoredBody, asPart number: Int, of address: UploadAddress, in bucket: BucketInfo,
         _ encryption: BodyEncryption
     ) async throws(ObjectStoreError) -> PartInfo {
@@ -221,7 +221,7 @@ extension ObjectService {
 }
 
 extension PartInfo {
-    init(_ stored: ProtoPart, _ encryption: BodyEncryption) {
+    package init(_ stored: ProtoPart, _ encryption: BodyEncryption) {
         let proto = encryption.decrypt(stored)
         self.init(
             number: Int(proto.number), size: Int(proto.size), etag: proto.etag,

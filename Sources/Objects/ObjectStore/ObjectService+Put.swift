@@ -71,7 +71,7 @@ extension ObjectService {
                 + ObjectStoreLimits.putStreamExtraBytes(for: profile))
     }
 
-    static func memoryForWrite(of length: Int, _ profile: ErasureProfile?) -> Int {
+    package static func memoryForWrite(of length: Int, _ profile: ErasureProfile?) -> Int {
         let streamBytes =
             ObjectStoreLimits.putStreamBytes + ObjectStoreLimits.putStreamExtraBytes(for: profile)
         return min(
@@ -91,7 +91,7 @@ extension ObjectService {
     }
 
     /// Commits the command that names a stored body; discards the body where it was refused.
-    func name(
+    package func name(
         _ stored: StoredBody, in bucket: BucketInfo, by kind: ProtoRangeCommand.OneOf_Kind,
         conditions: WriteConditions = WriteConditions()
     ) async throws(ObjectStoreError) -> ProtoRangeResult {

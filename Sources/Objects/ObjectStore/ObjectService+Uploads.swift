@@ -29,7 +29,7 @@ extension ObjectService {
         }
     }
 
-    func parts(
+    package func parts(
         of address: UploadAddress, _ bucket: BucketInfo, after: Int, limit: Int
     ) async throws(ObjectStoreError) -> ProtoPartList {
         var question = ProtoListParts()

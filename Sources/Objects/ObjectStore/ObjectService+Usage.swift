@@ -66,7 +66,7 @@ extension ObjectService {
     }
 
     /// Refuses a large body before it is stored in vain. The commit checks again.
-    func checkQuota(
+    package func checkQuota(
         forBytes length: Int?, _ key: ObjectKey, part: (upload: UploadID, number: Int)? = nil,
         in bucket: BucketInfo
     ) async throws(ObjectStoreError) {

@@ -6,15 +6,14 @@ import Synchronization
 /// S3's operations on objects, without HTTP and without sockets. Any thread; holds no state that
 /// outlives an operation, but what nodes failed a moment ago.
 package final class ObjectService: Sendable {
-    let cluster: any ClusterDoor
+    package let cluster: any ClusterDoor
     let load: (any CatalogueLoadDoor)?
     let catalogue: any CatalogueDoor
-    let clocks: any Clocks
-    let random: Randomness
-    let writer: BodyWriter
+    package let clocks: any Clocks
+    package let random: Randomness
+    package let writer: BodyWriter
     let avoided: AvoidedNodes
-    let budget: MemoryBudget
-    let importState: ImportState
+    package let budget: MemoryBudget
     package let accountQuotas: AccountQuotas
     private let chunks: any ChunkDoor
     let keys: KeyRing
@@ -24,7 +23,9 @@ package final class ObjectService: Sendable {
     let lastUpload = Mutex<UInt64>(0)
     /// The ids of the last buckets that were created here, or are being created.
     let createdBuckets = Mutex<[BucketID]>([])
-    let readThrough = Mutex(ReadThroughState())
+    /// Set by the module `Migration`. Read only for buckets that have or had a migration.
+    package let readThrough = Mutex<(any ReadThrough)?>(nil)
+    private let kms = Mutex<(any KMSKeySource)?>(nil)
 
     package init(
         cluster: any ClusterDoor, catalogue: any CatalogueDoor, chunks: any ChunkDoor,
@@ -42,7 +43,6 @@ package final class ObjectService: Sendable {
         watch = WriteWatch()
         accountQuotas = AccountQuotas(clocks: clocks)
         budget = MemoryBudget(bytesMax: memoryBytesMax, clocks: clocks)
-        importState = ImportState(memoryBytesMax: memoryBytesMax, clocks: clocks)
         writer = BodyWriter(
             writing: ChunkWriting(
                 cluster: cluster, chunks: chunks, clocks: clocks, random: random,
@@ -61,7 +61,7 @@ package final class ObjectService: Sendable {
             budget.tick(now: clocks.monotonic)
         }
         await transfers
-        await importState.background.stop()
+        await readThrough.withLock({ $0 })?.stopCopies(in: nil)
     }
 
     /// One round of ``run()``.
@@ -87,11 +87,23 @@ package final class ObjectService: Sendable {
 
     package var erasureCounters: ErasureCounters { writer.writing.counters }
 
+    /// The encrypted size up to which a new body is stored in the catalogue.
+    package var inlineBytesMax: Int { load?.inlineBytesMax ?? Limits.inlineBytesMax }
+
+    /// Whether a chunk would be refused for lack of free space.
+    package var isClusterFull: Bool { writer.writing.isClusterFull }
+
+    /// The SSE-KMS keys of migration and replication, to which no policy applies.
+    package var importKeys: (any KMSKeySource)? {
+        get { kms.withLock { $0 } }
+        set { kms.withLock { $0 = newValue } }
+    }
+
     /// Bounds the memory for chunks whose profile is not known yet.
-    var widestProfile: ErasureProfile? { cluster.snapshot.codedPartitions.keys.max() }
+    package var widestProfile: ErasureProfile? { cluster.snapshot.codedPartitions.keys.max() }
 
     /// For reading a body of any size and profile while writing it again.
-    var memoryForCopy: Int {
+    package var memoryForCopy: Int {
         let (profile, length) = (widestProfile, Limits.chunkBytesMax)
         let stepBytes = ObjectStoreLimits.fetchBlocksMax * Limits.blockBytes
         return ObjectStoreLimits.getStreamBytes + Self.memoryForWrite(of: length, profile)
@@ -116,6 +128,17 @@ package final class ObjectService: Sendable {
         ) { [self] upload, offset throws(ObjectStoreError) in
             try await parts(of: upload, in: bucket, from: offset)
         }
+    }
+
+    /// Reads a whole body. The caller has reserved ``memoryForCopy``.
+    package func reader(
+        of body: ProtoBody, size: Int, in bucket: BucketID, _ encryption: BodyEncryption
+    ) throws(ObjectStoreError) -> BodyReader {
+        var reading = reading(bucket)
+        reading.encryption = encryption
+        return BodyReader(
+            reading, try ReadCursor(body, size: size, range: 0..<size),
+            blocksMax: ObjectStoreLimits.fetchBlocksMax)
     }
 
     private func parts(

@@ -31,14 +31,16 @@ package enum ObjectStoreLimits {
     package static let partitionDrawsMax = 64
     /// Times that new metadata is tried for an object that changes meanwhile.
     package static let headAttemptsMax = 8
+    /// Times that a read starts again because a migration's source has replaced its object.
+    static let reopeningsMax = 7
     /// Keys in one DeleteObjects; entries in one page of a list.
     package static let pageEntriesMax = 1000
     /// An MD5 in hex and a part count need 38.
-    static let etagBytesMax = 64
+    package static let etagBytesMax = 64
     static let websiteRedirectBytesMax = 2 << 10
     /// From this size on, the quota and object lock are also checked before a body is read: one
     /// more catalogue read is then small beside the transfer.
-    static let earlyQuotaBytesMin = Limits.partBytesMin
+    package static let earlyQuotaBytesMin = Limits.partBytesMin
     /// Measurements of an account's usage for one write, while other writes compete for the rest
     /// of its quota, and the pause between them.
     static let quotaAttemptsMax = 200

@@ -17,7 +17,7 @@ extension VersionID {
     }
 
     /// An id that the catalogue holds.
-    init(stored data: Data) throws(ObjectStoreError) {
+    package init(stored data: Data) throws(ObjectStoreError) {
         guard let id = VersionID(bytes: data) else { throw .damaged("a version id is invalid") }
         self = id
     }

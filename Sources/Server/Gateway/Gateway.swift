@@ -12,6 +12,7 @@ import Core
 import Logging
 import Messages
 import Metrics
+import Migration
 import NIOCore
 import Notifications
 import OIDC

@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Messages
+import Migration
 import NIOCore
 import ObjectStore
 

@@ -6,6 +6,7 @@ import Core
 import Foundation
 import Logging
 import Messages
+import Migration
 import NIOCore
 import ObjectStore
 import RaftLog
@@ -141,6 +142,7 @@ extension SimulatedProcess {
             chunks: WatchedChunks(chunks, node.watch),
             keys: KeyRing(current: [UInt8](repeating: 7, count: 32), older: []),
             clocks: base.clocks, memoryBytesMax: node.settings.gatewayMemoryBytes)
+        objects.attach(imports: nil)
         self.objects = objects
         let heartbeats = Heartbeats(
             node: .with {

@@ -4,6 +4,7 @@ import Messages
 import Synchronization
 import Testing
 
+@testable import Migration
 @testable import ObjectStore
 @testable import ObjectStoreModel
 

@@ -1,5 +1,6 @@
 import Core
 import Messages
+import Migration
 import ObjectStore
 import S3
 

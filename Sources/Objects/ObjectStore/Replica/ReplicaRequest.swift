@@ -57,9 +57,7 @@ package struct ReplicaRequest: Sendable {
         guard Set(tags.map { Array($0.key.utf8) }).count == tags.count,
             tags.allSatisfy({ $0.key.utf8.count + $0.value.utf8.count <= tagBytesMax })
         else { return "a tag is repeated or too long" }
-        var object = SourceObject(head: replica.head)
-        object.tags = tags
-        return ImportBounds.refusal(of: object)
+        return MetadataLimits.refusal(of: replica.head, tagCount: tags.count)
     }
 
     private static func flaw(in head: ProtoObjectHead) -> String? {

@@ -2,11 +2,11 @@ import Catalogue
 import Core
 import Foundation
 import Messages
-import Migration
 
 import Synchronization
 import Testing
 
+@testable import Migration
 @testable import ObjectStore
 @testable import ObjectStoreModel
 
@@ -69,6 +69,7 @@ struct ImportFixture: Sendable {
             cluster: cluster, catalogue: range, chunks: chunks,
             keys: KeyRing(current: [UInt8](repeating: 7, count: 32)), clocks: clocks,
             random: World.seeded(1), memoryBytesMax: memory)
+        objects.attach(imports: nil)
         source = MemorySource(clocks: clocks, isVersioned: versioned)
         var bucket = BucketInfo(
             id: BucketID(rawValue: 9), name: "b", created: clocks.wall, owner: "root")
@@ -103,13 +104,13 @@ struct ImportFixture: Sendable {
     func bytes(_ key: String, _ version: VersionID? = nil, part: Int? = nil) async throws -> [UInt8]
     {
         var request = GetRequest(try address(key, version))
-        (request.partNumber, request.kmsKeys) = (part, objects.importState.kms)
+        (request.partNumber, request.kmsKeys) = (part, objects.importKeys)
         return try await World.bytes(of: objects.get(request).body)
     }
 
     func head(_ key: String, part: Int? = nil) async throws -> HeadResult {
         var request = HeadRequest(try address(key))
-        (request.partNumber, request.kmsKeys) = (part, objects.importState.kms)
+        (request.partNumber, request.kmsKeys) = (part, objects.importKeys)
         request.withTags = true
         return try await objects.head(request)
     }

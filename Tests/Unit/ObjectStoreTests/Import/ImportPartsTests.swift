@@ -1,12 +1,12 @@
 import Core
 import Foundation
 import Messages
-import Migration
 import ObjectStoreModel
 import S3
 import Synchronization
 import Testing
 
+@testable import Migration
 @testable import ObjectStore
 
 @Suite(.timeLimit(.minutes(2))) struct ImportPartsTests {

@@ -1,11 +1,11 @@
 import Core
 import Foundation
 import Messages
-import Migration
 import ObjectStoreModel
 import Synchronization
 import Testing
 
+@testable import Migration
 @testable import ObjectStore
 
 @Suite(.timeLimit(.minutes(2))) struct ImportPassTests {

@@ -1,6 +1,7 @@
 import Core
 import Testing
 
+@testable import Migration
 @testable import ObjectStore
 
 struct ImportPlanTests {

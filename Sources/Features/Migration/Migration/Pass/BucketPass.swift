@@ -44,7 +44,7 @@ package struct BucketPass: Sendable {
     /// - Throws: `SourceError` if the source is down or refuses, `ObjectStoreError` if the cluster
     ///   is full or unavailable or a quota is reached, `CancellationError`, or the observer's.
     package func run(after cursor: [UInt8]) async throws {
-        let began = objects.wallTime
+        let began = objects.clocks.wall
         do {
             try await copyKeys(after: cursor)
             try await objects.abortImportUploads(in: target.bucket.id, begunBefore: began)

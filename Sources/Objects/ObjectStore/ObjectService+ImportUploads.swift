@@ -1,0 +1,59 @@
+import Core
+import Foundation
+import Messages
+
+// What a migration or an incoming replica leaves in a bucket. DeleteBucket removes it too.
+extension ObjectService {
+    /// Closes the bucket for imports, and aborts unfinished copies. Unless the migration is
+    /// interrupted, it drops the record of local changes. It can be repeated.
+    package func endImport(
+        _ bucket: BucketID, migration: UInt64, outcome: ProtoEndImport.Outcome = .unknown
+    ) async throws(ObjectStoreError) {
+        var command = ProtoEndImport()
+        (command.bucket, command.migration, command.outcome) = (bucket.rawValue, migration, outcome)
+        while try await commit(.endImport(command), bucket: bucket).deletedCount > 0 {
+            if Task.isCancelled { throw .slowDown("cancelled") }
+        }
+        await readThrough.withLock({ $0 })?.stopCopies(in: bucket)
+        do {
+            try await abortImportUploads(in: bucket, begunBefore: WallTime(milliseconds: .max))
+        } catch .noSuchBucket {
+            // Its deletion has aborted them.
+        }
+    }
+
+    /// Aborts the uploads of copies that were interrupted and never continued.
+    package func abortImportUploads(
+        in bucket: BucketID, begunBefore time: WallTime
+    ) async throws(ObjectStoreError) {
+        var page = ProtoUploadList()
+        repeat {
+            page = try await importUploads(in: bucket, after: page)
+            for upload in page.uploads where upload.initiatedMs < time.milliseconds {
+                try await abortImportUpload(upload.id, of: upload.key, in: bucket)
+            }
+        } while page.isTruncated
+    }
+
+    package func importUploads(
+        in bucket: BucketID, prefix: Data = Data(), after page: ProtoUploadList = .init()
+    ) async throws(ObjectStoreError) -> ProtoUploadList {
+        var query = ProtoListUploads()
+        (query.bucket, query.prefix, query.listsImports) = (bucket.rawValue, prefix, true)
+        (query.afterKey, query.afterUpload) = (page.nextAfterKey, page.nextAfterUpload)
+        query.limit = UInt32(ObjectStoreLimits.pageEntriesMax)
+        return try await ask(.listUploads(query), bucket: bucket).uploads
+    }
+
+    package func abortImportUpload(
+        _ id: Data, of key: Data, in bucket: BucketID
+    ) async throws(ObjectStoreError) {
+        var command = ProtoAbortUpload()
+        (command.bucket, command.key, command.upload) = (bucket.rawValue, key, id)
+        do {
+            _ = try await commit(.abortUpload(command), bucket: bucket)
+        } catch .noSuchUpload {
+            // Another gateway has completed or aborted it.
+        }
+    }
+}
