@@ -1,12 +1,9 @@
 import Core
 import Synchronization
 
-/// The lease, progress, throttle and pause of one run of a background job. Any thread.
+/// The progress, throttle, pause and stop of one run of a background job. Any thread.
 package final class JobControl<Progress: Sendable>: Sendable {
-    /// How often a waiting job checks for a change; the interval doubles within this range.
-    private static var recheckMilliseconds: ClosedRange<Double> { 25...400 }
-
-    private let lease: JobLease
+    private let clientTermMilliseconds: UInt64?
     private let clocks: any Clocks
     private let obstacle: @Sendable () -> String?
     private let observer: @Sendable (Progress) -> Void
@@ -14,15 +11,17 @@ package final class JobControl<Progress: Sendable>: Sendable {
     private let current: Mutex<Progress>
 
     /// - Parameters:
+    ///   - clientTermMilliseconds: For a lease that a client's polls renew. Without a call of
+    ///     ``renewLease()`` for this long, the job stops at its next check.
     ///   - obstacle: Returns a reason once the cluster's state forbids the job.
     ///   - observer: Receives the progress after each change.
     package init(
-        _ progress: Progress, lease: JobLease, clocks: any Clocks,
+        _ progress: Progress, clientTermMilliseconds: UInt64? = nil, clocks: any Clocks,
         obstacle: @escaping @Sendable () -> String? = { nil },
         observer: @escaping @Sendable (Progress) -> Void = { _ in }
     ) {
         current = Mutex(progress)
-        self.lease = lease
+        self.clientTermMilliseconds = clientTermMilliseconds
         self.clocks = clocks
         self.obstacle = obstacle
         self.observer = observer
@@ -48,31 +47,12 @@ package final class JobControl<Progress: Sendable>: Sendable {
 
     /// Begins a new term of a client's lease.
     package func renewLease() {
-        guard case .client(let term) = lease else { return }
+        guard let term = clientTermMilliseconds else { return }
         let expiry = MonotonicTime(milliseconds: clocks.monotonic.milliseconds + term)
         state.withLock { $0.leaseExpiry = expiry }
     }
 
     // MARK: For the job
-
-    /// Runs `work` under the lease. Returns only after `work` has ended.
-    package func run<Value: Sendable>(
-        _ work: @escaping @Sendable () async throws -> Value
-    ) async throws -> Value {
-        guard case .catalogue(let interval, let renew) = lease else { return try await work() }
-        return try await withThrowingTaskGroup(of: Value.self) { [clocks] group in
-            group.addTask {
-                while true {
-                    try await clocks.sleep(for: interval)
-                    try await renew()
-                }
-            }
-            group.addTask(operation: work)
-            defer { group.cancelAll() }
-            guard let value = try await group.next() else { throw CancellationError() }
-            return value
-        }
-    }
 
     package func update(_ change: (inout Progress) -> Void) {
         let changed = current.withLock {
@@ -96,13 +76,13 @@ package final class JobControl<Progress: Sendable>: Sendable {
     /// Call between units of work. Waits while the job is paused or over its rate, and throws as
     /// ``checkRunning()`` does, also during the wait.
     package func checkpoint() async throws {
-        var recheck = Self.recheckMilliseconds.lowerBound
+        var recheck = Backoff(from: .milliseconds(25), to: .milliseconds(400))
         while true {
             try checkRunning()
             let delay = state.withLock { $0.delay(at: clocks.monotonic) }
             if delay == 0 { return }
-            try await clocks.sleep(for: .milliseconds(Int(min(delay, recheck).rounded(.up))))
-            recheck = min(2 * recheck, Self.recheckMilliseconds.upperBound)
+            let step = min(delay, Double(recheck.next().wholeMilliseconds))
+            try await clocks.sleep(for: .milliseconds(Int(step.rounded(.up))))
         }
     }
 }

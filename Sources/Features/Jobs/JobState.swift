@@ -18,10 +18,10 @@ package struct JobState: Sendable {
     var isPaused = false
     /// `nil`: unlimited. A change forgives the wait that was due at the old rate.
     package var bytesPerSecond: Int? {
-        didSet { if bytesPerSecond != oldValue { throttledUntil = 0 } }
+        didSet { if bytesPerSecond != oldValue { limiter = RateLimiter() } }
     }
     /// In milliseconds of the monotonic clock.
-    private var throttledUntil = 0.0
+    private var limiter = RateLimiter()
 
     package init() {}
 
@@ -34,12 +34,12 @@ package struct JobState: Sendable {
 
     package mutating func charge(bytes: Int, at now: MonotonicTime) {
         guard let bytesPerSecond else { return }
-        let start = max(throttledUntil, Double(now.milliseconds) - Self.burstMilliseconds)
-        throttledUntil = start + Double(bytes) * 1000 / Double(max(1, bytesPerSecond))
+        let cost = Double(bytes) * 1000 / Double(max(1, bytesPerSecond))
+        limiter.reserve(cost, at: Double(now.milliseconds), burst: Self.burstMilliseconds)
     }
 
     /// Milliseconds until the next unit of work may start; infinite while paused.
     package func delay(at now: MonotonicTime) -> Double {
-        isPaused ? .infinity : max(0, throttledUntil - Double(now.milliseconds))
+        isPaused ? .infinity : limiter.delay(at: Double(now.milliseconds))
     }
 }

@@ -9,7 +9,7 @@ import Testing
     private let clocks = VirtualClocks()
 
     private func polled() -> JobControl<Int> {
-        JobControl(0, lease: .client(termMilliseconds: 30_000), clocks: clocks)
+        JobControl(0, clientTermMilliseconds: 30_000, clocks: clocks)
     }
 
     @Test func `a throttled job keeps to its rate`() async throws {
@@ -24,10 +24,10 @@ import Testing
 
     @Test func `a paused job renews its lease and continues when resumed`() async throws {
         let renewals = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
-        let lease = JobLease.catalogue(renewEvery: .seconds(10)) { renewals.continuation.yield() }
-        let control = JobControl(0, lease: lease, clocks: clocks)
+        let lease = ScriptedJob(renew: { _ in renewals.continuation.yield() })
+        let control = JobControl(0, clocks: clocks)
         control.pause()
-        async let job: Void = control.run {
+        async let job: Void = JobRunner(clocks: clocks).renewing(lease) {
             try await control.checkpoint()
             control.update { $0 += 1 }
         }
@@ -38,11 +38,11 @@ import Testing
     }
 
     @Test func `a lost lease cancels the job and waits for its end`() async {
-        let lease = JobLease.catalogue(renewEvery: .seconds(10)) { throw LeaseLost() }
-        let control = JobControl("running", lease: lease, clocks: clocks)
+        let lease = ScriptedJob(renew: { _ in throw LeaseLost() })
+        let control = JobControl("running", clocks: clocks)
         control.pause()
         await #expect(throws: LeaseLost.self) {
-            try await control.run {
+            try await JobRunner(clocks: clocks).renewing(lease) {
                 defer { control.update { $0 = "ended" } }
                 try await control.checkpoint()
             }

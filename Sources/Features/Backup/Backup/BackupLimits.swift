@@ -47,7 +47,7 @@ package enum BackupLimits {
     static let requestTimeout = Duration.seconds(50)
     static let requestAttemptsMax = 4
     /// Doubles after each attempt.
-    static let retryPause = Duration.milliseconds(400)
+    static let backoff = Backoff(from: .milliseconds(400), to: .milliseconds(1_600))
 
     /// For one operation on a directory target.
     static let fileCallTimeout = Duration.seconds(30)

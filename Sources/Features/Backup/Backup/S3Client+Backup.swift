@@ -1,3 +1,4 @@
+import Core
 import HTTPTransport
 import S3Client
 
@@ -14,7 +15,7 @@ extension S3Client {
         let retries = 0..<BackupLimits.requestAttemptsMax - 1
         self.init(
             access, transport: TimedTransport(limit: BackupLimits.requestTimeout, tls: tls),
-            retryPauses: retries.map { BackupLimits.retryPause * (1 << $0) },
+            retryPauses: retries.map(BackupLimits.backoff.delay(afterRetries:)),
             failure: { Self.backupError($0, at: name, access) })
     }
 

@@ -1,6 +1,7 @@
 import AdminAPI
 import Backup
 import Core
+import Jobs
 import Synchronization
 
 /// The part of a ``BackupJob`` that makes its backup complete: it copies the chunks, with retries,
@@ -51,7 +52,7 @@ package final class BackupDataPhase: Sendable {
     func prune(after manifest: BackupManifest, for job: BackupJob) async {
         let pruner = PackPruner(job.target)
         do {
-            try await job.control.run {
+            try await JobRunner(clocks: job.clocks).renewing(job) {
                 try await pruner.removeAbandoned(before: manifest) { try await self.renewLease() }
                 _ = try await pruner.run(cluster: manifest.cluster)
             }

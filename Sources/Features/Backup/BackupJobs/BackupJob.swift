@@ -3,15 +3,13 @@ import Core
 import Jobs
 
 /// Takes one backup from a source to a target, and cleans up both after a failure.
-package struct BackupJob: Sendable {
+package struct BackupJob: LeasedJob {
     /// Of the range that is being written.
     typealias Progress = (range: RangeID, done: Int, total: Int)
 
-    /// How often the writer of a backup renews its lease.
-    private static let leaseRenewal = Duration.seconds(10)
-
+    package let renewalInterval = Duration.seconds(10)
     let control: JobControl<Progress>
-    private let source: any BackupSource
+    let source: any BackupSource
     let target: any BackupTarget
     let clocks: any Clocks
     private let data: BackupDataPhase?
@@ -36,17 +34,8 @@ package struct BackupJob: Sendable {
         self.warn = warn
         self.data = data
         self.clocks = clocks
-        let lease = JobLease.catalogue(renewEvery: Self.leaseRenewal) {
-            do {
-                if let data { try await data.renewLease() } else { try await source.renewLease() }
-            } catch {
-                if case .leaseEnded? = error as? BackupError { throw error }
-                try Task.checkCancellation()
-                warn("cannot renew the backup's lease", error)
-            }
-        }
         control = JobControl(
-            (.system, 0, 0), lease: lease, clocks: clocks,
+            (.system, 0, 0), clocks: clocks,
             observer: { progress($0.range, $0.done, $0.total) })
         control.throttle(to: rate)
         writer = BackupWriter(target: target, id: source.id) { [control] range, done, total in
@@ -55,9 +44,26 @@ package struct BackupJob: Sendable {
     }
 
     package func run() async throws -> BackupManifest {
+        try await JobRunner(clocks: clocks).run(self)
+    }
+
+    package func renew() async throws {
+        do {
+            if let data { try await data.renewLease() } else { try await source.renewLease() }
+        } catch {
+            if case .leaseEnded? = error as? BackupError { throw error }
+            try Task.checkCancellation()
+            warn("cannot renew the backup's lease", error)
+        }
+    }
+
+    /// Records the backup as complete or failed, which ends its lease.
+    package func release(
+        after result: Result<BackupManifest, any Error>
+    ) async throws -> BackupManifest {
         let manifest: BackupManifest
         do {
-            manifest = try await control.run { try await write() }
+            manifest = try result.get()
         } catch {
             let reason = Task.isCancelled ? "it was interrupted" : "\(error)"
             await cleanUp(reason: reason)
@@ -74,7 +80,7 @@ package struct BackupJob: Sendable {
         return manifest
     }
 
-    private func write() async throws -> BackupManifest {
+    package func work() async throws -> BackupManifest {
         await removeLeftovers()
         try await probe()
         try await source.stream { event in

@@ -23,7 +23,7 @@ package struct BackupSchedule: Sendable {
 /// Decides when a scheduled backup is due, and which ones are kept. Pure.
 struct BackupPlan: Sendable {
     /// Doubles with each failure in a row.
-    private static let retryMilliseconds: Int64 = 60_000
+    private static let backoff = Backoff(from: .seconds(60), to: .seconds(16 * 60))
     private static let pinMillisecondsMin: Int64 = 7 * 86_400_000
     /// A record further in the future came from a wrong clock, and delays nothing.
     private static let skewMillisecondsMax: Int64 = 15 * 60_000
@@ -49,7 +49,7 @@ struct BackupPlan: Sendable {
         {
             return true
         }
-        let retry = Self.retryMilliseconds << min(max(0, failures - 1), 4)
+        let retry = Int64(Self.backoff.delay(afterRetries: failures - 1).wholeMilliseconds)
         let pause = failures == 0 ? intervalMilliseconds : min(intervalMilliseconds, retry)
         return now.milliseconds >= last.startedMs + pause
     }

@@ -8,12 +8,13 @@ import S3
 
 /// Takes the scheduled backups. Every gateway with a schedule runs one, and the lease in the system
 /// range lets one of them take each backup.
-package struct BackupScheduler: Worker {
+package struct BackupScheduler: Worker, LeaseCandidate {
     private static let pauseMilliseconds: ClosedRange<Int64> = 250...10_000
 
     let schedule: BackupSchedule
     let backups: BackupService
     let keyCheck: EncryptionKeyCheck
+    private var hasWarned = false
 
     private var records: BackupRecords { backups.records }
     private var context: any JobContext { records.context }
@@ -26,25 +27,24 @@ package struct BackupScheduler: Worker {
         (self.schedule, self.backups, self.keyCheck) = (schedule, backups, keyCheck)
     }
 
-    /// Goes on until cancelled.
-    package func run() async throws {
+    package func run() async throws { try await JobRunner(clocks: context.clocks).compete(self) }
+
+    package mutating func waitForAttempt() async throws -> Bool {
         let limits = Self.pauseMilliseconds
         let pause = min(max(plan.intervalMilliseconds / 8, limits.lowerBound), limits.upperBound)
-        var hasWarned = false
         while true {
             try await context.clocks.sleep(for: .milliseconds(pause))
             guard context.follower.isFresh, keyCheck.refusal == nil else { continue }
             let version = context.follower.state.featureVersion
-            if version >= FeatureVersion.recovery {
-                await logging("cannot check the backup schedule") { try await round() }
-            } else if version != 1, !hasWarned {
+            if version >= FeatureVersion.recovery { return true }
+            if version != 1, !hasWarned {
                 hasWarned = true
                 context.logger.warning("scheduled backups cannot begin yet: finish the upgrade")
             }
         }
     }
 
-    private func round() async throws {
+    package func acquire() async throws -> BackupJob? {
         let known = try await records.list()
         let now = context.clocks.wall
         let isOnHold = context.follower.state.hold.isSet
@@ -54,30 +54,38 @@ package struct BackupScheduler: Worker {
         let rotated = context.follower.state.keyRing.rotatedMs
         guard plan.isDue(known, at: now, rotatedMilliseconds: rotated),
             let producer = try await begin(after: known)
-        else { return }
-        let metadata: Logger.Metadata = [
-            "backup": "\(producer.id)", "target": "\(target.location)",
-        ]
+        else { return nil }
         if schedule.withData, !producer.record.hasData {
             context.logger.warning(
                 "the scheduled backup holds only the catalogue: finish the upgrade",
-                metadata: metadata)
+                metadata: metadata(of: producer.id))
         }
-        let job = backups.job(
+        return backups.job(
             producer, by: schedule,
             leftovers: known.filter { $0.state == .failed }.compactMap { BackupID($0.id) })
-        do {
-            let manifest = try await job.run()
+    }
+
+    package func record(_ attempt: LeaseAttempt<BackupJob>) async {
+        switch attempt {
+        case .notAcquired: return
+        case .failed(nil, let error): return warn("cannot check the backup schedule", error)
+        case .failed(let job?, let error):
+            context.logger.error(
+                "scheduled backup failed",
+                metadata: metadata(of: job.source.id, ["error": "\(error)"]))
+        case .finished(let job, let manifest):
             context.logger.notice(
                 "scheduled backup complete",
-                metadata: metadata.merging(["bytes": "\(manifest.bytes)"]) { $1 })
-            await logging("cannot prune old backups") { try await prune(after: manifest) }
-        } catch {
-            try Task.checkCancellation()
-            context.logger.error(
-                "scheduled backup failed", metadata: metadata.merging(["error": "\(error)"]) { $1 })
+                metadata: metadata(of: job.source.id, ["bytes": "\(manifest.bytes)"]))
+            do { try await prune(after: manifest) } catch {
+                warn("cannot prune old backups", error)
+            }
         }
         await backups.refresh()
+    }
+
+    private func metadata(of id: BackupID, _ more: Logger.Metadata = [:]) -> Logger.Metadata {
+        more.merging(["backup": "\(id)", "target": "\(target.location)"]) { $1 }
     }
 
     /// - Returns: `nil` if another backup has the lease.
@@ -116,13 +124,7 @@ package struct BackupScheduler: Worker {
         context.logger.info("unused backup data pruned", metadata: ["bytes": "\(freed)"])
     }
 
-    private func logging(_ message: Logger.Message, _ body: () async throws -> Void) async {
-        do {
-            try await body()
-        } catch {
-            if !Task.isCancelled {
-                context.logger.warning(message, metadata: ["error": "\(error)"])
-            }
-        }
+    private func warn(_ message: Logger.Message, _ error: any Error) {
+        if !Task.isCancelled { context.logger.warning(message, metadata: ["error": "\(error)"]) }
     }
 }

@@ -35,14 +35,16 @@ struct ChunkTransfer: Sendable {
     func copy(
         _ items: [Item], to bucket: ProtoBucket, receive: (Item, Outcome) throws -> Void
     ) async throws {
-        var due = ContinuousClock.now
+        let start = ContinuousClock.now
+        var limiter = RateLimiter()
         try await withThrowingTaskGroup(of: [(Item, Outcome)].self) { group in
             for (number, request) in Self.requests(of: items).enumerated() {
                 if number >= pace.requestsMax { try await group.next()?.forEach(receive) }
                 if let rate = pace.bytesPerSecond {
                     let bytes = request.reduce(0) { $0 + Double($1.chunk.plainBytes) }
-                    due = max(.now, due + .seconds(bytes / Double(rate)))
-                    try await Task.sleep(until: due)
+                    let (cost, now) = (bytes / Double(rate), start.duration(to: .now) / .seconds(1))
+                    limiter.reserve(cost, at: now, burst: cost)
+                    try await Task.sleep(for: .seconds(limiter.delay(at: now)))
                 }
                 group.addTask { try await send(request, to: bucket) }
             }

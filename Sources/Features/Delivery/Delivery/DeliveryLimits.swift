@@ -46,10 +46,14 @@ enum DeliveryLimits {
     /// For the calls in flight before a release, and again for their acknowledgements.
     static let drainGrace: UInt64 = 750
 
-    static func backoff(after failures: Int) -> UInt64 { min(backoffMax, 50 << min(failures, 6)) }
+    static func backoff(after failures: Int) -> UInt64 {
+        Backoff(from: .milliseconds(50), to: .milliseconds(backoffMax))
+            .delay(afterRetries: failures).wholeMilliseconds
+    }
 
     /// Before refused versions are queued again.
     static func retryPause(after retries: Int) -> UInt64 {
-        min(3_600_000, 30_000 << min(retries, 7))
+        Backoff(from: .seconds(30), to: .seconds(3_600))
+            .delay(afterRetries: retries).wholeMilliseconds
     }
 }

@@ -37,7 +37,7 @@ final class SalvageJob: SalvageObserver {
         self.cluster = cluster
         self.clocks = clocks
         control = JobControl(
-            summary, lease: .client(termMilliseconds: Self.leaseMilliseconds), clocks: clocks,
+            summary, clientTermMilliseconds: Self.leaseMilliseconds, clocks: clocks,
             obstacle: { [timeline = cluster().timeline] in
                 let now = cluster()
                 if now.timeline != timeline { return "the catalogue was restored" }

@@ -84,7 +84,7 @@ package final class SalvageService: Sendable {
 
     private static func run(_ salvage: Salvage, as job: SalvageJob, logger: Logger) async {
         do {
-            try await job.control.run { try await salvage.run() }
+            try await salvage.run()
             job.end(error: nil)
         } catch {
             job.end(error: Salvage.text(error))

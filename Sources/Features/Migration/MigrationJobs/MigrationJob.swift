@@ -8,7 +8,6 @@ import ObjectStore
 /// The work that one state of the migration's record asks for. It is cancelled when that changes,
 /// and every step is safe to repeat.
 struct MigrationJob: Sendable {
-    private static let backoffMilliseconds = 250...10_000
     /// Each attempt in a full cluster downloads objects in vain, but may also find deletions.
     private static let fullSecondsMax = 300
 
@@ -19,7 +18,7 @@ struct MigrationJob: Sendable {
 
     /// Returns when nothing is left to do under this record.
     func run() async throws {
-        var backoff = Self.backoffMilliseconds.lowerBound
+        var backoff = Backoff(from: .milliseconds(250), to: .seconds(10))
         var attempts = BucketAttempts()
         journal.update { $0.proceed() }
         while true {
@@ -30,11 +29,10 @@ struct MigrationJob: Sendable {
                 let reason = MigrationFault(error).text
                 if journal.update({ $0.wait(because: reason, at: context.clocks.wall) }) {
                     context.logger.warning("migration waits", metadata: ["reason": "\(reason)"])
-                    backoff = Self.backoffMilliseconds.lowerBound
+                    backoff.reset()
                 }
                 try await journal.save()
-                try await context.clocks.sleep(for: .milliseconds(backoff))
-                backoff = min(2 * backoff, Self.backoffMilliseconds.upperBound)
+                try await context.clocks.sleep(for: backoff.next())
                 for _ in 0..<Self.fullSecondsMax
                 where reason == ObjectStoreError.clusterFull && context.objects.isClusterFull {
                     try await context.clocks.sleep(for: .seconds(1))

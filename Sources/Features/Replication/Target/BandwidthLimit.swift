@@ -1,11 +1,15 @@
+import Core
+
 /// Gives the pieces of all streams to one target their turns, in the order of arrival. Pure.
 struct BandwidthLimit {
     /// Unused time that may be caught up on, so that late timers do not lower the rate.
-    private static let burst = Duration.milliseconds(100)
+    private static let burstMilliseconds = 100.0
 
     /// 0: unlimited.
     let bytesPerSecond: Int
-    private var busyUntil: ContinuousClock.Instant?
+    private var firstUse: ContinuousClock.Instant?
+    /// In milliseconds since the first use.
+    private var limiter = RateLimiter()
 
     init(bytesPerSecond: Int) { self.bytesPerSecond = bytesPerSecond }
 
@@ -15,8 +19,10 @@ struct BandwidthLimit {
     /// - Returns: How long to wait before sending the bytes.
     mutating func reserve(_ bytes: Int, at now: ContinuousClock.Instant) -> Duration {
         guard bytesPerSecond > 0 else { return .zero }
-        let start = max(busyUntil ?? now, now - Self.burst)
-        busyUntil = start + .seconds(bytes) / bytesPerSecond
-        return max(.zero, start - now)
+        let time = (now - (firstUse ?? now)) / .milliseconds(1)
+        firstUse = firstUse ?? now
+        let cost = Double(bytes) * 1000 / Double(bytesPerSecond)
+        defer { limiter.reserve(cost, at: time, burst: Self.burstMilliseconds) }
+        return .microseconds(Int64((limiter.delay(at: time) * 1000).rounded()))
     }
 }

@@ -77,12 +77,4 @@ final class DeliveryContext: Sendable {
         latest.withLock { $0 = listing }
         return true
     }
-
-    /// - Returns: `false` if the lease is another gateway's, or the target is gone.
-    func changeLease(_ command: ProtoSystemCommand.OneOf_Kind) async throws -> Bool {
-        let result = try await system.result(of: command)
-        if result.failure == .preconditionFailed { return false }
-        try AdminCatalogue.check(result.failure, result.detail)
-        return true
-    }
 }

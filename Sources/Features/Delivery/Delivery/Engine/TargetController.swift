@@ -1,26 +1,39 @@
 import ClusterView
 import Core
+import Jobs
 import Logging
 import Messages
 import Synchronization
 
 /// Takes one target's lease when there is work, and runs a ``TargetSession`` while it holds it.
-struct TargetController: Sendable {
+struct TargetController: LeaseCandidate, Sendable {
     let name: String
     let timeline: UInt64
     let context: DeliveryContext
     let feed: ConsumerFeed
     /// Signalled after each listing of the targets, and each change of this one's consumers.
     let wakeup = Wakeup()
+    private var claim: LeaseClaim
+    /// The target as it was listed when the attempt became due.
+    private var due = ProtoTargetState()
+
+    init(name: String, timeline: UInt64, context: DeliveryContext, feed: ConsumerFeed) {
+        (self.name, self.timeline, self.context, self.feed) = (name, timeline, context, feed)
+        claim = LeaseClaim(gateway: context.gateway)
+    }
 
     /// Returns when the target is gone, or the task is cancelled.
     func run() async {
-        var claim = LeaseClaim(gateway: context.gateway)
         standBy()
         defer { feed.observe(name, nil) }
+        // It throws only if the task is cancelled.
+        try? await JobRunner(clocks: context.clocks).compete(self)
+    }
+
+    mutating func waitForAttempt() async -> Bool {
         for await _ in wakeup.signals {
             let listing = context.listing
-            guard let state = listing.targets[name], !Task.isCancelled else { return }
+            guard let state = listing.targets[name], !Task.isCancelled else { return false }
             // Only a holder can clear what a former one has left: its name, or a failure.
             let hasWork =
                 !state.lease.holder.isEmpty || !state.health.failure.isEmpty
@@ -30,41 +43,45 @@ struct TargetController: Sendable {
                 state.lease, hasWork: hasWork && mayWork,
                 isPreferred: listing.preferred[name] == context.gateway, at: context.clocks.now)
             guard isDue else { continue }
-            if let end = await hold(state) {
-                claim = LeaseClaim(gateway: context.gateway, hasStalled: end == .stalled)
-            }
-            context.relist.signal()
-            await context.clocks.pause(DeliveryLimits.pollPause)
+            due = state
+            return true
         }
+        return false
     }
 
-    private func standBy() { feed.observe(name) { [wakeup] _, _ in wakeup.signal() } }
-
-    /// - Returns: `nil` if it did not get the lease.
-    private func hold(_ state: ProtoTargetState) async -> LeaseEnd? {
+    func acquire() async throws -> TargetSession? {
         var command = ProtoAcquireTarget()
-        (command.name, command.lease) = (name, state.lease)
+        (command.name, command.lease) = (name, due.lease)
         command.lease.holder = context.gateway.data
         command.lease.token = max(1, Randomness.system.next())
         let askedAt = context.clocks.now
-        do {
-            guard try await context.changeLease(.acquireTarget(command)) else { return nil }
-        } catch {
+        guard try await context.system.changeLease(.acquireTarget(command)) else { return nil }
+        context.counters.withLock { $0[name]?.isHolder = true }
+        let session = TargetSession(self, due, token: command.lease.token, acquiredAt: askedAt)
+        feed.observe(name) { session.update($0, $1) }
+        return session
+    }
+
+    /// A session never throws, so each one arrives here as finished.
+    mutating func record(_ attempt: LeaseAttempt<TargetSession>) async {
+        switch attempt {
+        case .notAcquired: break
+        case .failed(_, let error):
             context.logger.debug(
                 "cannot take a target's lease",
                 metadata: ["target": "\(name)", "error": "\(error)"])
             await context.clocks.pause(DeliveryLimits.renewalPause)
-            return nil
+        case .finished(_, let end):
+            standBy()
+            context.counters.withLock { [name] in $0[name]?.isHolder = false }
+            context.logger.log(
+                level: end == .idle ? .debug : .info, "this gateway stopped delivering to a target",
+                metadata: ["target": "\(name)", "reason": "\(end.rawValue)"])
+            claim = LeaseClaim(gateway: context.gateway, hasStalled: end == .stalled)
         }
-        context.counters.withLock { $0[name]?.isHolder = true }
-        let session = TargetSession(self, state, token: command.lease.token, acquiredAt: askedAt)
-        feed.observe(name) { session.update($0, $1) }
-        let end = await session.run()
-        standBy()
-        context.counters.withLock { $0[name]?.isHolder = false }
-        context.logger.log(
-            level: end == .idle ? .debug : .info, "this gateway stopped delivering to a target",
-            metadata: ["target": "\(name)", "reason": "\(end.rawValue)"])
-        return end
+        context.relist.signal()
+        await context.clocks.pause(DeliveryLimits.pollPause)
     }
+
+    private func standBy() { feed.observe(name) { [wakeup] _, _ in wakeup.signal() } }
 }

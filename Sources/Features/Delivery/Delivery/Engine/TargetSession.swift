@@ -1,11 +1,12 @@
 import Core
+import Jobs
 import Logging
 import Messages
 import ObjectStore
 import Synchronization
 
 /// Performs the I/O of a ``DeliveryScheduler`` under one lease and one definition of its target.
-final class TargetSession: Sendable {
+final class TargetSession: LeasedJob {
     private struct State {
         var scheduler: DeliveryScheduler
         var tenure: LeaseTenure
@@ -27,6 +28,8 @@ final class TargetSession: Sendable {
     private let token: UInt64
     private let handler: Result<any ChangeHandler, InvalidTarget>
     private let state: Mutex<State>
+    private let hasEnded = Atomic(false)
+    let renewalInterval = Duration.milliseconds(DeliveryLimits.renewalPause)
 
     private var clocks: any Clocks { context.clocks }
 
@@ -50,13 +53,12 @@ final class TargetSession: Sendable {
         change { $0.scheduler.update(key, consumer) }
     }
 
-    /// Releases the lease after the last call has ended.
-    func run() async -> LeaseEnd {
+    func work() async -> LeaseEnd {
         wakeup.signal()
-        let end = await withDiscardingTaskGroup(returning: LeaseEnd.self) { group in
-            defer { group.cancelAll() }
-            group.addTask {
-                while await self.clocks.pause(DeliveryLimits.renewalPause) { await self.renew() }
+        return await withDiscardingTaskGroup(returning: LeaseEnd.self) { group in
+            defer {
+                hasEnded.store(true, ordering: .relaxed)
+                group.cancelAll()
             }
             for await _ in wakeup.signals {
                 guard !Task.isCancelled else { break }
@@ -72,9 +74,19 @@ final class TargetSession: Sendable {
             }
             return .unavailable
         }
+    }
+
+    /// Never throws: ``work()`` ends by itself when the lease's validity does. A call that is slow
+    /// to cancel must not keep the lease.
+    func renew() async {
+        if !hasEnded.load(ordering: .relaxed) { await renew(releases: false) }
+    }
+
+    /// Releases the lease after the last call has ended. Only a cancellation fails the work.
+    func release(after result: Result<LeaseEnd, any Error>) async -> LeaseEnd {
         if case .success(let handler) = handler { await handler.close() }
         if !Task.isCancelled { await renew(releases: true) }
-        return end
+        return (try? result.get()) ?? .unavailable
     }
 
     private func change<Value: Sendable>(_ body: (inout State) -> Value) -> Value {
@@ -163,13 +175,13 @@ final class TargetSession: Sendable {
         change { $0.scheduler.finish(result, of: key, at: clocks.now) }
     }
 
-    private func renew(releases: Bool = false) async {
+    private func renew(releases: Bool) async {
         let askedAt = clocks.now
         var command = ProtoRenewTarget()
         (command.name, command.token, command.releases) = (target.name, token, releases)
         command.health = updateHealth()
         do {
-            let isHeld = try await context.changeLease(.renewTarget(command))
+            let isHeld = try await context.system.changeLease(.renewTarget(command))
             change { $0.validUntil = isHeld ? askedAt + DeliveryLimits.leaseValidity : 0 }
         } catch {
             context.logger.debug(
