@@ -64,20 +64,14 @@ struct ConversionCatalogue: Sendable {
         let query = ProtoRangeQuery.with {
             $0.getConversionQueue = survey.query(at: context.clocks.wall)
         }
-        try await withThrowingTaskGroup(of: (RangeID, ProtoConversionQueue).self) { group in
-            for (number, range) in survey.state.ranges.map(\.range).enumerated() {
-                if number >= Self.rangesAtOnce, let (done, queue) = try await group.next() {
-                    survey.queues[done] = queue
-                }
-                group.addTask {
-                    let answer: ProtoRangeAnswer = try await client.query(
-                        query, of: range, deadline: deadline)
-                    try AdminCatalogue.check(answer.failure, answer.detail)
-                    return (range, answer.conversionQueue)
-                }
-            }
-            for try await (range, queue) in group { survey.queues[range] = queue }
+        let ranges = survey.state.ranges.map(\.range)
+        let queues = try await ranges.concurrentMap(Self.rangesAtOnce) { range in
+            let answer: ProtoRangeAnswer = try await client.query(
+                query, of: range, deadline: deadline)
+            try AdminCatalogue.check(answer.failure, answer.detail)
+            return answer.conversionQueue
         }
+        for (range, queue) in zip(ranges, queues) { survey.queues[range] = queue }
         return survey
     }
 

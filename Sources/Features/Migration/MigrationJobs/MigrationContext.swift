@@ -55,21 +55,11 @@ struct MigrationContext: Sendable {
         }
     }
 
-    /// Runs `body` for several buckets at a time. The results are in no order.
+    /// Runs `body` for several buckets at a time.
     @discardableResult
     func each<Value: Sendable>(
         of buckets: [String], _ body: @escaping @Sendable (String) async throws -> Value
     ) async throws -> [Value] {
-        try await withThrowingTaskGroup(of: Value.self) { group in
-            var values: [Value] = []
-            for (number, name) in buckets.enumerated() {
-                if number >= Self.bucketsAtOnce, let value = try await group.next() {
-                    values.append(value)
-                }
-                group.addTask { try await body(name) }
-            }
-            for try await value in group { values.append(value) }
-            return values
-        }
+        try await buckets.concurrentMap(Self.bucketsAtOnce, body)
     }
 }
