@@ -49,7 +49,7 @@ package struct ProvisionSpec: Sendable, Equatable {
     /// Of any one list.
     static let entriesMax = 1_000
     /// Of the document as JSON, with its secrets and with aliases expanded.
-    package static let jsonBytesMax = 2 << 20
+    package static let jsonBytesMax = ProvisionRoutes.bodyBytesMax
 
     package internal(set) var buckets: [Bucket] = []
     package internal(set) var users: [User] = []

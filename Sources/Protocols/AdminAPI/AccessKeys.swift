@@ -1,3 +1,24 @@
+package struct KeyRoutes: Sendable {
+    package let list = AdminRoute<NoBody, AccessKeyList>(
+        "GET /keys", .listIdentities, "List access keys")
+    package let create = AdminRoute<NewAccessKey, CreatedAccessKey>(
+        "POST /keys", .administer, "Create an unrestricted key of the built-in account",
+        lenient: #"The body must be {"label": TEXT}."#)
+    package let enable = AdminRoute<NoBody, NoBody>(
+        "POST /keys/{id}/enable", .administer, "Enable a key")
+    package let disable = AdminRoute<NoBody, NoBody>(
+        "POST /keys/{id}/disable", .disableAccess, "Disable a key")
+    package let setExpiry = AdminRoute<AccessKeyExpiry, NoBody>(
+        "PUT /keys/{id}/expiry", .administer, "Set a key's expiry, counted from now",
+        lenient: #"The body must be {"expiresSeconds": NUMBER}."#)
+    package let clearExpiry = AdminRoute<NoBody, NoBody>(
+        "DELETE /keys/{id}/expiry", .administer, "Remove a key's expiry")
+    package let delete = AdminRoute<NoBody, NoBody>(
+        "DELETE /keys/{id}", .administer, "Delete a key")
+    package let reseal = AdminRoute<NoBody, ResealedAccessKeys>(
+        "POST /keys/reseal", .administer, "Re-encrypt secrets under the first CLUSTER_SECRET")
+}
+
 /// An access key without its secret.
 package struct AccessKeyReport: Codable, Sendable, Equatable {
     package var id: String
@@ -38,9 +59,9 @@ package struct NewAccessKey: Codable, Sendable, Equatable {
     package var label: String
     /// `nil`: it never expires.
     package var expiresSeconds: Int64?
-    /// JSON text that narrows the key; only for ``AdminPaths/keys(ofUser:)``.
+    /// JSON text that narrows the key; only for ``UserRoutes/createKey``.
     package var policy: String?
-    /// The name of an IAM user of the account; only for ``AdminPaths/keys(ofUser:)``.
+    /// The name of an IAM user of the account; only for ``UserRoutes/createKey``.
     package var iamUser: String?
 
     package init(label: String, expiresSeconds: Int64? = nil, policy: String? = nil) {

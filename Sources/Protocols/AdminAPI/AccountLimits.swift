@@ -1,9 +1,8 @@
-extension AdminPaths {
-    /// `GET` returns a ``UserReport`` with its usage. `PUT` takes ``AccountLimits``, and returns
-    /// the same.
-    package static func limits(ofUser name: String) -> String { user(name) + "/limits" }
-
-    package static let usersWithUsage = users + "?usage=true"
+package struct LimitRoutes: Sendable {
+    package let show = AdminRoute<NoBody, UserReport>(
+        "GET /users/{name}/limits", .getAccountLimits, "Show an account's limits and usage")
+    package let set = AdminRoute<AccountLimits, UserReport>(
+        "PUT /users/{name}/limits", .setAccountLimits, "Replace all limits of an account")
 }
 
 /// The limits of an account, for the whole cluster; `nil` for none.

@@ -1,3 +1,33 @@
+package struct BackupRoutes: Sendable {
+    private static let malformed: String = "The body is not the JSON that this request takes."
+
+    package let list = AdminRoute<NoBody, BackupList>(
+        "GET /backups", .listBackups, "List backups, oldest first")
+    package let start = AdminRoute<BackupStart, BackupReport>(
+        "POST /backups/start", .startBackup, "Start a backup to the gateway's BACKUP_TARGET",
+        .optionalBody, .accepted, lenient: malformed)
+    package let create = AdminRoute<NewBackup, BackupReport>(
+        "POST /backups", .administer, "Begin a backup that the client writes", lenient: malformed)
+    package let stream = AdminRoute<NoBody, BinaryBody>(
+        "POST /backups/{id}/stream", .administer, "Read the encrypted catalogue")
+    package let chunks = AdminRoute<BinaryBody, BinaryBody>(
+        "POST /backups/{id}/chunks", .administer, "Read encrypted chunks")
+    package let renew = AdminRoute<BackupDataReport, NoBody>(
+        "POST /backups/{id}/renew", .administer, "Renew a backup's lease for 60 s", .optionalBody,
+        lenient: malformed)
+    /// With this right, a backup may be cancelled, but not declared complete.
+    package let finish = AdminRoute<BackupOutcome, NoBody>(
+        "POST /backups/{id}/finish", .startBackup, "Record a backup's outcome", lenient: malformed,
+        rightCovers: { $0.bytes == nil })
+    package let delete = AdminRoute<NoBody, NoBody>(
+        "DELETE /backups/{id}", .deleteBackup, "Delete a backup's record and pin, not its files")
+    package let authenticate = AdminRoute<ManifestSignature, NoBody>(
+        "POST /backups/authenticate", .listBackups, "Check that the cluster signed a manifest",
+        lenient: malformed)
+    package let endSchedule = AdminRoute<NoBody, NoBody>(
+        "DELETE /backups/schedule", .deleteBackup, "Stop expecting scheduled backups")
+}
+
 /// Backups, as part of ``ClusterReport``.
 package struct BackupStatus: Codable, Sendable, Equatable {
     /// One line for `dstnode status`.
@@ -114,21 +144,13 @@ package struct BackupOutcome: Codable, Sendable, Equatable {
     }
 }
 
-/// | request | body | answer |
-/// |---|---|---|
-/// | `GET /-/admin/v1/backups` | – | ``BackupList`` |
-/// | `POST /-/admin/v1/backups` | ``NewBackup`` | ``BackupReport``; 409 while another one runs |
-/// | `POST /-/admin/v1/backups/start` | ``BackupStart``, optional | 202, ``BackupReport`` |
-/// | `POST /-/admin/v1/backups/{id}/stream` | – | the encrypted backup, in frames |
-/// | `POST /-/admin/v1/backups/{id}/chunks` | a key ID and list entries | the chunks, in frames |
-/// | `POST /-/admin/v1/backups/{id}/renew` | ``BackupDataReport``, optional | 204; lasts 60 s |
-/// | `POST /-/admin/v1/backups/{id}/finish` | ``BackupOutcome`` | 204 |
-/// | `DELETE /-/admin/v1/backups/{id}` | – | 204: record and pin, not the files |
-/// | `POST /-/admin/v1/backups/authenticate` | a manifest's signature | 204 if it is authentic |
-/// | `DELETE /-/admin/v1/backups/schedule` | – | 204: no scheduled backup is expected |
-extension AdminPaths {
-    package static let backups = root + "/backups"
-    package static let authenticateBackup = backups + "/authenticate"
-    package static let startBackup = backups + "/start"
-    package static let backupSchedule = backups + "/schedule"
+/// In hex digits, as in a backup's manifest.
+package struct ManifestSignature: Codable, Sendable {
+    package let keyID: String
+    package let digest: String
+    package let tag: String
+
+    package init(keyID: String, digest: String, tag: String) {
+        (self.keyID, self.digest, self.tag) = (keyID, digest, tag)
+    }
 }

@@ -1,16 +1,11 @@
-extension AdminPaths {
-    /// `GET` returns a ``BucketList``; it takes the parameters `owner` and `after`.
-    package static let buckets = root + "/buckets"
-
-    /// `GET` returns a ``BucketReport``.
-    package static func bucket(_ name: String) -> String { buckets + "/" + segment(name) }
-
-    /// `PUT` takes a ``BucketQuota`` and returns a ``BucketReport``.
-    package static func quota(_ bucket: String) -> String { Self.bucket(bucket) + "/quota" }
-
-    package static func buckets(owner: String?, after: String) -> String {
-        buckets + "?after=" + segment(after) + (owner.map { "&owner=" + segment($0) } ?? "")
-    }
+package struct BucketRoutes: Sendable {
+    package let list = AdminRoute<NoBody, BucketList>(
+        "GET /buckets", .listBuckets, "List buckets with their usage",
+        query: [.text("owner"), .text("after")])
+    package let show = AdminRoute<NoBody, BucketReport>(
+        "GET /buckets/{name}", .listBuckets, "Show a bucket's usage and quota")
+    package let setQuota = AdminRoute<BucketQuota, BucketReport>(
+        "PUT /buckets/{name}/quota", .setBucketQuota, "Replace both limits of a bucket")
 }
 
 /// The limits of a bucket; `nil` for none.

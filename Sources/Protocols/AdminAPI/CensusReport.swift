@@ -1,13 +1,14 @@
-/// | request | body | answer |
-/// |---|---|---|
-/// | `POST /-/admin/v1/fsck` | – | ``FsckProgress`` from before the new request, and its number |
-/// | `GET /-/admin/v1/fsck` | – | ``FsckProgress`` |
-/// | `POST /-/admin/v1/fsck/deep` | ``FsckCursor`` | ``DeepCheckPage`` |
-/// | `POST /-/admin/v1/fsck/damaged` | ``FsckCursor`` | ``DamagedPage`` |
-extension AdminPaths {
-    package static let fsck = root + "/fsck"
-    package static let fsckDeep = fsck + "/deep"
-    package static let fsckDamaged = fsck + "/damaged"
+package struct FsckRoutes: Sendable {
+    package let start = AdminRoute<NoBody, FsckProgress>(
+        "POST /fsck", .runFsck, "Request a check that all copies exist")
+    package let show = AdminRoute<NoBody, FsckProgress>(
+        "GET /fsck", .getStatus, "Show the progress of the check")
+    package let deep = AdminRoute<FsckCursor, DeepCheckPage>(
+        "POST /fsck/deep", .runFsck, "Read and decrypt one page of objects",
+        lenient: FsckCursor.rule)
+    package let damaged = AdminRoute<FsckCursor, DamagedPage>(
+        "POST /fsck/damaged", .runFsck, "List one page of damaged objects", lenient: FsckCursor.rule
+    )
 }
 
 /// The last census of every range, and what is left of its findings.
@@ -101,6 +102,9 @@ package struct FsckProgress: Codable, Sendable, Equatable {
 }
 
 package struct FsckCursor: Codable, Sendable, Equatable {
+    package static let rule: String =
+        #"The body must be {} or {"cursor": `next` of the previous page}."#
+
     /// `next` of the previous page; `nil`: the beginning.
     package var cursor: String?
 

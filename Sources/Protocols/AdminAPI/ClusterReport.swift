@@ -1,3 +1,16 @@
+package struct ClusterRoutes: Sendable {
+    package let status = AdminRoute<NoBody, ClusterReport>(
+        "GET /status", .getStatus, "Report the cluster's state and health", .duringOutage)
+    package let drain = AdminRoute<NoBody, NoBody>(
+        "POST /nodes/{node}/drain", .drainNode, "Start draining a storage node",
+        query: [.flag("chunks-only")])
+    package let undrain = AdminRoute<NoBody, NoBody>(
+        "POST /nodes/{node}/undrain", .drainNode, "Cancel a drain")
+    package let remove = AdminRoute<NoBody, NoBody>(
+        "POST /nodes/{node}/remove", .removeNode, "Remove a node permanently",
+        query: [.flag("chunks-only"), .flag("force")])
+}
+
 /// What `dstnode node list --json` prints.
 package struct NodeList: Codable, Sendable, Equatable {
     package var nodes: [ClusterReport.Node]

@@ -1,6 +1,11 @@
-extension AdminPaths {
-    /// `GET` returns ``ClusterSettings``; so does `POST`, which takes a ``SettingChange``.
-    package static let settings = root + "/settings"
+package struct SettingsRoutes: Sendable {
+    package let show = AdminRoute<NoBody, ClusterSettings>(
+        "GET /settings", .getSettings, "Show the cluster-wide settings")
+    /// The other settings decide who can access objects.
+    package let set = AdminRoute<SettingChange, ClusterSettings>(
+        "POST /settings", .setRedundancy, "Change a cluster-wide setting",
+        lenient: #"The body must be {"name": TEXT, "value": TEXT}."#,
+        rightCovers: { ["REPAIR_DELAY", "REPLICATION_FACTOR"].contains($0.canonicalName) })
 }
 
 /// The settings that are stored in the catalogue, and so apply to the whole cluster.

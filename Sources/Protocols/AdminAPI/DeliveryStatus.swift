@@ -1,26 +1,26 @@
+/// Without a bucket or a target, each covers all queues of its kind.
+package struct QueueRoutes: Sendable {
+    package let status: AdminRoute<NoBody, DeliveryStatus>
+    package let failures: AdminRoute<NoBody, DeliveryFailureList>
+    package let retry: AdminRoute<NoBody, DeliveryStatus>
+    package let clear: AdminRoute<NoBody, DeliveryStatus>
+
+    init(_ collection: String) {
+        let path: String = collection + "/{bucket?}"
+        let query: [AdminOperation.Parameter] = [.text("target")]
+        status = .init("GET \(path)/status", .getStatus, "Show the queues", query: query)
+        failures = .init("GET \(path)/failures", .administer, "List refused changes", query: query)
+        retry = .init("POST \(path)/retry", .controlDelivery, "Retry refused changes", query: query)
+        clear = .init("POST \(path)/clear", .administer, "Discard refused changes", query: query)
+    }
+}
+
 /// What a target receives. The raw value is the name of its `dstnode` command.
 package enum DeliveryKind: String, Codable, CaseIterable, Sendable {
     case notification, replication
-}
 
-package enum DeliveryAction: String, Sendable {
-    case status, failures, retry, clear, resync, confirm, verify
-
-    package var method: String { [.status, .failures, .confirm].contains(self) ? "GET" : "POST" }
-    package var isForReplicationOnly: Bool { [.resync, .confirm, .verify].contains(self) }
-}
-
-extension AdminPaths {
-    package static func queues(of kind: DeliveryKind) -> String {
-        root + (kind == .notification ? "/notifications" : "/replication")
-    }
-
-    /// Without a bucket or a target, the action covers all.
-    package static func queues(
-        of kind: DeliveryKind, _ action: DeliveryAction, bucket: String?, target: String?
-    ) -> String {
-        let path = [queues(of: kind), bucket.map(segment), action.rawValue].compactMap { $0 }
-        return path.joined(separator: "/") + (target.map { "?target=" + segment($0) } ?? "")
+    package var routes: QueueRoutes {
+        self == .notification ? adminAPI.notifications : adminAPI.replication
     }
 }
 
@@ -59,7 +59,7 @@ package struct DeliveryCounts: Codable, Sendable, Equatable {
 
 /// The changes of one bucket for one target and, in replication, one bucket there.
 package struct QueueStatus: Codable, Sendable, Equatable {
-    package enum ScanReason: String, Codable, Sendable {
+    package enum ScanReason: String, Codable, CaseIterable, Sendable {
         case existing, overflow, resync
     }
 
@@ -83,7 +83,7 @@ package struct QueueStatus: Codable, Sendable, Equatable {
 
 /// How deliveries to a target go. It has nothing that only administrators may see.
 package struct TargetStatus: Codable, Sendable, Equatable {
-    package enum State: String, Codable, Sendable {
+    package enum State: String, Codable, CaseIterable, Sendable {
         /// `missing`: a bucket's configuration names a target that does not exist.
         case active, unused, paused, failing, missing
     }
@@ -121,7 +121,7 @@ package struct DeliveryStatus: Codable, Sendable, Equatable {
 
 /// Whether the destinations have been asked if they still are what the queues take them for.
 package struct DeliveryConfirmation: Codable, Sendable, Equatable {
-    package enum State: String, Codable, Sendable {
+    package enum State: String, Codable, CaseIterable, Sendable {
         /// `blocked`: changes will not arrive until an operator acts.
         case unchecked, confirmed, unreachable, blocked
     }

@@ -1,12 +1,13 @@
 import Foundation
 
-extension AdminPaths {
-    /// `GET`: an ``EncryptionStatus``.
-    package static let encryption = root + "/encryption"
-    /// `POST`: makes the gateway's first key the cluster's only one.
-    package static let adoptEncryptionKey = encryption + "/adopt"
-    /// `GET`: an ``ExportedKeyRing``.
-    package static let keyRing = encryption + "/ring"
+package struct EncryptionRoutes: Sendable {
+    package let show = AdminRoute<NoBody, EncryptionStatus>(
+        "GET /encryption", .getEncryption, "Show the ids of the encryption keys", .withWrongKey)
+    package let adopt = AdminRoute<NoBody, EncryptionStatus>(
+        "POST /encryption/adopt", .administer, "Make the gateway's first key the only one",
+        .withWrongKey)
+    package let exportRing = AdminRoute<NoBody, ExportedKeyRing>(
+        "GET /encryption/ring", .administer, "Export the encrypted key ring", .duringOutage)
 }
 
 /// The encryption keys of the cluster and of the gateway that answers. A key's id is the first 16

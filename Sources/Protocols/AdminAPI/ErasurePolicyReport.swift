@@ -1,14 +1,15 @@
-/// | request | body | answer |
-/// |---|---|---|
-/// | `GET /-/admin/v1/erasure` | – | ``ErasurePolicyReport`` |
-/// | `POST /-/admin/v1/erasure` | ``ErasurePolicyChange`` | the same |
-/// | `POST /-/admin/v1/erasure/pause`, `…/resume` | – | the same |
-/// | `POST /-/admin/v1/erasure/rate` | ``ConversionRate`` | the same |
-extension AdminPaths {
-    package static let erasure = root + "/erasure"
-    package static let pauseConversion = erasure + "/pause"
-    package static let resumeConversion = erasure + "/resume"
-    package static let conversionRate = erasure + "/rate"
+package struct ErasureRoutes: Sendable {
+    package let show = AdminRoute<NoBody, ErasurePolicyReport>(
+        "GET /erasure", .getStatus, "Show the erasure profiles and the conversion")
+    package let set = AdminRoute<ErasurePolicyChange, ErasurePolicyReport>(
+        "POST /erasure", .setRedundancy, "Set the profile of the cluster or a bucket",
+        query: [.flag("force")])
+    package let pause = AdminRoute<NoBody, ErasurePolicyReport>(
+        "POST /erasure/pause", .controlConversion, "Pause the conversion")
+    package let resume = AdminRoute<NoBody, ErasurePolicyReport>(
+        "POST /erasure/resume", .controlConversion, "Resume the conversion")
+    package let setRate = AdminRoute<ConversionRate, ErasurePolicyReport>(
+        "POST /erasure/rate", .controlConversion, "Limit the rate of the conversion")
 }
 
 /// How large chunks should be stored, and how far stored data has been converted.
@@ -59,7 +60,7 @@ package struct ConversionRate: Codable, Hashable, Sendable {
 
 /// The same on every gateway. Bytes are those of objects, without redundancy.
 package struct ConversionStatus: Codable, Hashable, Sendable {
-    package enum State: String, Codable, Sendable {
+    package enum State: String, Codable, CaseIterable, Sendable {
         case idle, running, waiting, paused
     }
 

@@ -1,5 +1,17 @@
 import Foundation
 
+package struct HoldRoutes: Sendable {
+    package let show = AdminRoute<NoBody, HoldStatus>(
+        "GET /hold", .getStatus, "Show the hold", .duringOutage)
+    package let set = AdminRoute<NewHold, HoldStatus>(
+        "POST /hold", .setHold, "Set the hold", .optionalBody,
+        lenient: #"The body must be {"reason": TEXT}."#)
+    package let release = AdminRoute<NoBody, ReleasedHold>(
+        "DELETE /hold", .releaseHold, "Release the hold")
+    package let acceptRollback = AdminRoute<NoBody, HoldStatus>(
+        "POST /hold/accept-rollback", .administer, "Accept an older catalogue", .duringOutage)
+}
+
 /// The hold: while it is set, background work deletes nothing.
 package struct HoldReport: Codable, Sendable, Equatable {
     /// `operator`, `rollback`, `restore` or `recover`.
@@ -59,7 +71,6 @@ package struct HoldReport: Codable, Sendable, Equatable {
     }
 }
 
-/// The response of `GET` and `POST` on ``AdminPaths/hold``.
 package struct HoldStatus: Codable, Sendable, Equatable {
     /// `nil`: no hold is set.
     package var hold: HoldReport?

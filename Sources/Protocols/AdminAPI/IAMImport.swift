@@ -1,6 +1,8 @@
-extension AdminPaths {
-    /// `POST` takes an ``IAMImportRequest`` and returns an ``IAMImportReport``.
-    package static let iamImport = root + "/iam-import"
+package struct IAMImportRoutes: Sendable {
+    /// The limit fits the largest archive in Base64.
+    package let run = AdminRoute<IAMImportRequest, IAMImportReport>(
+        "POST /iam-import", .administer, "Import MinIO's users and policies", bodyBytesMax: 12 << 20
+    )
 }
 
 package struct IAMImportRequest: Codable, Sendable {
@@ -22,7 +24,7 @@ package struct IAMImportRequest: Codable, Sendable {
 
 /// What an import has changed, or would change. It never holds a secret.
 package struct IAMImportReport: Codable, Sendable, Equatable {
-    package enum Kind: String, Codable, Sendable {
+    package enum Kind: String, Codable, CaseIterable, Sendable {
         case policy, group, user, mapping, key
         case serviceAccount = "service-account"
     }

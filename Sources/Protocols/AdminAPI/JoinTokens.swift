@@ -1,3 +1,13 @@
+package struct TokenRoutes: Sendable {
+    package let list = AdminRoute<NoBody, JoinTokenList>(
+        "GET /tokens", .listJoinTokens, "List join tokens")
+    package let create = AdminRoute<NewJoinToken, CreatedJoinToken>(
+        "POST /tokens", .administer, "Create a join token, which is shown once",
+        lenient: NewJoinToken.rule)
+    package let revoke = AdminRoute<NoBody, NoBody>(
+        "DELETE /tokens/{id}", .revokeJoinToken, "Revoke a join token, which stays listed")
+}
+
 /// A join token without its secret.
 package struct JoinTokenReport: Codable, Sendable, Equatable {
     /// 16 hex digits; they stand in the token, too.
@@ -32,6 +42,12 @@ package struct JoinTokenList: Codable, Sendable, Equatable {
 
 /// What to make a join token of.
 package struct NewJoinToken: Codable, Sendable, Equatable {
+    /// A minute to ten years.
+    package static let secondsRange: ClosedRange<Int> = 60...10 * 366 * 86_400
+    package static let rule: String =
+        #"The body must be {"role": "storage" or "gateway", "expiresSeconds": "#
+        + #"\#(secondsRange.lowerBound) to \#(secondsRange.upperBound), "label": TEXT}."#
+
     /// `storage` or `gateway`.
     package var role: String
     package var expiresSeconds: Int

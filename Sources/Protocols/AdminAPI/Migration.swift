@@ -1,10 +1,23 @@
+package struct MigrationRoutes: Sendable {
+    package let show = AdminRoute<NoBody, MigrationStatus>(
+        "GET /migration", .getStatus, "Show the running or last migration")
+    package let failures = AdminRoute<NoBody, MigrationFailureList>(
+        "GET /migration/failures", .administer, "List what could not be copied")
+    package let start = AdminRoute<MigrationStart, MigrationStatus>(
+        "POST /migration/start", .administer, "Start a migration, or change the running one")
+    package let pause = AdminRoute<NoBody, MigrationStatus>(
+        "POST /migration/pause", .administer, "Pause the migration")
+    package let resume = AdminRoute<MigrationResume, MigrationStatus>(
+        "POST /migration/resume", .administer, "Resume the migration", .optionalBody)
+    package let finish = AdminRoute<MigrationFinish, MigrationStatus>(
+        "POST /migration/finish", .administer, "End the migration after a last pass", .optionalBody)
+    package let cancel = AdminRoute<NoBody, MigrationStatus>(
+        "POST /migration/cancel", .administer, "Cancel the migration")
+}
+
 /// Starts a migration. With the URL of the running one, it replaces the credentials and the options
 /// that it names, and adds buckets.
 package struct MigrationStart: Codable, Sendable, Equatable {
-    package static let fields = [
-        "url", "accessKey", "secretKey", "sessionToken", "region", "caCertificates", "buckets",
-        "account", "bytesPerSecond", "concurrency", "intervalSeconds", "checksETags",
-    ]
     package static let concurrencyRange = 1...256
     package static let defaultConcurrency = 32
     package static let intervalSecondsRange = 1...7 * 86_400
@@ -18,8 +31,6 @@ package struct MigrationStart: Codable, Sendable, Equatable {
     package var region: String?
     /// PEM.
     package var caCertificates: String?
-    /// Whether copied bytes must match their ETags. By default they must.
-    package var checksETags: Bool?
     /// `nil` or empty: all, including those that appear later; or those of the running migration.
     package var buckets: [String]?
     /// `nil`: the built-in account.
@@ -29,6 +40,8 @@ package struct MigrationStart: Codable, Sendable, Equatable {
     package var concurrency: Int?
     /// Between the end of a pass and the start of the next.
     package var intervalSeconds: Int?
+    /// Whether copied bytes must match their ETags. By default they must.
+    package var checksETags: Bool?
 
     package init(url: String, accessKey: String, secretKey: String) {
         self.url = url
@@ -202,23 +215,4 @@ package struct MigrationFailureList: Codable, Sendable, Equatable {
         self.count = count
         self.failures = failures
     }
-}
-
-/// | request | body | response |
-/// |---|---|---|
-/// | `GET /-/admin/v1/migration` | – | ``MigrationStatus``, as each POST |
-/// | `GET /-/admin/v1/migration/failures` | – | ``MigrationFailureList`` |
-/// | `POST /-/admin/v1/migration/start` | ``MigrationStart`` | poll while it is `starting` |
-/// | `POST /-/admin/v1/migration/pause` | – | |
-/// | `POST /-/admin/v1/migration/resume` | ``MigrationResume`` or none | |
-/// | `POST /-/admin/v1/migration/finish` | ``MigrationFinish`` or none | poll while `finishing` |
-/// | `POST /-/admin/v1/migration/cancel` | – | poll while it is `cancelling` |
-extension AdminPaths {
-    package static let migration = root + "/migration"
-    package static let migrationFailures = migration + "/failures"
-    package static let startMigration = migration + "/start"
-    package static let pauseMigration = migration + "/pause"
-    package static let resumeMigration = migration + "/resume"
-    package static let finishMigration = migration + "/finish"
-    package static let cancelMigration = migration + "/cancel"
 }

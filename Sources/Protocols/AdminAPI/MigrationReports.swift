@@ -1,15 +1,14 @@
-/// The steps of the dry run and of `verify`. All take `POST`, change nothing and keep no state.
-extension AdminPaths {
-    /// ``MigrationStart`` to ``MigrationScope``.
-    package static let migrationSurvey = root + "/migration/survey"
-    /// ``MigrationSliceRequest`` to ``MigrationSurveyPage``.
-    package static let migrationSurveyBucket = migrationSurvey + "-bucket"
-    /// ``MigrationSpaceRequest`` to ``MigrationSpace``.
-    package static let migrationSurveySpace = migrationSurvey + "-space"
-    /// ``MigrationVerifyRequest`` to ``MigrationScope``.
-    package static let migrationVerify = root + "/migration/verify"
-    /// ``MigrationSliceRequest`` to ``MigrationVerifyPage``.
-    package static let migrationVerifyBucket = migrationVerify + "-bucket"
+package struct MigrationCheckRoutes: Sendable {
+    package let survey = AdminRoute<MigrationStart, MigrationScope>(
+        "POST /migration/survey", .administer, "Dry run: list the buckets")
+    package let surveyBucket = AdminRoute<MigrationSliceRequest, MigrationSurveyPage>(
+        "POST /migration/survey-bucket", .administer, "Dry run: read one page of a bucket")
+    package let surveySpace = AdminRoute<MigrationSpaceRequest, MigrationSpace>(
+        "POST /migration/survey-space", .administer, "Dry run: check the free space")
+    package let verify = AdminRoute<MigrationVerifyRequest, MigrationScope>(
+        "POST /migration/verify", .administer, "List the buckets to compare with the source")
+    package let verifyBucket = AdminRoute<MigrationSliceRequest, MigrationVerifyPage>(
+        "POST /migration/verify-bucket", .administer, "Compare one page with the source")
 }
 
 /// A setting of the source that a migration does not carry over.
@@ -30,7 +29,7 @@ package struct MigrationOmission: Codable, Sendable, Hashable {
 
 /// A difference, or a reason why a version is not copied as it is.
 package struct MigrationFinding: Codable, Sendable, Equatable {
-    package enum Kind: String, Codable, Sendable {
+    package enum Kind: String, Codable, CaseIterable, Sendable {
         case missing, extra, order, type, modified, size, etag, parts, checksum, metadata, tags
         case retention, legalHold, content, setting, notCompared
         /// Only in a dry run.
@@ -61,8 +60,6 @@ package struct MigrationScope: Codable, Sendable, Equatable {
 }
 
 package struct MigrationSliceRequest: Codable, Sendable, Equatable {
-    package static let fields = ["source", "bucket", "cursor", "deep"]
-
     /// `nil`: that of the running migration.
     package var source: MigrationStart?
     package var bucket: String

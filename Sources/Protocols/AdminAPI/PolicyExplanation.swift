@@ -1,6 +1,6 @@
-extension AdminPaths {
-    /// `POST` takes a ``PolicyQuestion`` and returns its ``PolicyExplanation``. Changes nothing.
-    package static let explainPolicy = root + "/policy/explain"
+package struct PolicyRoutes: Sendable {
+    package let explain = AdminRoute<PolicyQuestion, PolicyExplanation>(
+        "POST /policy/explain", .explainPolicy, "Explain an access decision")
 }
 
 /// An action to decide without performing it. Without a caller, it is anonymous.

@@ -1,22 +1,24 @@
-extension AdminPaths {
-    /// `POST` takes a provisioning file as JSON, applies it and returns a ``ProvisionReport``.
-    package static let provision = root + "/provision"
+package struct ProvisionRoutes: Sendable {
+    package static let bodyBytesMax: Int = 2 << 20
 
-    /// As ``provision``, but changes nothing.
-    package static let provisionPlan = root + "/provision/plan"
+    package let apply = AdminRoute<DocumentBody, ProvisionReport>(
+        "POST /provision", .administer, "Apply a provisioning file", bodyBytesMax: bodyBytesMax)
+    package let plan = AdminRoute<DocumentBody, ProvisionReport>(
+        "POST /provision/plan", .administer, "Show what a provisioning file would change",
+        bodyBytesMax: bodyBytesMax)
 }
 
 /// What provisioning has changed, or would change. It never holds a secret.
 package struct ProvisionReport: Codable, Sendable, Equatable {
     package struct Change: Codable, Sendable, Equatable {
-        package enum Kind: String, Codable, Sendable, CustomStringConvertible {
+        package enum Kind: String, Codable, CaseIterable, Sendable, CustomStringConvertible {
             case user, bucket, key, group, role, policy, provider
             case iamUser = "iam-user"
 
             package var description: String { rawValue }
         }
 
-        package enum Action: String, Codable, Sendable { case create, update }
+        package enum Action: String, Codable, CaseIterable, Sendable { case create, update }
 
         package var action: Action
         package var kind: Kind

@@ -1,6 +1,6 @@
-extension AdminPaths {
-    /// `GET` returns a ``RepairReport``.
-    package static let repair = root + "/repair"
+package struct RepairRoutes: Sendable {
+    package let show = AdminRoute<NoBody, RepairReport>(
+        "GET /repair", .getStatus, "Show what repair and rebalancing have left to copy")
 }
 
 /// What repair and rebalancing have left to copy.

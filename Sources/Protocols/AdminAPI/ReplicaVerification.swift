@@ -1,7 +1,16 @@
+package struct ReplicaRoutes: Sendable {
+    package let resync = AdminRoute<NoBody, DeliveryStatus>(
+        "POST /replication/{bucket?}/resync", .administer, "Replicate all versions again",
+        query: [.text("target")])
+    package let confirm = AdminRoute<NoBody, DeliveryStatus>(
+        "GET /replication/{bucket?}/confirm", .getStatus, "Ask whether destinations are the same",
+        query: [.text("target")])
+    package let verify = AdminRoute<ReplicaVerifyRequest, ReplicaVerifyPage>(
+        "POST /replication/{bucket}/verify", .administer, "Compare one page with a destination")
+}
+
 /// One step of the comparison of a bucket with one of its destinations. The caller holds all state.
 package struct ReplicaVerifyRequest: Codable, Sendable, Equatable {
-    package static let fields = ["target", "destination", "deep", "cursor", "read"]
-
     package var target: String
     package var destination: String
     package var deep: Bool?
@@ -51,7 +60,7 @@ package struct ReplicaVerifyPage: Codable, Sendable, Equatable {
 }
 
 package struct ReplicaDifference: Codable, Sendable, Equatable {
-    package enum Kind: String, Codable, Sendable {
+    package enum Kind: String, Codable, CaseIterable, Sendable {
         case missing, extra, content, tags, retention, legalHold, current
     }
 

@@ -1,3 +1,18 @@
+package struct RestoreRoutes: Sendable {
+    /// The largest chunk, or 64 smaller ones with their keys.
+    private static let bytesMax: Int = 9 << 20
+
+    package let cluster = AdminRoute<ProtobufBody, ProtobufBody>(
+        "POST /restore/cluster", .administer, "Restore accounts, targets and bucket names",
+        .optionalBody, bodyBytesMax: bytesMax)
+    package let bucket = AdminRoute<ProtobufBody, ProtobufBody>(
+        "POST /restore/bucket", .administer, "Open, fill, finish or discard a restored bucket",
+        bodyBytesMax: bytesMax)
+    package let chunks = AdminRoute<ProtobufBody, ProtobufBody>(
+        "POST /restore/chunks", .administer, "Store the chunks of a restored bucket",
+        bodyBytesMax: bytesMax)
+}
+
 /// What `dstnode backup restore --json` prints.
 package struct RestoreReport: Codable, Sendable {
     package var backup: String
@@ -13,12 +28,4 @@ package struct RestoreReport: Codable, Sendable {
     package var notes: [String] = []
 
     package init(backup: String) { self.backup = backup }
-}
-
-/// All take POST, with the Protocol Buffers of `restore_api.proto`.
-extension AdminPaths {
-    package static let restoreCluster = root + "/restore/cluster"
-    package static let restoreBucket = root + "/restore/bucket"
-    package static let restoreChunks = root + "/restore/chunks"
-    package static let restore = [restoreCluster, restoreBucket, restoreChunks]
 }

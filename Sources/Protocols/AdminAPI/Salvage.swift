@@ -1,8 +1,10 @@
-extension AdminPaths {
-    /// `POST` a ``NewSalvage`` to start one on this gateway, in place of any earlier one.
-    package static let salvage = root + "/salvage"
-    /// `POST` a ``SalvagePoll``. A salvage stops when it is not polled for 30 s.
-    package static let salvagePoll = salvage + "/poll"
+package struct SalvageRoutes: Sendable {
+    package let start = AdminRoute<NewSalvage, SalvagePage>(
+        "POST /salvage", .administer, "Start a salvage, in place of any other on this gateway",
+        lenient: #"The body must be {"bucket": NAME, "dryRun": BOOLEAN}, both optional."#)
+    package let poll = AdminRoute<SalvagePoll, SalvagePage>(
+        "POST /salvage/poll", .administer, "Read the next page of a salvage",
+        lenient: #"The body must be {"id": TEXT, "received": NUMBER}."#)
 }
 
 package struct NewSalvage: Codable, Sendable {
@@ -31,7 +33,7 @@ package struct SalvagePoll: Codable, Sendable {
 
 /// The response to both requests.
 package struct SalvagePage: Codable, Sendable {
-    package enum State: String, Codable, Sendable {
+    package enum State: String, Codable, CaseIterable, Sendable {
         case running
         /// It has ended, and this page has its last objects.
         case ended

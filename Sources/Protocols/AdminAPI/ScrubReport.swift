@@ -1,16 +1,12 @@
-extension AdminPaths {
-    /// `GET` reports on the scrub of all storage nodes, and `POST` starts it.
-    package static let scrub = root + "/scrub"
-
-    /// The same for one node.
-    package static func scrub(of name: String?) -> String {
-        scrub + (name.map { node($0).dropFirst(nodes.count) } ?? "")
-    }
+package struct ScrubRoutes: Sendable {
+    package let show = AdminRoute<NoBody, ScrubReport>(
+        "GET /scrub/{node?}", .getStatus, "Show the progress of the scrub")
+    package let start = AdminRoute<NoBody, ScrubReport>(
+        "POST /scrub/{node?}", .startScrub, "Start a scrub")
 }
 
-/// The response of ``AdminPaths/scrub``.
 package struct ScrubReport: Codable, Sendable, Equatable {
-    package enum State: String, Codable, Sendable {
+    package enum State: String, Codable, CaseIterable, Sendable {
         case running, idle
         /// The node did not answer.
         case down

@@ -1,7 +1,19 @@
-extension AdminPaths {
-    package static let targets = root + "/targets"
-
-    package static func target(_ name: String) -> String { targets + "/" + segment(name) }
+package struct TargetRoutes: Sendable {
+    package let list = AdminRoute<NoBody, TargetList>("GET /targets", .administer, "List targets")
+    package let show = AdminRoute<NoBody, TargetReport>(
+        "GET /targets/{name}", .administer, "Show a target, without its secrets")
+    package let add = AdminRoute<TargetChange, TargetReport>(
+        "PUT /targets/{name}", .administer, "Add a target")
+    package let update = AdminRoute<TargetChange, TargetReport>(
+        "POST /targets/{name}/update", .administer, "Change a target")
+    package let test = AdminRoute<NoBody, TargetResult>(
+        "POST /targets/{name}/test", .controlDelivery, "Connect to a target")
+    package let pause = AdminRoute<NoBody, TargetResult>(
+        "POST /targets/{name}/pause", .controlDelivery, "Pause deliveries to a target")
+    package let resume = AdminRoute<NoBody, TargetResult>(
+        "POST /targets/{name}/resume", .controlDelivery, "Resume deliveries to a target")
+    package let remove = AdminRoute<NoBody, TargetResult>(
+        "DELETE /targets/{name}", .administer, "Remove a target", query: [.flag("force")])
 }
 
 package enum TargetType: String, Codable, CaseIterable, Sendable {
@@ -16,11 +28,6 @@ package enum TargetType: String, Codable, CaseIterable, Sendable {
 
 /// Adds or updates a target. An update keeps what is absent. It must not be logged.
 package struct TargetChange: Codable, Sendable, Equatable {
-    package static let fields = [
-        "type", "url", "options", "secrets", "unset", "caCertificates", "accounts",
-        "bytesPerSecond", "queueLimitBytes", "keepSecrets", "check",
-    ]
-
     package var type: TargetType?
     package var url: String?
     package var options: [String: String]?

@@ -1,3 +1,8 @@
+package struct TrafficRoutes: Sendable {
+    package let show = AdminRoute<NoBody, TrafficReport>(
+        "GET /traffic", .getStatus, "Count the S3 requests of all gateways", .duringOutage)
+}
+
 /// The S3 requests of all gateways. Admin and console requests are not counted.
 package struct TrafficReport: Codable, Sendable, Equatable {
     /// Totals since the gateway's process started.
@@ -41,9 +46,4 @@ package struct TrafficReport: Codable, Sendable, Equatable {
         self.gateways = gateways
         self.missing = missing
     }
-}
-
-extension AdminPaths {
-    /// `GET`: ``TrafficReport``.
-    package static let traffic = root + "/traffic"
 }

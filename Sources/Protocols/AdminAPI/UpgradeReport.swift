@@ -1,5 +1,12 @@
 import Foundation
 
+package struct UpgradeRoutes: Sendable {
+    package let show = AdminRoute<NoBody, UpgradeReport>(
+        "GET /upgrade", .getStatus, "Show the feature version and the binaries", .duringOutage)
+    package let finalize = AdminRoute<NoBody, UpgradeReport>(
+        "POST /upgrade/finalize", .finalizeUpgrade, "Activate the new feature version")
+}
+
 /// The feature version of the cluster, and the binaries that its nodes run.
 package struct UpgradeReport: Codable, Sendable, Equatable {
     /// The nodes that run one binary.

@@ -1,16 +1,19 @@
-extension AdminPaths {
-    /// `GET` returns ``UserList``; `POST` takes a ``NewUser`` and returns its ``UserReport``.
-    package static let users = root + "/users"
-
-    /// `DELETE` removes the user with its keys; `POST …/enable` and `…/disable` change its state.
-    package static func user(_ name: String) -> String { users + "/" + segment(name) }
-
-    /// `POST` takes a ``NewAccessKey`` and returns a ``CreatedAccessKey``. The only route that
-    /// takes a policy: release 0.1.0 lacks it, and so cannot ignore the user or the policy.
-    package static func keys(ofUser name: String) -> String { user(name) + "/keys" }
-
-    /// `GET` returns ``AccessKeyPolicy``.
-    package static func policy(ofKey id: String) -> String { key(id) + "/policy" }
+package struct UserRoutes: Sendable {
+    package let list = AdminRoute<NoBody, UserList>(
+        "GET /users", .listIdentities, "List accounts", query: [.text("usage")])
+    package let create = AdminRoute<NewUser, UserReport>(
+        "POST /users", .administer, "Create an account")
+    package let enable = AdminRoute<NoBody, NoBody>(
+        "POST /users/{name}/enable", .administer, "Enable an account")
+    package let disable = AdminRoute<NoBody, NoBody>(
+        "POST /users/{name}/disable", .disableAccess, "Disable an account")
+    package let delete = AdminRoute<NoBody, NoBody>(
+        "DELETE /users/{name}", .administer, "Delete an account that owns no bucket, with its keys")
+    /// Release 0.1.0 lacks this route, and so cannot ignore the user or the policy.
+    package let createKey = AdminRoute<NewAccessKey, CreatedAccessKey>(
+        "POST /users/{name}/keys", .administer, "Create a key of an account or an IAM user")
+    package let keyPolicy = AdminRoute<NoBody, AccessKeyPolicy>(
+        "GET /keys/{id}/policy", .listIdentities, "Show a key's policy")
 }
 
 package struct NewUser: Codable, Sendable, Equatable {

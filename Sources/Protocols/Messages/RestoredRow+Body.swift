@@ -37,6 +37,4 @@ package enum RestoreLimits {
     /// A batch ends with the row or record that reaches this size, so it fits a Raft entry.
     package static let batchBytes = 384 << 10
     package static let chunksMax = 64
-    /// The largest chunk, or ``chunksMax`` smaller ones with their keys.
-    package static let requestBytesMax = 9 << 20
 }

@@ -1,7 +1,6 @@
 import ClusterClient
 import Jobs
 import Access
-import HTTPServer
 import AdminAPI
 import ClusterView
 import Core
@@ -9,12 +8,6 @@ import Logging
 import ObjectStore
 import S3
 import Wire
-
-/// One group of admin operations. The caller has authorized the request by ``AdminRights``.
-protocol AdminRoute: Sendable {
-    /// - Returns: `nil` if the request is not one of this group's.
-    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply?
-}
 
 /// What admin operations work with.
 package struct AdminContext: JobContext {
@@ -66,55 +59,61 @@ package struct AdminContext: JobContext {
     }
 }
 
-extension AdminApplication {
-    package convenience init(
+extension AdminRouter {
+    package init(
         _ context: AdminContext, keys: AccessKeys, jobs: BackgroundJobs, traffic: TrafficCounters,
         keyRing: KeyRingController, provisioner: Provisioner
     ) {
         let follower = context.follower
         let monitor = DeliveryMonitor(jobs.delivery, follower: follower, clocks: context.clocks)
         let targets = AdminTargets(context: context, monitor: monitor)
-        self.init(
-            catalogue: context.catalogue, keys: keys, clocks: context.clocks,
-            logger: context.logger, cluster: { follower.state },
-            waitUntil: { await follower.wait(atMost: ClusterClientLimits.adminWait, until: $0) },
-            barrier: { try await follower.waitForGateways(toApply: $0) },
-            report: {
-                var report = await StatusReport.ask(context.pool, follower)
-                report.problems += AdminRestore.problems(in: follower.state)
-                await jobs.backups.describe(in: &report)
-                if report.backup?.lastGood != nil, let warning = context.secretsWarning {
-                    report.notes = (report.notes ?? []) + [warning]
-                }
-                await jobs.conversion.describe(in: &report)
-                await monitor.describe(in: &report)
-                jobs.migration.describe(in: &report)
-                let remedies = WriteObstacles.spaceRemedies(
-                    in: follower.state, backup: report.backup)
-                if !remedies.isEmpty { report.notes = (report.notes ?? []) + remedies }
-                report.health = HealthReport(of: report)
-                return report
-            },
-            fingerprint: { context.pool.authorityFingerprint },
-            access: context.access, migration: jobs.migration, targets: targets,
-            routes: [
-                AdminHold(context), AdminUpgrade(context),
-                AdminRestore(context: context, keys: keys),
-                AdminSalvage(context: context, salvage: jobs.salvage),
-                AdminBackups(context: context, backups: jobs.backups, starter: jobs.backupStarter),
-                AdminBuckets(context), AdminPolicy(context: context, keys: keys),
-                AdminFsck(context), AdminScrub(context), AdminRepair(context),
-                AdminSettings(context), AdminEncryption(context: context, controller: keyRing),
-                AdminErasure(context: context, conversion: jobs.conversion),
-                AdminMigrationChecks(context: context, migration: jobs.migration),
-                AdminMigration(context: context, migration: jobs.migration),
-                targets, AdminQueues(kind: .notification, context: context, monitor: monitor),
-                AdminQueues(kind: .replication, context: context, monitor: monitor),
-                AdminUsers(context: context, keys: keys),
-                AdminTraffic(context: context, counters: traffic),
-                AdminIAMImport(
-                    context: context, keys: keys, rootAccessKey: provisioner.rootAccessKey),
-                AdminProvision(provisioner: provisioner),
-            ])
+        self.init([
+            AdminKeys(
+                door: context.system, keys: keys, clocks: context.clocks, logger: context.logger,
+                cluster: { follower.state },
+                waitUntil: {
+                    await follower.wait(atMost: ClusterClientLimits.adminWait, until: $0)
+                },
+                barrier: { try await follower.waitForGateways(toApply: $0) },
+                access: context.access, migration: jobs.migration, targets: targets),
+            AdminTokens(
+                door: context.system, clocks: context.clocks, logger: context.logger,
+                fingerprint: { context.pool.authorityFingerprint }),
+            AdminNodes(context: context),
+            AdminHold(context: context), AdminUpgrade(context: context),
+            AdminRestore(context: context, keys: keys),
+            AdminSalvage(context: context, salvage: jobs.salvage),
+            AdminBackups(context: context, backups: jobs.backups, starter: jobs.backupStarter),
+            AdminBuckets(context: context), AdminPolicy(context: context, keys: keys),
+            AdminFsck(context: context), AdminScrub(context: context),
+            AdminRepair(context: context),
+            AdminSettings(context: context), AdminEncryption(context: context, controller: keyRing),
+            AdminErasure(context: context, conversion: jobs.conversion),
+            AdminMigrationChecks(context: context, migration: jobs.migration),
+            AdminMigration(context: context, migration: jobs.migration),
+            targets, AdminQueues(kind: .notification, context: context, monitor: monitor),
+            AdminQueues(kind: .replication, context: context, monitor: monitor),
+            AdminUsers(context: context, keys: keys),
+            AdminTraffic(context: context, counters: traffic),
+            AdminIAMImport(
+                context: context, keys: keys, rootAccessKey: provisioner.rootAccessKey),
+            AdminProvision(provisioner: provisioner),
+        ])
+        on(adminAPI.cluster.status) { _ in
+            var report = await StatusReport.ask(context.pool, follower)
+            report.problems += AdminRestore.problems(in: follower.state)
+            await jobs.backups.describe(in: &report)
+            if report.backup?.lastGood != nil, let warning = context.secretsWarning {
+                report.notes = (report.notes ?? []) + [warning]
+            }
+            await jobs.conversion.describe(in: &report)
+            await monitor.describe(in: &report)
+            jobs.migration.describe(in: &report)
+            let remedies = WriteObstacles.spaceRemedies(
+                in: follower.state, backup: report.backup)
+            if !remedies.isEmpty { report.notes = (report.notes ?? []) + remedies }
+            report.health = HealthReport(of: report)
+            return report
+        }
     }
 }

@@ -2,14 +2,10 @@ import Messages
 import NIOCore
 
 /// The limits of this module.
-package enum AdminLimits {
-    /// JSON bodies of the admin API: the largest policy, with each byte escaped in six.
-    package static let adminBodyBytesMax = 128 << 10
+enum AdminLimits {
     /// Labels of keys and tokens. The bytes keep the system range's state within one message.
     static let keyLabelCharactersMax = 64
     static let keyLabelBytesMax = 128
-    /// How long a join token may be good for: a minute to ten years.
-    static let joinTokenSeconds = 60...10 * 366 * 86_400
     /// How long a cluster is looked for by a tool that asks coordinators itself.
     static let directFindTime = Duration.seconds(10)
     /// A question to all coordinators, for the status report.

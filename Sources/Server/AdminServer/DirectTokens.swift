@@ -77,7 +77,7 @@ package struct DirectTokens: Sendable {
         let tokens = AdminTokens(
             door: AdminCatalogue(
                 catalogue: CatalogueOverWire(follower: follower, clocks: clocks), clocks: clocks),
-            clocks: clocks, logger: logger, fingerprint: pool.authorityFingerprint)
+            clocks: clocks, logger: logger, fingerprint: { pool.authorityFingerprint })
         return try await withThrowingTaskGroup(of: Answer?.self) { group in
             group.addTask {
                 await follower.run()

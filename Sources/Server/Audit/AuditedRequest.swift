@@ -59,42 +59,10 @@ package struct AuditedRequest {
         partNumber = query["partNumber"].flatMap { Int($0) }
     }
 
-    /// Names the operation as the API reference does: `Admin POST /keys/{id}/disable`. Routes are
-    /// `/collection`, `/collection/action`, `/collection/{id}` or `/collection/{id}/action`, so no
-    /// table of them is needed.
     private mutating func readAdminRoute(_ head: S3RequestHead) {
-        isAdmin = true
-        operation = "Admin"
-        guard head.path.hasPrefix(AdminPaths.root + "/") else { return }
-        var segments = head.path.utf8.dropFirst(AdminPaths.root.utf8.count)
-            .split(separator: UInt8(ascii: "/"), maxSplits: 3).map { String(Substring($0)) }
-        guard (1...3).contains(segments.count), Self.isWord(segments[0]),
-            segments.count < 3 || Self.isWord(segments[2])
-        else { return }
-        // Node names may look like actions, and so may a mistyped key or token.
-        let collection = "\(AdminPaths.root)/\(segments[0])"
-        let takesID =
-            [
-                AdminPaths.buckets, AdminPaths.nodes, AdminPaths.scrub, AdminPaths.users,
-                AdminPaths.targets,
-            ].contains(collection)
-            || method == "DELETE" && [AdminPaths.keys, AdminPaths.tokens].contains(collection)
-        if segments.count == 3 || segments.count == 2 && (takesID || !Self.isWord(segments[1])) {
-            let decoded = PercentCoding.decode(segments[1].utf8) ?? Array(segments[1].utf8)
-            resource = String(decoding: decoded, as: UTF8.self)
-            segments[1] = "{id}"
-        }
-        operation = "Admin \(method.prefix(16)) /\(segments.joined(separator: "/"))"
-        isForced = head.query == "force"
-    }
-
-    /// Lower-case letters and hyphens, and not an id in hex digits.
-    private static func isWord(_ segment: String) -> Bool {
-        let bytes = segment.utf8
-        let letters = UInt8(ascii: "a")...UInt8(ascii: "z")
-        return bytes.count <= 24
-            && bytes.allSatisfy { letters.contains($0) || $0 == UInt8(ascii: "-") }
-            && (bytes.count < 16 || bytes.contains { $0 > UInt8(ascii: "f") })
+        let request = AdminRequest(head)
+        operation = request.auditName.map { "Admin \($0)" } ?? "Admin"
+        (isAdmin, resource, isForced) = (true, request.resource, request.isForced)
     }
 
     /// The access key that a request names, even if the rest of its signature is malformed.

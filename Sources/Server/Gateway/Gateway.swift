@@ -189,7 +189,7 @@ package final class Gateway: Service {
         provisioner = Provisioner(
             context, keys: keys, rootAccessKey: configuration.rootKey?.id, kmsRules: kms?.rules,
             audit: configuration.audit)
-        let admin = AdminApplication(
+        let admin = AdminRouter(
             context, keys: keys, jobs: jobs, traffic: traffic,
             keyRing: keyRing, provisioner: provisioner)
         listeners = Self.listeners(configuration, context, jobs)

@@ -1,4 +1,4 @@
-import AdminServer
+import AdminAPI
 import HTTPServer
 import Core
 import NIOCore
@@ -41,9 +41,9 @@ package enum GatewayLimits {
         precondition(
             HTTPLimits.decoderHeaderBytesMax >= S3Limits.headerBytesMax + S3Limits.targetBytesMax,
             "S3's error is sent, not the decoder's")
-        precondition(AdminLimits.adminBodyBytesMax <= S3Limits.xmlBytesMax)
+        precondition(AdminOperation.defaultBodyBytesMax <= S3Limits.xmlBytesMax)
         precondition(
-            6 * PolicyLimits.keyBytesMax < AdminLimits.adminBodyBytesMax,
+            6 * PolicyLimits.keyBytesMax < AdminOperation.defaultBodyBytesMax,
             "any key policy can be sent")
         precondition(HTTPLimits.stallCheck < HTTPLimits.stallTimeout)
         precondition(silenceMax * 3 < HTTPLimits.stallTimeout, "we do as we expect of clients")

@@ -24,7 +24,7 @@ RESERVED = """POST /keys, POST /keys/k/enable, PUT /keys/k/expiry, DELETE /keys/
     POST /keys/reseal, POST /users, POST /users/dstorage/keys, POST /users/u/enable, DELETE /users/u, POST /tokens,
     POST /provision, POST /provision/plan, POST /backups, POST /backups/b/stream, POST /backups/b/renew,
     GET /encryption/ring, POST /encryption/adopt, POST /salvage, POST /salvage/poll, POST /hold/accept-rollback,
-    POST /nodes/n/remove?force, POST /erasure?force, GET /unknown"""
+    POST /nodes/n/remove?force, POST /nodes/n/remove?chunks-only&force, POST /erasure?force, GET /unknown"""
 
 
 class RightsCase(IAMCase):

@@ -1,3 +1,5 @@
+import AdminAPI
+import ClusterClient
 import ClusterView
 import Core
 import Logging
@@ -60,12 +62,15 @@ final class GatewayWorld: Sendable {
         access = AccessStore(
             catalogue: catalogue, clocks: clocks, logger: logger, waitUntil: { _ in false },
             barrier: { _ in })
-        let admin = AdminApplication(
-            catalogue: catalogue, keys: keys, clocks: clocks, logger: logger,
-            cluster: { ClusterState() }, waitUntil: { $0(ClusterState()) },
-            barrier: { _ in },
-            report: { StatusReport.make([], state: .init(), isFresh: true) },
-            fingerprint: { String(repeating: "ab", count: 32) })
+        var admin = AdminRouter([
+            AdminKeys(
+                door: AdminCatalogue(catalogue: catalogue, clocks: clocks), keys: keys,
+                clocks: clocks, logger: logger,
+                cluster: { ClusterState() }, waitUntil: { $0(ClusterState()) }, barrier: { _ in })
+        ])
+        admin.on(adminAPI.cluster.status) { _ in
+            StatusReport.make([], state: .init(), isFresh: true)
+        }
         let fresh = FreshFlag()
         let application = S3Application(
             configuration: configuration, objects: objects,

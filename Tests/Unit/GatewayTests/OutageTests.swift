@@ -122,15 +122,20 @@ import Testing
                     secret: "word", id: key.id, nonce: [UInt8](repeating: 3, count: 12)))
             world.keys.update([key.id: key])
             world.setFresh(false)
-            #expect(try await world.ask("GET", AdminPaths.status).status == 200)
+            #expect(try await world.ask("GET", adminAPI.cluster.status.target).status == 200)
             for id in [key.id, GatewayWorld.rootKey.id, "UNKNOWN"] {
                 let signer = SigV4Signer(accessKey: id, secret: "word", region: "eu-test-1")
-                #expect(try await world.ask("GET", AdminPaths.status, signer: signer).status == 503)
+                #expect(
+                    try await world.ask("GET", adminAPI.cluster.status.target, signer: signer)
+                        .status == 503)
             }
-            #expect(try await world.ask("GET", AdminPaths.status, host: "b.s3.test").status == 503)
+            #expect(
+                try await world.ask("GET", adminAPI.cluster.status.target, host: "b.s3.test").status
+                    == 503)
             for (method, path) in [
-                ("GET", AdminPaths.keys), ("POST", AdminPaths.hold), ("DELETE", AdminPaths.hold),
-                ("POST", AdminPaths.finalizeUpgrade), ("GET", "/"),
+                ("GET", adminAPI.keys.list.target), ("POST", adminAPI.hold.set.target),
+                ("DELETE", adminAPI.hold.set.target),
+                ("POST", adminAPI.upgrade.finalize.target), ("GET", "/"),
             ] {
                 #expect(try await world.ask(method, path).status == 503)
             }

@@ -16,6 +16,10 @@ package struct ManifestFile: Sendable {
         package var digest: String
         package var tag: String
 
+        package init(keyID: String, digest: String, tag: String) {
+            (self.keyID, self.digest, self.tag) = (keyID, digest, tag)
+        }
+
         /// - Returns: The key that signed.
         package func check(with keys: [BackupKey], file: String) throws(BackupError) -> BackupKey {
             guard let key = keys.first(where: { $0.id == keyID }) else {

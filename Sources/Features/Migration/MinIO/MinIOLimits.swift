@@ -1,8 +1,6 @@
 /// The limits of this module.
 package enum MinIOLimits {
     package static let archiveBytesMax = 8 << 20
-    /// The archive in Base64, and the options.
-    package static let requestBytesMax = 12 << 20
     /// One file of the archive, inflated.
     static let fileBytesMax = 16 << 20
     /// All of its files, inflated.

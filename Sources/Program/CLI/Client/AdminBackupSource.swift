@@ -17,15 +17,12 @@ struct AdminBackupSource: BackupSource, BackupChunkSource {
     let id: BackupID
     let record: BackupReport
 
-    private var path: String { "\(AdminPaths.backups)/\(id)" }
-
     /// Takes the cluster's backup lease, and waits a while if another backup has it.
     static func begin(_ request: NewBackup, by client: SignedClient) async throws -> Self {
         let deadline = ContinuousClock.now + leaseWait
-        let body = Array(try JSONEncoder().encode(request))
         var hasWaited = false
         while true {
-            let response = try await client.send("POST", AdminPaths.backups, body: body)
+            let response = try await client.send(adminAPI.backups.create.sending(request))
             guard response.status == 409, ContinuousClock.now < deadline else {
                 try check(response, of: client)
                 guard
@@ -52,7 +49,7 @@ struct AdminBackupSource: BackupSource, BackupChunkSource {
 
     func stream(_ emit: @escaping @Sendable (BackupEvent) async throws -> Void) async throws {
         let buffer = Mutex(ByteBuffer())
-        let response = try await client.send("POST", path + "/stream") { piece in
+        let response = try await client.send(adminAPI.backups.stream[record.id]) { piece in
             buffer.withLock { _ = $0.writeImmutableBuffer(piece) }
             while let event = try buffer.withLock({ try BackupEvent.take(from: &$0) }) {
                 try await emit(event)
@@ -65,7 +62,8 @@ struct AdminBackupSource: BackupSource, BackupChunkSource {
     func read(_ entries: [ChunkEntry], keyID: String) async throws -> [ChunkRecord] {
         let frames = Mutex(ByteBuffer())
         let body = ChunkRequest(keyID: keyID, entries: entries).body
-        let response = try await client.send("POST", path + "/chunks", body: body) { piece in
+        let route = adminAPI.backups.chunks[record.id].sending(bytes: body)
+        let response = try await client.send(route) { piece in
             try frames.withLock {
                 $0.writeImmutableBuffer(piece)
                 guard $0.readableBytes > 2 * BackupLimits.batchBytes else { return }
@@ -77,14 +75,14 @@ struct AdminBackupSource: BackupSource, BackupChunkSource {
         return try ChunkRecord.records(inFrames: frames.withLock { $0 })
     }
 
-    func renewLease() async throws { try await renewLease(body: []) }
+    func renewLease() async throws { try await renewLease(body: nil) }
 
     func renewLease(reporting progress: BackupDataReport) async throws {
-        try await renewLease(body: Array(try JSONEncoder().encode(progress)))
+        try await renewLease(body: progress)
     }
 
-    private func renewLease(body: [UInt8]) async throws {
-        let response = try await client.send("POST", path + "/renew", body: body)
+    private func renewLease(body: BackupDataReport?) async throws {
+        let response = try await client.send(adminAPI.backups.renew[record.id].sending(body))
         if response.status == 409 { throw BackupError.leaseEnded }
         try Self.check(response, of: client)
     }
@@ -105,11 +103,10 @@ struct AdminBackupSource: BackupSource, BackupChunkSource {
     }
 
     private func finish(_ outcome: BackupOutcome) async throws -> SignedClient.Response {
-        let body = Array(try JSONEncoder().encode(outcome))
         var client = client
         client.s3.retryPauses = Array(repeating: .seconds(1), count: Self.finishAttemptsMax - 1)
         client.s3.isRetried = { $0.status >= 500 }
-        return try await client.send("POST", path + "/finish", body: body)
+        return try await client.send(adminAPI.backups.finish[record.id].sending(outcome))
     }
 
     static func check(_ response: SignedClient.Response, of client: SignedClient) throws {

@@ -1,4 +1,4 @@
-import Foundation
+import AdminAPI
 
 /// The requests of a long command, each of which must be safe to repeat. After the first response,
 /// they outlast an election or a restart of the gateway. A refusal is not repeated.
@@ -10,14 +10,11 @@ struct RetryingClient {
     /// Ends the retries before ``outageMax``.
     var deadline: ContinuousClock.Instant?
 
-    mutating func json<Answer: Decodable>(
-        _ method: String, _ path: String, body: (any Encodable)? = nil, as type: Answer.Type
-    ) async throws -> Answer {
-        let bytes = try body.map { Array(try JSONEncoder().encode($0)) } ?? []
-        let response = try await response(of: path) { [client] in
-            try await client.send(method, path, body: bytes)
+    mutating func call<Value: Decodable>(_ route: AdminRoute<NoBody, Value>) async throws -> Value {
+        let response = try await response(of: route.target) { [client] in
+            try await client.send(route)
         }
-        return try client.decode(type, from: response, of: path)
+        return try client.decode(response, of: route)
     }
 
     /// - Returns: The first successful response of `send`.
@@ -30,7 +27,7 @@ struct RetryingClient {
             do {
                 let response = try await send()
                 isTransient = [429, 500, 502, 503, 504].contains(response.status)
-                try client.check(response, ofNewRoute: path)
+                try client.check(response, of: path)
                 hasResponded = true
                 return response
             } catch {

@@ -50,39 +50,6 @@ struct SignedClient: Sendable {
             receive: receive)
     }
 
-    /// Sends and reads JSON; an S3 error ends the command with its words.
-    func json<Answer: Decodable>(
-        _ method: String, _ path: String, body: (any Encodable)? = nil, as type: Answer.Type
-    ) async throws -> Answer {
-        try decode(type, from: await checked(method, path, body: body), of: path)
-    }
-
-    func decode<Answer: Decodable>(_ type: Answer.Type, from response: Response, of path: String)
-        throws -> Answer
-    {
-        do {
-            return try JSONDecoder().decode(type, from: Data(response.body))
-        } catch {
-            throw CommandFailure(
-                "\(endpoint)\(path): the response is not from the admin API; check that the "
-                    + "endpoint is a dstorage gateway")
-        }
-    }
-
-    @discardableResult
-    func checked(
-        _ method: String, _ path: String, body: (any Encodable)? = nil
-    ) async throws -> Response {
-        let bytes = try body.map { Array(try JSONEncoder().encode($0)) } ?? []
-        let response = try await send(method, path, body: bytes)
-        guard response.isFine else {
-            Terminal.complain(
-                "\(endpoint)\(path): \(response.status) \(Self.errorText(response.text))")
-            throw ExitCode(1)
-        }
-        return response
-    }
-
     /// Code and message of an S3 error, or the text as it is.
     static func errorText(_ xml: String) -> String {
         func element(_ name: String) -> String? {

@@ -86,8 +86,7 @@ enum TokenDesk: Sendable {
     func create(_ wish: NewJoinToken) async throws -> CreatedJoinToken {
         switch self {
         case .gateway(let client):
-            try await client.json(
-                "POST", AdminPaths.tokens, body: wish, as: CreatedJoinToken.self)
+            try await client.call(adminAPI.tokens.create.sending(wish))
         case .coordinators(let tokens):
             try await Self.refusing { try await tokens.run { try await $0.create(wish) } }
         }
@@ -96,7 +95,7 @@ enum TokenDesk: Sendable {
     func list() async throws -> JoinTokenList {
         switch self {
         case .gateway(let client):
-            try await client.json("GET", AdminPaths.tokens, as: JoinTokenList.self)
+            try await client.call(adminAPI.tokens.list)
         case .coordinators(let tokens):
             try await Self.refusing { try await tokens.run { try await $0.list() } }
         }
@@ -104,7 +103,7 @@ enum TokenDesk: Sendable {
 
     func revoke(_ id: String) async throws {
         switch self {
-        case .gateway(let client): try await client.checked("DELETE", AdminPaths.token(id))
+        case .gateway(let client): try await client.call(adminAPI.tokens.revoke[id])
         case .coordinators(let tokens):
             try await Self.refusing { try await tokens.run { try await $0.revoke(id) } }
         }

@@ -18,16 +18,13 @@ struct ApplyCommand: AsyncParsableCommand {
     var file: String?
     @Flag(help: "Show what would change, and change nothing.")
     var dryRun = false
-    @Flag(help: "Print JSON.")
-    var json = false
-    @OptionGroup var options: ClientOptions
+    @OptionGroup var options: ReportOptions
 
     func run() async throws {
-        let body = SignedClient.EncodedBody(bytes: try read().json)
-        let report = try await options.client().jsonOfNewRoute(
-            "POST", dryRun ? AdminPaths.provisionPlan : AdminPaths.provision, body: body,
-            as: ProvisionReport.self)
-        if json { try Terminal.sayJSON(report) } else { show(report) }
+        let body = try read().json
+        let route = dryRun ? adminAPI.provision.plan : adminAPI.provision.apply
+        let report = try await options.client().call(route.sending(bytes: body))
+        if options.json { try Terminal.sayJSON(report) } else { show(report) }
         if !report.conflicts.isEmpty { throw ExitCode.failure }
     }
 

@@ -29,9 +29,7 @@ extension BackupCommand {
             abstract: "List the backups at a location, or the cluster's records of its backups.")
 
         @OptionGroup var place: LocationOptions
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var options: ClientOptions
+        @OptionGroup var options: ReportOptions
 
         private struct Stored: Encodable {
             let id: String
@@ -78,7 +76,7 @@ extension BackupCommand {
         private func list(at location: BackupLocation) async throws {
             let target = try location.target(s3: try access().s3)
             let backups = try await BackupInventory(of: target).entries.map(Stored.init)
-            if json { return try Terminal.sayJSON(["backups": backups]) }
+            if options.json { return try Terminal.sayJSON(["backups": backups]) }
             guard !backups.isEmpty else { return Terminal.say("no backups at \(location)") }
             var table = TextTable(["ID", "CREATED", "STATE", "KIND", "SIZE", "DATA", "CLUSTER"])
             for backup in backups {
@@ -96,9 +94,8 @@ extension BackupCommand {
         }
 
         private func listRecords() async throws {
-            let list = try await options.client().jsonOfNewRoute(
-                "GET", AdminPaths.backups, as: BackupList.self)
-            if json { return try Terminal.sayJSON(list) }
+            let list = try await options.client().call(adminAPI.backups.list)
+            if options.json { return try Terminal.sayJSON(list) }
             guard !list.backups.isEmpty else { return Terminal.say("the cluster has no backups") }
             var table = TextTable([
                 "ID", "CREATED", "STATE", "KIND", "SIZE", "DATA", "PIN", "PINNED", "TARGET",
@@ -140,9 +137,7 @@ extension BackupCommand {
         @Option(help: "The backup to check. Default: the newest complete one.")
         var id: String?
         @OptionGroup var keyOptions: BackupKeyOptions
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var options: ClientOptions
+        @OptionGroup var options: ReportOptions
 
         private struct Verified: Encodable {
             let id: BackupID
@@ -169,7 +164,7 @@ extension BackupCommand {
             var reader: BackupReader?
             if let keys = try BackupKeySearch(values: access.encryptionKeys, vault: access.vault) {
                 reader = try await keyOptions.authenticate(backup, with: keys) {
-                    await BackupKeyOptions.keyRing(from: options)
+                    await BackupKeyOptions.keyRing(from: options.connection)
                 }
             } else if keyOptions.keyRing != nil {
                 throw CommandFailure("--key-ring needs ENCRYPTION_KEY or Vault, which decrypts it")
@@ -192,7 +187,7 @@ extension BackupCommand {
                 createdMilliseconds: manifest.createdMilliseconds,
                 isAuthenticated: isAuthenticated, isDecrypted: reader != nil,
                 dataBytes: manifest.data?.bytes)
-            guard !json else { return try Terminal.sayJSON(verified) }
+            guard !options.json else { return try Terminal.sayJSON(verified) }
             let ring = manifest.keyRing.flatMap(KeyRingFile.decode)?.current
             let usesVault =
                 reader == nil
@@ -220,12 +215,14 @@ extension BackupCommand {
 
         /// - Returns: `false` if no gateway could be asked.
         private func isAuthenticByGateway(_ backup: StoredBackup) async throws -> Bool {
-            guard options.namesGateway(SettingText.environment) else { return false }
-            let body = Array(try JSONEncoder().encode(backup.signature))
+            guard options.connection.namesGateway(SettingText.environment) else { return false }
+            let body = ManifestSignature(
+                keyID: backup.signature.keyID, digest: backup.signature.digest,
+                tag: backup.signature.tag)
             let response: SignedClient.Response
             do {
                 let client = try options.client()
-                response = try await client.send("POST", AdminPaths.authenticateBackup, body: body)
+                response = try await client.send(adminAPI.backups.authenticate.sending(body))
                 if !response.text.contains("<Code>BadDigest</Code>") {
                     try AdminBackupSource.check(response, of: client)
                     return true

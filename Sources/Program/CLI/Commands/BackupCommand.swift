@@ -78,9 +78,7 @@ struct BackupCommand: AsyncParsableCommand {
         var withData = false
         @Option(help: "The most bytes to copy per second, such as 50MiB. Default: no limit.")
         var rate: String?
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var options: ClientOptions
+        @OptionGroup var options: ReportOptions
 
         private struct Created: Encodable {
             let id: BackupID
@@ -139,7 +137,11 @@ struct BackupCommand: AsyncParsableCommand {
                 bytes: manifest.bytes, createdMilliseconds: manifest.createdMilliseconds,
                 pinExpiresMilliseconds: source.record.pinExpiresMilliseconds,
                 data: withData ? phase.progress : nil)
-            if json { try Terminal.sayJSON(created) } else { Terminal.say(Self.text(created)) }
+            if options.json {
+                try Terminal.sayJSON(created)
+            } else {
+                Terminal.say(Self.text(created))
+            }
             warn(ofSecrets: source.record)
             if let problem = created.data?.omission(in: "\(created.id)") {
                 throw CommandFailure(problem)
@@ -148,8 +150,7 @@ struct BackupCommand: AsyncParsableCommand {
 
         private func warnOfMigration(_ client: SignedClient) async {
             do {
-                let status: MigrationStatus = try await client.json(
-                    "GET", AdminPaths.migration, as: MigrationStatus.self)
+                let status: MigrationStatus = try await client.call(adminAPI.migration.show)
                 guard status.state.isActive else { return }
                 Terminal.complain(
                     "warning: a migration is running, so this backup lacks the objects that are "
@@ -204,19 +205,16 @@ struct BackupCommand: AsyncParsableCommand {
             inversion: .prefixedNo,
             help: "Whether to copy the chunks too. Default: the gateway's BACKUP_WITH_DATA.")
         var withData: Bool?
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var options: ClientOptions
+        @OptionGroup var options: ReportOptions
 
         func run() async throws {
-            let record = try await options.client().jsonOfNewRoute(
-                "POST", AdminPaths.startBackup, body: BackupStart(withData: withData),
-                as: BackupReport.self)
+            let record = try await options.client().call(
+                adminAPI.backups.start.sending(BackupStart(withData: withData)))
             if withData == true, record.data == nil {
                 throw CommandFailure("backup \(record.id) started without data; \(olderGateway)")
             }
             warn(ofSecrets: record)
-            if json { return try Terminal.sayJSON(record) }
+            if options.json { return try Terminal.sayJSON(record) }
             Terminal.say("backup \(record.id) started; `dstnode backup list` shows its state")
         }
     }
@@ -231,25 +229,23 @@ struct BackupCommand: AsyncParsableCommand {
                 """)
 
         @Argument(help: "The backup's ID. Default: the one in progress.") var id: String?
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var options: ClientOptions
+        @OptionGroup var options: ReportOptions
 
         func run() async throws { try await reporting { try await cancel() } }
 
         private func cancel() async throws {
             let wanted = try id.map { "\(try BackupID(parsing: $0))" }
             let client = try options.client()
-            let running = try await client.jsonOfNewRoute(
-                "GET", AdminPaths.backups, as: BackupList.self
-            ).backups.first { $0.state == "running" && (wanted == nil || $0.id == wanted) }
+            let running = try await client.call(adminAPI.backups.list).backups.first {
+                $0.state == "running" && (wanted == nil || $0.id == wanted)
+            }
             guard let running else {
                 throw CommandFailure(
                     wanted.map { "backup \($0) is not in progress" } ?? "no backup is in progress")
             }
             let id = try BackupID(parsing: running.id)
             try await AdminBackupSource(client: client, id: id, record: running).cancel()
-            if json { return try Terminal.sayJSON(["id": id]) }
+            if options.json { return try Terminal.sayJSON(["id": id]) }
             Terminal.say("backup \(id) cancelled")
         }
     }
@@ -265,9 +261,7 @@ struct BackupCommand: AsyncParsableCommand {
         var from: String?
         @Flag(help: "Delete only the record and the pin, and leave the target alone.")
         var keepFiles = false
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var options: ClientOptions
+        @OptionGroup var options: ReportOptions
 
         private struct Deleted: Encodable {
             let id: BackupID
@@ -285,21 +279,20 @@ struct BackupCommand: AsyncParsableCommand {
         /// The files go before the record, so a denial must be known first. A gateway without this
         /// route has listed the backups only for the root key.
         private func requireRight(_ client: SignedClient) async throws {
-            struct Rights: Decodable { let actions: [String] }
-            let (path, action) = (AdminPaths.root + "/permissions", AdminAction.deleteBackup.name)
-            let response = try await client.send("GET", path)
+            let (route, action) = (adminAPI.permissions.show, AdminAction.deleteBackup.name)
+            let response = try await client.send(route)
             if response.status == 405 { return }
             try AdminBackupSource.check(response, of: client)
-            guard try client.decode(Rights.self, from: response, of: path).actions.contains(action)
+            guard try client.decode(response, of: route).actions.contains(action)
             else { throw CommandFailure("this key lacks \(action); nothing was deleted") }
         }
 
         private func delete() async throws {
             let id = try BackupID(parsing: id)
             let client = try options.client()
-            let record = try await client.jsonOfNewRoute(
-                "GET", AdminPaths.backups, as: BackupList.self
-            ).backups.first { $0.id == "\(id)" }
+            let record = try await client.call(adminAPI.backups.list).backups.first {
+                $0.id == "\(id)"
+            }
             guard record?.state != "running" else {
                 throw CommandFailure(
                     "backup \(id) is in progress; nothing was deleted. "
@@ -322,14 +315,14 @@ struct BackupCommand: AsyncParsableCommand {
                 }
             }
             if record != nil {
-                let response = try await client.send("DELETE", "\(AdminPaths.backups)/\(id)")
+                let response = try await client.send(adminAPI.backups.delete["\(id)"])
                 try AdminBackupSource.check(response, of: client)
             }
             var freed: Int?
             if let target, hadData { freed = await prune(target) }
             let deleted = Deleted(
                 id: id, filesDeleted: !keepFiles, recordDeleted: record != nil, freedBytes: freed)
-            if json { return try Terminal.sayJSON(deleted) }
+            if options.json { return try Terminal.sayJSON(deleted) }
             let parts = (keepFiles ? [] : ["files"]) + (record == nil ? [] : ["record", "pin"])
             Terminal.say("backup \(id) deleted: \(parts.joined(separator: ", "))")
             if let freed { Terminal.say("freed \(ByteSize.format(freed)) of data") }
@@ -362,7 +355,7 @@ struct BackupCommand: AsyncParsableCommand {
             let client = try options.client()
             try await reporting {
                 try AdminBackupSource.check(
-                    try await client.send("DELETE", AdminPaths.backupSchedule), of: client)
+                    try await client.send(adminAPI.backups.endSchedule), of: client)
             }
             Terminal.say("no scheduled backup is expected any more")
         }

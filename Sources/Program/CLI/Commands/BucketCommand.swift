@@ -15,21 +15,19 @@ struct BucketCommand: AsyncParsableCommand {
 
         @Option(help: "Only the buckets of this user.")
         var owner: String?
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var options: ClientOptions
+        @OptionGroup var options: ReportOptions
 
         func run() async throws {
             let client = try options.client()
             var buckets: [BucketReport] = []
             var next: String? = ""
             while let after = next {
-                let page = try await client.jsonOfNewRoute(
-                    "GET", AdminPaths.buckets(owner: owner, after: after), as: BucketList.self)
+                let page = try await client.call(
+                    adminAPI.buckets.list.with("after", after).with("owner", owner))
                 buckets += page.buckets
                 next = page.next.flatMap { $0 > after ? $0 : nil }
             }
-            if json { return try Terminal.sayJSON(BucketList(buckets: buckets)) }
+            if options.json { return try Terminal.sayJSON(BucketList(buckets: buckets)) }
             Terminal.say(BucketText.text(of: buckets))
         }
     }
@@ -49,22 +47,18 @@ struct BucketCommand: AsyncParsableCommand {
         var size: String?
         @Option(help: "The most objects, counting noncurrent versions, or none.")
         var objects: String?
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var options: ClientOptions
+        @OptionGroup var options: ReportOptions
 
         func validate() throws { _ = try changed(BucketQuota()) }
 
         func run() async throws {
             let client = try options.client()
-            var report = try await client.jsonOfNewRoute(
-                "GET", AdminPaths.bucket(bucket), as: BucketReport.self)
+            var report = try await client.call(adminAPI.buckets.show[bucket])
             if size != nil || objects != nil {
-                report = try await client.jsonOfNewRoute(
-                    "PUT", AdminPaths.quota(bucket), body: try changed(report.quota),
-                    as: BucketReport.self)
+                report = try await client.call(
+                    adminAPI.buckets.setQuota[bucket].sending(try changed(report.quota)))
             }
-            if json { return try Terminal.sayJSON(report) }
+            if options.json { return try Terminal.sayJSON(report) }
             Terminal.say(BucketText.text(of: [report]))
         }
 

@@ -22,13 +22,10 @@ struct DiskCommand: AsyncParsableCommand {
             discussion: "Exits with code 0 even if disks are down; `dstnode status` checks health.")
 
         @Argument(help: "A machine's NODE_ID, or one disk; all by default.") var name: String?
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var options: ClientOptions
+        @OptionGroup var options: ReportOptions
 
         func run() async throws {
-            let report = try await options.client().json(
-                "GET", AdminPaths.status, as: ClusterReport.self)
+            let report = try await options.client().call(adminAPI.cluster.status)
             try report.requireCurrent()
             let disks = (name.map(report.nodes(named:)) ?? report.nodes)
                 .filter { $0.role == "storage" && $0.membership != "left" }
@@ -36,7 +33,7 @@ struct DiskCommand: AsyncParsableCommand {
             if let name, disks.isEmpty {
                 throw CommandFailure("no machine or disk is named '\(name.printable)'")
             }
-            if json { return try Terminal.sayJSON(NodeList(nodes: disks)) }
+            if options.json { return try Terminal.sayJSON(NodeList(nodes: disks)) }
             Terminal.say(Self.table(of: disks))
             for disk in disks where disk.state == "up" {
                 for problem in disk.problems {

@@ -18,14 +18,11 @@ struct EncryptionCommand: AsyncParsableCommand {
             abstract: "Show which values decrypt the key ring, and which can be removed.",
             discussion: "Exits with code 2 if the gateway refuses requests because of its key.")
 
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var options: ClientOptions
+        @OptionGroup var options: ReportOptions
 
         func run() async throws {
             try EncryptionCommand.show(
-                try await options.client().jsonOfNewRoute(
-                    "GET", AdminPaths.encryption, as: EncryptionStatus.self), json: json)
+                try await options.client().call(adminAPI.encryption.show), json: options.json)
         }
     }
 
@@ -53,9 +50,7 @@ struct EncryptionCommand: AsyncParsableCommand {
     }
 
     static func export(_ options: ClientOptions) async throws -> Data {
-        try await options.client().jsonOfNewRoute(
-            "GET", AdminPaths.keyRing, as: ExportedKeyRing.self
-        ).file
+        try await options.client().call(adminAPI.encryption.exportRing).file
     }
 
     struct Adopt: AsyncParsableCommand {
@@ -70,9 +65,7 @@ struct EncryptionCommand: AsyncParsableCommand {
 
         @Flag(help: "Confirm that gateways without this key stop serving.")
         var force = false
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var options: ClientOptions
+        @OptionGroup var options: ReportOptions
 
         func validate() throws {
             guard force else {
@@ -83,8 +76,7 @@ struct EncryptionCommand: AsyncParsableCommand {
 
         func run() async throws {
             try EncryptionCommand.show(
-                try await options.client().jsonOfNewRoute(
-                    "POST", AdminPaths.adoptEncryptionKey, as: EncryptionStatus.self), json: json)
+                try await options.client().call(adminAPI.encryption.adopt), json: options.json)
         }
     }
 

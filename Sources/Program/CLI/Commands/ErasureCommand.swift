@@ -10,23 +10,6 @@ struct ErasureCommand: AsyncParsableCommand {
         subcommands: [Status.self, Change.self, Pause.self, Resume.self, Rate.self],
         defaultSubcommand: Status.self)
 
-    struct Options: ParsableArguments {
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var connection: ClientOptions
-
-        func post(_ path: String, _ body: (any Encodable)? = nil) async throws {
-            try show(
-                await connection.client().jsonOfNewRoute(
-                    "POST", path, body: body, as: ErasurePolicyReport.self))
-        }
-
-        func show(_ report: ErasurePolicyReport) throws {
-            if json { return try Terminal.sayJSON(report) }
-            Terminal.say(ErasurePolicyText.text(of: report))
-        }
-    }
-
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "status",
@@ -42,14 +25,13 @@ struct ErasureCommand: AsyncParsableCommand {
         var wait = false
         @Option(help: "How long --wait waits.")
         var timeout: DurationOption = "24h"
-        @OptionGroup var options: Options
+        @OptionGroup var options: ReportOptions
 
         func run() async throws {
             let end = try ContinuousClock.now + timeout.value(of: "--timeout")
-            let client = try options.connection.client()
+            let client = try options.client()
             func fetch() async throws -> ErasurePolicyReport {
-                try await client.jsonOfNewRoute(
-                    "GET", AdminPaths.erasure, as: ErasurePolicyReport.self)
+                try await client.call(adminAPI.erasure.show)
             }
             var (report, respondedAt, printed) = (try await fetch(), ContinuousClock.now, "")
             while wait, !report.conversion.isComplete, report.conversion.state != .idle,
@@ -65,7 +47,7 @@ struct ErasureCommand: AsyncParsableCommand {
                     if ContinuousClock.now >= min(end, respondedAt + Self.outageMax) { throw error }
                 }
             }
-            try options.show(report)
+            try options.show(result: report, text: ErasurePolicyText.text)
             guard wait, !report.conversion.isComplete else { return }
             throw CommandFailure(
                 report.conversion.state == .idle
@@ -90,12 +72,13 @@ struct ErasureCommand: AsyncParsableCommand {
         var bucket: String?
         @Flag(help: "Accept a profile that does not survive the loss of one machine or zone.")
         var force = false
-        @OptionGroup var options: Options
+        @OptionGroup var options: ReportOptions
 
         func run() async throws {
-            try await options.post(
-                AdminPaths.erasure + (force ? "?force" : ""),
-                ErasurePolicyChange(profile: profile, bucket: bucket))
+            try await options.show(
+                adminAPI.erasure.set.with("force", if: force).sending(
+                    ErasurePolicyChange(profile: profile, bucket: bucket)),
+                text: ErasurePolicyText.text)
         }
     }
 
@@ -104,9 +87,11 @@ struct ErasureCommand: AsyncParsableCommand {
             commandName: "pause",
             abstract: "Pause conversion. New objects still use their bucket's profile.")
 
-        @OptionGroup var options: Options
+        @OptionGroup var options: ReportOptions
 
-        func run() async throws { try await options.post(AdminPaths.pauseConversion) }
+        func run() async throws {
+            try await options.show(adminAPI.erasure.pause, text: ErasurePolicyText.text)
+        }
     }
 
     struct Resume: AsyncParsableCommand {
@@ -114,9 +99,11 @@ struct ErasureCommand: AsyncParsableCommand {
             commandName: "resume",
             abstract: "Resume conversion, and retry skipped objects now.")
 
-        @OptionGroup var options: Options
+        @OptionGroup var options: ReportOptions
 
-        func run() async throws { try await options.post(AdminPaths.resumeConversion) }
+        func run() async throws {
+            try await options.show(adminAPI.erasure.resume, text: ErasurePolicyText.text)
+        }
     }
 
     struct Rate: AsyncParsableCommand {
@@ -126,10 +113,12 @@ struct ErasureCommand: AsyncParsableCommand {
 
         @Argument(help: "A size, such as 200MiB, or unlimited. A new cluster has 64MiB.")
         var rate: String
-        @OptionGroup var options: Options
+        @OptionGroup var options: ReportOptions
 
         func run() async throws {
-            try await options.post(AdminPaths.conversionRate, ConversionRate(rate: rate))
+            try await options.show(
+                adminAPI.erasure.setRate.sending(ConversionRate(rate: rate)),
+                text: ErasurePolicyText.text)
         }
     }
 }

@@ -16,9 +16,7 @@ struct FsckCommand: AsyncParsableCommand {
     var deep = false
     @Flag(help: "Only list the objects that are known to be damaged.")
     var damaged = false
-    @Flag(help: "Print JSON.")
-    var json = false
-    @OptionGroup var options: ClientOptions
+    @OptionGroup var options: ReportOptions
 
     func validate() throws {
         if deep, damaged { throw ValidationError("--deep and --damaged exclude each other") }
@@ -30,7 +28,7 @@ struct FsckCommand: AsyncParsableCommand {
         if damaged { return try show(try await run.damagedObjects()) }
         let result = try await run.check(isDeep: deep)
         Terminal.endProgress()
-        if json {
+        if options.json {
             try Terminal.sayJSON(result)
         } else {
             Terminal.say(CensusText.lines(of: result).joined(separator: "\n"))
@@ -39,7 +37,7 @@ struct FsckCommand: AsyncParsableCommand {
     }
 
     private func show(_ objects: [DamagedObject]) throws {
-        if json {
+        if options.json {
             try Terminal.sayJSON(["damagedObjects": objects])
         } else {
             for object in objects { Terminal.say(CensusText.line(of: object)) }

@@ -24,9 +24,9 @@ struct FsckRun {
     init(client: SignedClient) { self.client = client }
 
     mutating func check(isDeep: Bool) async throws -> FsckResult {
-        let start: FsckProgress = try await request("POST", AdminPaths.fsck)
+        let start: FsckProgress = try await request(adminAPI.fsck.start)
         try await census(start)
-        let now: FsckProgress = try await request("GET", AdminPaths.fsck)
+        let now: FsckProgress = try await request(adminAPI.fsck.show)
         // Both walk all ranges, which a damaged one would end.
         if isDeep, now.damage == nil { try await readCopies() }
         let end = try await repairs(request: start.request)
@@ -40,7 +40,7 @@ struct FsckRun {
         var cursor: String?
         repeat {
             let page: DamagedPage = try await request(
-                "POST", AdminPaths.fsckDamaged, FsckCursor(cursor))
+                adminAPI.fsck.damaged.sending(FsckCursor(cursor)))
             objects += page.objects
             cursor = page.next
         } while cursor != nil
@@ -52,7 +52,7 @@ struct FsckRun {
         var (marks, changed) = ([UInt64](), ContinuousClock.now)
         while !waiting.isEmpty {
             try await Task.sleep(for: Self.pollPause)
-            let progress: FsckProgress = try await request("GET", AdminPaths.fsck)
+            let progress: FsckProgress = try await request(adminAPI.fsck.show)
             var (checked, left, any): (UInt64, UInt64, UInt64) = (0, 0, 0)
             for (name, range) in progress.ranges {
                 any += range.checkedObjects ?? 0
@@ -86,7 +86,7 @@ struct FsckRun {
         var cursor: String?
         repeat {
             let page: DeepCheckPage = try await request(
-                "POST", AdminPaths.fsckDeep, FsckCursor(cursor))
+                adminAPI.fsck.deep.sending(FsckCursor(cursor)))
             result.add(page)
             objects += page.objects
             unknown += page.unknownCopies
@@ -103,7 +103,7 @@ struct FsckRun {
         var (least, most, changed) = (UInt64.max, UInt64(0), ContinuousClock.now)
         var comparedRows: UInt64?
         while true {
-            let progress: FsckProgress = try await request("GET", AdminPaths.fsck)
+            let progress: FsckProgress = try await request(adminAPI.fsck.show)
             let left = progress.ranges.values.reduce(0) { $0 + $1.repairsLeft }
             var work = left
             for (name, newest) in inFlight {
@@ -141,13 +141,12 @@ struct FsckRun {
 
     /// Once the check has begun, it outlasts a short outage: every request may be repeated.
     private mutating func request<Answer: Decodable>(
-        _ method: String, _ path: String, _ body: FsckCursor? = nil
+        _ route: AdminRoute<NoBody, Answer>
     ) async throws -> Answer {
         let end = ContinuousClock.now + Self.retryTimeout
         while true {
             do {
-                let answer = try await client.jsonOfNewRoute(
-                    method, path, body: body, as: Answer.self)
+                let answer = try await client.call(route)
                 hasResponded = true
                 return answer
             } catch {

@@ -19,15 +19,10 @@ struct HoldCommand: AsyncParsableCommand {
             abstract: "Show whether the cluster is on hold, and why.",
             discussion: "Exits with code 0 even on hold; `dstnode status` checks health.")
 
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var options: ClientOptions
+        @OptionGroup var options: ReportOptions
 
         func run() async throws {
-            let status = try await options.client().jsonOfNewRoute(
-                "GET", AdminPaths.hold, as: HoldStatus.self)
-            if json { return try Terminal.sayJSON(status) }
-            Terminal.say(HoldText.text(of: status))
+            try await options.show(adminAPI.hold.show, text: HoldText.text)
         }
     }
 
@@ -44,9 +39,7 @@ struct HoldCommand: AsyncParsableCommand {
                 the newer one are removed permanently, and its changes are lost.
                 """)
         var acceptRollback = false
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var options: ClientOptions
+        @OptionGroup var options: ReportOptions
 
         func validate() throws {
             if acceptRollback, reason != nil {
@@ -55,11 +48,10 @@ struct HoldCommand: AsyncParsableCommand {
         }
 
         func run() async throws {
-            let status = try await options.client().jsonOfNewRoute(
-                "POST", acceptRollback ? AdminPaths.acceptRollback : AdminPaths.hold,
-                body: acceptRollback ? nil : NewHold(reason: reason), as: HoldStatus.self)
-            if json { return try Terminal.sayJSON(status) }
-            Terminal.say(HoldText.text(of: status))
+            try await options.show(
+                acceptRollback
+                    ? adminAPI.hold.acceptRollback
+                    : adminAPI.hold.set.sending(NewHold(reason: reason)), text: HoldText.text)
         }
     }
 
@@ -72,15 +64,10 @@ struct HoldCommand: AsyncParsableCommand {
                 After a restore, recovery or rollback, run `dstnode salvage` first.
                 """)
 
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var options: ClientOptions
+        @OptionGroup var options: ReportOptions
 
         func run() async throws {
-            let release = try await options.client().jsonOfNewRoute(
-                "DELETE", AdminPaths.hold, as: ReleasedHold.self)
-            if json { return try Terminal.sayJSON(release) }
-            Terminal.say(HoldText.text(of: release))
+            try await options.show(adminAPI.hold.release, text: HoldText.text)
         }
     }
 }

@@ -32,9 +32,7 @@ struct KeyCommand: AsyncParsableCommand {
             help: ArgumentHelp(
                 "How long it works, such as 90d. Default: no limit.", valueName: "duration"))
         var expires: DurationOption?
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var options: ClientOptions
+        @OptionGroup var options: ReportOptions
 
         func validate() throws { try user.map(UserCommand.check) }
 
@@ -44,11 +42,11 @@ struct KeyCommand: AsyncParsableCommand {
                 expiresSeconds: try expires.map { try KeyCommand.seconds($0, of: "--expires") },
                 policy: try restriction.document())
             wish.iamUser = iamUser
-            try Self.show(try await create(wish, by: try options.client()), json: json)
+            try Self.show(try await create(wish, by: try options.client()), json: options.json)
         }
 
         static func show(_ created: CreatedAccessKey, json: Bool) throws {
-            if json {
+            if options.json {
                 try Terminal.sayJSON(created)
             } else {
                 Terminal.say("export AWS_ACCESS_KEY_ID=\(created.id)")
@@ -61,14 +59,12 @@ struct KeyCommand: AsyncParsableCommand {
         ) async throws -> CreatedAccessKey {
             // On the old route, release 0.1.0 would ignore these and create an unrestricted key.
             if user != nil || iamUser != nil || wish.policy != nil {
-                return try await client.jsonOfNewRoute(
-                    "POST", AdminPaths.keys(ofUser: user ?? UserName.builtIn), body: wish,
-                    as: CreatedAccessKey.self)
+                return try await client.call(
+                    adminAPI.users.createKey[user ?? UserName.builtIn].sending(wish))
             }
-            let created = try await client.json(
-                "POST", AdminPaths.keys, body: wish, as: CreatedAccessKey.self)
+            let created = try await client.call(adminAPI.keys.create.sending(wish))
             if wish.expiresSeconds != nil, created.expiresMilliseconds == nil {
-                try await client.checked("DELETE", AdminPaths.key(created.id))
+                try await client.call(adminAPI.keys.delete[created.id])
                 throw CommandFailure("the gateway does not support --expires: upgrade it")
             }
             return created
@@ -84,8 +80,7 @@ struct KeyCommand: AsyncParsableCommand {
         @OptionGroup var options: ClientOptions
 
         func run() async throws {
-            let found = try await options.client().jsonOfNewRoute(
-                "GET", AdminPaths.policy(ofKey: id), as: AccessKeyPolicy.self)
+            let found = try await options.client().call(adminAPI.users.keyPolicy[id])
             guard let policy = found.policy else {
                 throw CommandFailure("the key has no policy: it has all rights of its user")
             }
@@ -99,14 +94,11 @@ struct KeyCommand: AsyncParsableCommand {
             abstract: "List the access keys.",
             discussion: "USER is the account, or ACCOUNT/NAME for the key of an IAM user.")
 
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var options: ClientOptions
+        @OptionGroup var options: ReportOptions
 
         func run() async throws {
-            let list = try await options.client().json(
-                "GET", AdminPaths.keys, as: AccessKeyList.self)
-            if json { return try Terminal.sayJSON(list) }
+            let list = try await options.client().call(adminAPI.keys.list)
+            if options.json { return try Terminal.sayJSON(list) }
             var table = TextTable([
                 "KEY", "STATE", "CREATED", "EXPIRES", "USED", "USER", "POLICY", "LABEL",
             ])
@@ -154,13 +146,12 @@ struct KeyCommand: AsyncParsableCommand {
 
         func run() async throws {
             guard let delay else {
-                try await options.client().checked("DELETE", AdminPaths.expiry(id))
+                try await options.client().call(adminAPI.keys.clearExpiry[id])
                 return
             }
             let expiry = AccessKeyExpiry(
                 expiresSeconds: try KeyCommand.seconds(delay, of: "--in"))
-            try await options.client().checked(
-                "PUT", AdminPaths.expiry(id), body: expiry)
+            try await options.client().call(adminAPI.keys.setExpiry[id].sending(expiry))
         }
     }
 
@@ -181,7 +172,7 @@ struct KeyCommand: AsyncParsableCommand {
         @OptionGroup var options: ClientOptions
 
         func run() async throws {
-            try await options.client().checked("POST", AdminPaths.disable(id))
+            try await options.client().call(adminAPI.keys.disable[id])
         }
     }
 
@@ -193,7 +184,7 @@ struct KeyCommand: AsyncParsableCommand {
         @OptionGroup var options: ClientOptions
 
         func run() async throws {
-            try await options.client().checked("POST", AdminPaths.enable(id))
+            try await options.client().call(adminAPI.keys.enable[id])
         }
     }
 
@@ -205,7 +196,7 @@ struct KeyCommand: AsyncParsableCommand {
         @OptionGroup var options: ClientOptions
 
         func run() async throws {
-            try await options.client().checked("DELETE", AdminPaths.key(id))
+            try await options.client().call(adminAPI.keys.delete[id])
         }
     }
 
@@ -222,8 +213,7 @@ struct KeyCommand: AsyncParsableCommand {
         @OptionGroup var options: ClientOptions
 
         func run() async throws {
-            let done = try await options.client().json(
-                "POST", AdminPaths.reseal, as: ResealedAccessKeys.self)
+            let done = try await options.client().call(adminAPI.keys.reseal)
             Terminal.say("\(done.count) re-encrypted")
             guard done.unreadable.isEmpty else {
                 Terminal.complain(

@@ -26,16 +26,15 @@ struct NodeCommand: AsyncParsableCommand {
             abstract: "List the nodes with their state, usage and version.",
             discussion: "Exits with code 0 even if nodes are down; `dstnode status` checks health.")
 
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var options: ClientOptions
+        @OptionGroup var options: ReportOptions
 
         func run() async throws {
-            let report = try await options.client().json(
-                "GET", AdminPaths.status, as: ClusterReport.self)
+            let report = try await options.client().call(adminAPI.cluster.status)
             try report.requireCurrent()
             let nodes = report.nodes
-            if json { return try Terminal.sayJSON(NodeList(nodes: NodeTable.sorted(nodes))) }
+            if options.json {
+                return try Terminal.sayJSON(NodeList(nodes: NodeTable.sorted(nodes)))
+            }
             Terminal.say(NodeTable.text(of: nodes, withVersions: true))
         }
     }
@@ -49,7 +48,7 @@ struct NodeCommand: AsyncParsableCommand {
         @OptionGroup var options: ClientOptions
 
         func run() async throws {
-            try await options.client().checked("POST", AdminPaths.node(name) + "/undrain")
+            try await options.client().call(adminAPI.cluster.undrain[name])
         }
     }
 
@@ -72,10 +71,9 @@ struct NodeCommand: AsyncParsableCommand {
         @OptionGroup var options: ClientOptions
 
         func run() async throws {
-            let query = ((chunksOnly ? ["chunks-only"] : []) + (force ? ["force"] : [])).joined(
-                separator: "&")
-            try await options.client().checked(
-                "POST", AdminPaths.node(name) + "/remove" + (query.isEmpty ? "" : "?" + query))
+            try await options.client().call(
+                adminAPI.cluster.remove[name].with("chunks-only", if: chunksOnly).with(
+                    "force", if: force))
         }
     }
 }
@@ -101,13 +99,12 @@ struct DrainCommand: AsyncParsableCommand {
     func run() async throws {
         let timeout = try wait.value(of: "--wait")
         let client = try options.client()
-        try await client.checked(
-            "POST", AdminPaths.node(name) + "/drain" + (chunksOnly ? "?chunks-only" : ""))
+        try await client.call(adminAPI.cluster.drain[name].with("chunks-only", if: chunksOnly))
         let end = ContinuousClock.now + timeout
         var last = -1
         var draining = 1
         while true {
-            let report = try await client.json("GET", AdminPaths.status, as: ClusterReport.self)
+            let report = try await client.call(adminAPI.cluster.status)
             try report.requireCurrent()
             let nodes = report.nodes(named: name).filter { $0.membership == "draining" }
             let partitions = nodes.reduce(0) { $0 + $1.partitions }

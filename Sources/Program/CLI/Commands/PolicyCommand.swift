@@ -44,9 +44,7 @@ struct PolicyCommand: AsyncParsableCommand {
                 "The value of a condition key, such as aws:SourceIp=10.1.2.3. Repeatable.",
                 valueName: "key=value"))
         var condition: [String] = []
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var options: ClientOptions
+        @OptionGroup var options: ReportOptions
 
         func validate() throws {
             let isNamed = (user ?? iamUser ?? role) != nil
@@ -78,9 +76,8 @@ struct PolicyCommand: AsyncParsableCommand {
             question.accessKey = key
             question.sessionPolicy = try sessionPolicy.map(KeyRestriction.read)
             question.conditions = try conditions()
-            let answer = try await options.client().jsonOfNewRoute(
-                "POST", AdminPaths.explainPolicy, body: question, as: PolicyExplanation.self)
-            if json { return try Terminal.sayJSON(answer) }
+            let answer = try await options.client().call(adminAPI.policy.explain.sending(question))
+            if options.json { return try Terminal.sayJSON(answer) }
             let caller = answer.principal ?? answer.user ?? "an anonymous client"
             let lines = ["\(answer.action) on \(answer.resource) as \(caller)", answer.reason]
             for line in lines + answer.notes { Terminal.say(line.printable) }

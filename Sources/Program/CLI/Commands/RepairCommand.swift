@@ -31,7 +31,7 @@ struct RepairCommand: AsyncParsableCommand {
         func run() async throws {
             let client = try options.client()
             func fetch() async throws -> RepairReport {
-                try await client.jsonOfNewRoute("GET", AdminPaths.repair, as: RepairReport.self)
+                try await client.call(adminAPI.repair.show)
             }
             var report = try await fetch()
             try show(report)

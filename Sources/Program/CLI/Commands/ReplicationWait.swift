@@ -22,8 +22,7 @@ struct ReplicationWait {
             printed = change.lines
             try await Task.sleep(for: .seconds(1))
             do {
-                settings = try await client.json(
-                    "GET", AdminPaths.settings, as: ClusterSettings.self)
+                settings = try await client.call(adminAPI.settings.show)
                 respondedAt = .now
             } catch {
                 guard ContinuousClock.now >= min(end, respondedAt + Self.outageMax) else {

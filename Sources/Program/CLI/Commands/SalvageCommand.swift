@@ -23,23 +23,20 @@ struct SalvageCommand: AsyncParsableCommand {
     var dryRun = false
     @Option(help: "Bucket for the copies; created if it does not exist. Default: lost-found.")
     var bucket: String?
-    @Flag(help: "Print JSON.")
-    var json = false
-    @OptionGroup var options: ClientOptions
+    @OptionGroup var options: ReportOptions
 
     func run() async throws {
         let client = try options.client()
-        var page = try await client.jsonOfNewRoute(
-            "POST", AdminPaths.salvage, body: NewSalvage(bucket: bucket, dryRun: dryRun),
-            as: SalvagePage.self)
+        var page = try await client.call(
+            adminAPI.salvage.start.sending(NewSalvage(bucket: bucket, dryRun: dryRun)))
         var received = 0
         // The list has no bound, so the JSON document is written as the objects come.
-        if json { Terminal.say(#"{"objects": ["#) }
+        if options.json { Terminal.say(#"{"objects": ["#) }
         while true {
             Terminal.endProgress()
             for object in page.objects {
                 Terminal.say(
-                    json
+                    options.json
                         ? (received == 0 ? " " : ",") + (try Self.encode(object))
                         : Self.line(object))
                 received += 1
@@ -59,15 +56,15 @@ struct SalvageCommand: AsyncParsableCommand {
     private func poll(_ client: SignedClient, _ request: SalvagePoll) async throws -> SalvagePage {
         let end = ContinuousClock.now + Self.searchTimeout
         while true {
-            let page = try await client.json(
-                "POST", AdminPaths.salvagePoll, body: request, as: SalvagePage.self)
+            let page = try await client.call(adminAPI.salvage.poll.sending(request))
             guard page.state == .unknown, ContinuousClock.now < end else { return page }
             try await Task.sleep(for: Self.searchPause)
         }
     }
 
     private func finish(_ summary: SalvageSummary) throws {
-        Terminal.say(json ? #"], "summary": \#(try Self.encode(summary))}"# : Self.totals(summary))
+        Terminal.say(
+            options.json ? #"], "summary": \#(try Self.encode(summary))}"# : Self.totals(summary))
         var problems = summary.skippedNodes.sorted { $0.key < $1.key }.map { node, reason in
             "storage node \(node) was not scanned (\(reason)): objects may be missing or "
                 + "incomplete. Start it and run `dstnode salvage` again"

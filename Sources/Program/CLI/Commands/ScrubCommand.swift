@@ -24,14 +24,11 @@ struct ScrubCommand: AsyncParsableCommand {
                 """)
 
         @Argument(help: "NODE_ID or UUID of a storage node; all by default.") var name: String?
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var options: ClientOptions
+        @OptionGroup var options: ReportOptions
 
         func run() async throws {
-            let report = try await options.client().jsonOfNewRoute(
-                "POST", AdminPaths.scrub(of: name), as: ScrubReport.self)
-            if json {
+            let report = try await options.client().call(adminAPI.scrub.start[name])
+            if options.json {
                 try Terminal.sayJSON(report)
             } else {
                 Terminal.say(ScrubText.text(of: report))
@@ -47,15 +44,10 @@ struct ScrubCommand: AsyncParsableCommand {
             discussion: "Exits with code 0 even if nodes are down; `dstnode status` checks health.")
 
         @Argument(help: "NODE_ID or UUID of a storage node; all by default.") var name: String?
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var options: ClientOptions
+        @OptionGroup var options: ReportOptions
 
         func run() async throws {
-            let report = try await options.client().jsonOfNewRoute(
-                "GET", AdminPaths.scrub(of: name), as: ScrubReport.self)
-            if json { return try Terminal.sayJSON(report) }
-            Terminal.say(ScrubText.text(of: report))
+            try await options.show(adminAPI.scrub.show[name], text: ScrubText.text)
         }
     }
 }

@@ -14,15 +14,10 @@ struct SettingsCommand: AsyncParsableCommand {
             commandName: "show",
             abstract: "Show the settings that apply to the whole cluster.")
 
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var options: ClientOptions
+        @OptionGroup var options: ReportOptions
 
         func run() async throws {
-            let settings = try await options.client().jsonOfNewRoute(
-                "GET", AdminPaths.settings, as: ClusterSettings.self)
-            if json { return try Terminal.sayJSON(settings) }
-            Terminal.say(SettingsText.text(of: settings))
+            try await options.show(adminAPI.settings.show, text: SettingsText.text)
         }
     }
 
@@ -53,22 +48,19 @@ struct SettingsCommand: AsyncParsableCommand {
         var wait: DurationOption = "1h"
         @Flag(help: "Lower REPLICATION_FACTOR although that deletes copies.")
         var force: Bool = false
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var options: ClientOptions
+        @OptionGroup var options: ReportOptions
 
         func run() async throws {
             let timeout = try wait.value(of: "--wait")
             let client = try options.client()
             let change = SettingChange(name: name, value: value, force: force ? true : nil)
-            var settings = try await client.jsonOfNewRoute(
-                "POST", AdminPaths.settings, body: change, as: ClusterSettings.self)
+            var settings = try await client.call(adminAPI.settings.set.sending(change))
             let isFactor = change.canonicalName == "REPLICATION_FACTOR"
             if isFactor {
-                settings = try await ReplicationWait(client: client, isJSON: json)
+                settings = try await ReplicationWait(client: client, isJSON: options.json)
                     .run(from: settings, atMost: timeout)
             }
-            if json {
+            if options.json {
                 try Terminal.sayJSON(settings)
             } else {
                 Terminal.say(SettingsText.text(of: settings))

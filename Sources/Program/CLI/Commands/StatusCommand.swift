@@ -15,14 +15,11 @@ struct StatusCommand: AsyncParsableCommand {
             """
     )
 
-    @Flag(help: "Print JSON.")
-    var json = false
-    @OptionGroup var options: ClientOptions
+    @OptionGroup var options: ReportOptions
 
     func run() async throws {
-        let report = try await options.client().json(
-            "GET", AdminPaths.status, as: ClusterReport.self)
-        if json {
+        let report = try await options.client().call(adminAPI.cluster.status)
+        if options.json {
             try Terminal.sayJSON(report)
         } else if Terminal.isOutputInteractive {
             // Scripts get a terminal from `docker exec -t`, so the report ends as in a pipe.

@@ -33,9 +33,7 @@ struct TokenCommand: AsyncParsableCommand {
         var expires: DurationOption = "24h"
         @Option(help: "A description, at most 64 characters.")
         var label = ""
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var options: ClientOptions
+        @OptionGroup var options: ReportOptions
 
         func validate() throws {
             guard let role = NodeRole(rawValue: role), role != .coordinator else {
@@ -51,9 +49,9 @@ struct TokenCommand: AsyncParsableCommand {
 
         func run() async throws {
             let seconds = try expires.value(of: "--expires").components.seconds
-            let created = try await TokenDesk(options).create(
+            let created = try await TokenDesk(options.connection).create(
                 NewJoinToken(role: role, expiresSeconds: Int(seconds), label: label))
-            if json { try Terminal.sayJSON(created) } else { Terminal.say(created.token) }
+            if options.json { try Terminal.sayJSON(created) } else { Terminal.say(created.token) }
         }
     }
 
@@ -62,13 +60,11 @@ struct TokenCommand: AsyncParsableCommand {
             commandName: "list",
             abstract: "List the join tokens; tokens are deleted a month after they expire.")
 
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var options: ClientOptions
+        @OptionGroup var options: ReportOptions
 
         func run() async throws {
-            let list = try await TokenDesk(options).list()
-            if json { return try Terminal.sayJSON(list) }
+            let list = try await TokenDesk(options.connection).list()
+            if options.json { return try Terminal.sayJSON(list) }
             var table = TextTable(["TOKEN", "ROLE", "STATE", "CREATED", "EXPIRES", "LABEL"])
             for token in list.tokens {
                 table.append([

@@ -17,15 +17,10 @@ struct UpgradeCommand: AsyncParsableCommand {
             commandName: "status",
             abstract: "Show the active feature version and the binary that each node runs.")
 
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var options: ClientOptions
+        @OptionGroup var options: ReportOptions
 
         func run() async throws {
-            let report = try await options.client().jsonOfNewRoute(
-                "GET", AdminPaths.upgrade, as: UpgradeReport.self)
-            if json { return try Terminal.sayJSON(report) }
-            Terminal.say(UpgradeText.text(of: report))
+            try await options.show(adminAPI.upgrade.show, text: UpgradeText.text)
         }
     }
 
@@ -38,15 +33,10 @@ struct UpgradeCommand: AsyncParsableCommand {
                 pending.
                 """)
 
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var options: ClientOptions
+        @OptionGroup var options: ReportOptions
 
         func run() async throws {
-            let report = try await options.client().jsonOfNewRoute(
-                "POST", AdminPaths.finalizeUpgrade, as: UpgradeReport.self)
-            if json { return try Terminal.sayJSON(report) }
-            Terminal.say(UpgradeText.text(of: report))
+            try await options.show(adminAPI.upgrade.finalize, text: UpgradeText.text)
         }
     }
 }

@@ -21,9 +21,7 @@ extension UserCommand {
         var requests: String?
         @Option(help: "Bytes per second of uploads, downloads and copies (50MiB), or none.")
         var bandwidth: String?
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var options: ClientOptions
+        @OptionGroup var options: ReportOptions
 
         func validate() throws {
             try UserCommand.check(name)
@@ -34,14 +32,13 @@ extension UserCommand {
 
         func run() async throws {
             let (client, change) = (try options.client(), try change())
-            let path = AdminPaths.limits(ofUser: name)
-            var user = try await client.jsonOfNewRoute("GET", path, as: UserReport.self)
+            var user = try await client.call(adminAPI.limits.show[name])
             if change != AccountLimitsChange() {
-                user = try await client.jsonOfNewRoute(
-                    "PUT", path, body: change.applied(to: user.limits ?? AccountLimits()),
-                    as: UserReport.self)
+                user = try await client.call(
+                    adminAPI.limits.set[name].sending(
+                        change.applied(to: user.limits ?? AccountLimits())))
             }
-            if json { return try Terminal.sayJSON(user) }
+            if options.json { return try Terminal.sayJSON(user) }
             var table = TextTable(["USER", "STORED", "LIMITS"])
             table.append([user.name, user.storedText, user.limitsText])
             Terminal.say(table.text)

@@ -24,17 +24,15 @@ struct UserCommand: AsyncParsableCommand {
         var email: String?
         @Flag(help: "Accept the name of a deleted user, with all that is still granted to it.")
         var reuseName = false
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var options: ClientOptions
+        @OptionGroup var options: ReportOptions
 
         func validate() throws { try UserCommand.check(name) }
 
         func run() async throws {
-            let user = try await options.client().jsonOfNewRoute(
-                "POST", AdminPaths.users,
-                body: NewUser(name: name, email: email, reuseName: reuseName), as: UserReport.self)
-            if json { try Terminal.sayJSON(user) }
+            let user = try await options.client().call(
+                adminAPI.users.create.sending(
+                    NewUser(name: name, email: email, reuseName: reuseName)))
+            if options.json { try Terminal.sayJSON(user) }
         }
     }
 
@@ -42,14 +40,11 @@ struct UserCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "list", abstract: "List the users.")
 
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var options: ClientOptions
+        @OptionGroup var options: ReportOptions
 
         func run() async throws {
-            let list = try await options.client().jsonOfNewRoute(
-                "GET", AdminPaths.usersWithUsage, as: UserList.self)
-            if json { return try Terminal.sayJSON(list) }
+            let list = try await options.client().call(adminAPI.users.list.with("usage", "true"))
+            if options.json { return try Terminal.sayJSON(list) }
             var table = TextTable([
                 "USER", "STATE", "CREATED", "KEYS", "BUCKETS", "EMAIL", "ID", "STORED", "LIMITS",
             ])
@@ -79,7 +74,7 @@ struct UserCommand: AsyncParsableCommand {
         func validate() throws { try UserCommand.check(name) }
 
         func run() async throws {
-            try await options.client().sendToNewRoute("POST", AdminPaths.user(name) + "/disable")
+            try await options.client().call(adminAPI.users.disable[name])
         }
     }
 
@@ -93,7 +88,7 @@ struct UserCommand: AsyncParsableCommand {
         func validate() throws { try UserCommand.check(name) }
 
         func run() async throws {
-            try await options.client().sendToNewRoute("POST", AdminPaths.user(name) + "/enable")
+            try await options.client().call(adminAPI.users.enable[name])
         }
     }
 
@@ -108,7 +103,7 @@ struct UserCommand: AsyncParsableCommand {
         func validate() throws { try UserCommand.check(name) }
 
         func run() async throws {
-            try await options.client().sendToNewRoute("DELETE", AdminPaths.user(name))
+            try await options.client().call(adminAPI.users.delete[name])
         }
     }
 

@@ -14,12 +14,11 @@ extension MigrateCommand {
         @Flag(help: "Wait for the first pass after `start`, or for a pending `finish` or `cancel`.")
         var wait = false
         @OptionGroup var waiting: MigrationWait.Options
-        @OptionGroup var options: Options
+        @OptionGroup var options: ReportOptions
 
         func run() async throws {
-            let client = try options.connection.client()
-            let status = try await client.jsonOfNewRoute(
-                "GET", AdminPaths.migration, as: MigrationStatus.self)
+            let client = try options.client()
+            let status = try await client.call(adminAPI.migration.show)
             guard wait else { return try MigrationText.show(status, isJSON: options.json) }
             let goal: MigrationGoal =
                 switch status.state {
@@ -39,11 +38,10 @@ extension MigrateCommand {
             abstract: "List the versions and buckets that could not be copied, with the reasons.",
             discussion: "Each pass retries them. Exits with code 0 even if there are some.")
 
-        @OptionGroup var options: Options
+        @OptionGroup var options: ReportOptions
 
         func run() async throws {
-            let list = try await options.connection.client().jsonOfNewRoute(
-                "GET", AdminPaths.migrationFailures, as: MigrationFailureList.self)
+            let list = try await options.client().call(adminAPI.migration.failures)
             if options.json { return try Terminal.sayJSON(list) }
             Terminal.say(MigrationText.text(of: list))
         }
@@ -54,9 +52,9 @@ extension MigrateCommand {
             commandName: "pause",
             abstract: "Pause copying. Gateways still read from the source for clients.")
 
-        @OptionGroup var options: Options
+        @OptionGroup var options: ReportOptions
 
-        func run() async throws { try await options.post(AdminPaths.pauseMigration) }
+        func run() async throws { try await options.post(adminAPI.migration.pause) }
     }
 
     struct Resume: AsyncParsableCommand {
@@ -65,13 +63,13 @@ extension MigrateCommand {
             abstract: "Resume copying, or change the limits of a running migration.")
 
         @OptionGroup var limits: Limits
-        @OptionGroup var options: Options
+        @OptionGroup var options: ReportOptions
 
         func run() async throws {
             try await options.post(
-                AdminPaths.resumeMigration,
-                MigrationResume(
-                    bytesPerSecond: limits.bytesPerSecond(), concurrency: limits.concurrency))
+                adminAPI.migration.resume.sending(
+                    MigrationResume(
+                        bytesPerSecond: limits.bytesPerSecond(), concurrency: limits.concurrency)))
         }
     }
 
@@ -91,14 +89,14 @@ extension MigrateCommand {
         @Flag(help: "Finish although MinIO may hide keys behind objects that have a folder's name.")
         var acceptHiddenKeys = false
         @OptionGroup var waiting: MigrationWait.Options
-        @OptionGroup var options: Options
+        @OptionGroup var options: ReportOptions
 
         func run() async throws {
             // A gateway of release 0.3.0 refuses the second field.
             let request = MigrationFinish(
                 acceptFailures: acceptFailures, acceptHiddenKeys: acceptHiddenKeys ? true : nil)
             try await options.post(
-                AdminPaths.finishMigration, request,
+                adminAPI.migration.finish.sending(request),
                 until: [.finished(acceptsFailures: acceptFailures)], waiting)
         }
     }
@@ -117,32 +115,30 @@ extension MigrateCommand {
         @Flag(help: "Do not ask for confirmation.")
         var yes = false
         @OptionGroup var waiting: MigrationWait.Options
-        @OptionGroup var options: Options
+        @OptionGroup var options: ReportOptions
 
         func run() async throws {
             if !yes {
                 Terminal.complain(Self.consequence)
                 try Terminal.confirm("end the migration")
             }
-            try await options.post(AdminPaths.cancelMigration, until: [.cancelled], waiting)
+            try await options.post(adminAPI.migration.cancel, until: [.cancelled], waiting)
         }
     }
 }
 
-extension MigrateCommand.Options {
-    func post(_ path: String, _ body: (any Encodable)? = nil) async throws {
-        let status = try await connection.client().jsonOfNewRoute(
-            "POST", path, body: body, as: MigrationStatus.self)
+extension ReportOptions {
+    func post(_ route: AdminRoute<NoBody, MigrationStatus>) async throws {
+        let status = try await connection.client().call(route)
         try MigrationText.show(status, isJSON: json)
     }
 
     func post(
-        _ path: String, _ body: (any Encodable)? = nil, until goals: [MigrationGoal],
+        _ route: AdminRoute<NoBody, MigrationStatus>, until goals: [MigrationGoal],
         _ waiting: MigrationWait.Options
     ) async throws {
         let client = try connection.client()
-        let status = try await client.jsonOfNewRoute(
-            "POST", path, body: body, as: MigrationStatus.self)
+        let status = try await client.call(route)
         try await MigrationWait(from: status, client: client, options: waiting, isJSON: json)
             .run(until: goals)
     }

@@ -35,7 +35,7 @@ extension MigrateCommand {
         @Flag(help: "Only report sizes, whether they fit, and what cannot be carried over.")
         var dryRun = false
         @OptionGroup var waiting: MigrationWait.Options
-        @OptionGroup var options: Options
+        @OptionGroup var options: ReportOptions
 
         func validate() throws {
             if dryRun, wait { throw ValidationError("--dry-run and --wait exclude each other") }
@@ -45,11 +45,12 @@ extension MigrateCommand {
             let request = try request()
             if dryRun {
                 var survey = MigrateDryRun(
-                    client: try options.connection.client(), request: request, isJSON: options.json)
+                    client: try options.client(), request: request, isJSON: options.json)
                 return try await survey.run()
             }
             try await options.post(
-                AdminPaths.startMigration, request, until: wait ? [.open, .pass] : [.open], waiting)
+                adminAPI.migration.start.sending(request), until: wait ? [.open, .pass] : [.open],
+                waiting)
         }
 
         private func request() throws -> MigrationStart {

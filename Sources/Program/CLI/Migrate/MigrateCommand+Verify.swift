@@ -32,15 +32,14 @@ extension MigrateCommand {
         @Option(help: "A bucket to compare; repeatable. Default: all of the migration.")
         var bucket: [String] = []
         @OptionGroup var source: SourceOptions
-        @OptionGroup var options: Options
+        @OptionGroup var options: ReportOptions
 
         func run() async throws {
             let source = try source.source()
-            var client = RetryingClient(client: try options.connection.client())
-            let scope = try await client.json(
-                "POST", AdminPaths.migrationVerify,
-                body: MigrationVerifyRequest(source: source, buckets: bucket),
-                as: MigrationScope.self)
+            var client = RetryingClient(client: try options.client())
+            let scope = try await client.call(
+                adminAPI.migrationChecks.verify.sending(
+                    MigrationVerifyRequest(source: source, buckets: bucket)))
             var report = Report(isDeep: deep, buckets: scope.buckets)
             var findings = MigrationFindings(isJSON: options.json)
             var (progress, hasEnded) = (ProgressLine(), false)
@@ -51,9 +50,8 @@ extension MigrateCommand {
                 var request = MigrationSliceRequest(source: source, bucket: name, deep: deep)
                 repeat {
                     progress.show("comparing \(name): \(compared(report)) so far")
-                    let page = try await client.json(
-                        "POST", AdminPaths.migrationVerifyBucket, body: request,
-                        as: MigrationVerifyPage.self)
+                    let page = try await client.call(
+                        adminAPI.migrationChecks.verifyBucket.sending(request))
                     report.versions += page.versions
                     report.comparedBytes += page.comparedBytes
                     report.localChanges += page.localChanges

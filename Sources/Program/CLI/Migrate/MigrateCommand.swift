@@ -14,9 +14,4 @@ struct MigrateCommand: AsyncParsableCommand {
             Verify.self, Finish.self, Cancel.self, MigrateImportIAMCommand.self,
         ])
 
-    struct Options: ParsableArguments {
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var connection: ClientOptions
-    }
 }

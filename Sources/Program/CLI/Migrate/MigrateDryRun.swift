@@ -34,15 +34,13 @@ struct MigrateDryRun {
 
     mutating func run() async throws {
         defer { Terminal.endProgress() }
-        let scope = try await client.json(
-            "POST", AdminPaths.migrationSurvey, body: request, as: MigrationScope.self)
+        let scope = try await client.call(adminAPI.migrationChecks.survey.sending(request))
         report.refusals = scope.refusals
         for name in scope.buckets { try await survey(name) }
         if !report.buckets.isEmpty || report.refusals.isEmpty {
-            var space = try await client.json(
-                "POST", AdminPaths.migrationSurveySpace,
-                body: MigrationSpaceRequest(account: request.account, demand: demand),
-                as: MigrationSpace.self)
+            var space = try await client.call(
+                adminAPI.migrationChecks.surveySpace.sending(
+                    MigrationSpaceRequest(account: request.account, demand: demand)))
             space.shortages += quotaShortages
             (report.space, report.fits) = (space, space.shortages.isEmpty)
         }
@@ -68,8 +66,7 @@ struct MigrateDryRun {
             progress.show(
                 "reading \(name): \(report.total.versions) versions and "
                     + "\(BucketText.size(report.total.bytes)) so far")
-            page = try await client.json(
-                "POST", AdminPaths.migrationSurveyBucket, body: slice, as: MigrationSurveyPage.self)
+            page = try await client.call(adminAPI.migrationChecks.surveyBucket.sending(slice))
             if let refusal = page.refusal {
                 // The checks of `start` have usually named this cause already.
                 if report.refusals.isEmpty || slice.cursor != nil {

@@ -30,7 +30,7 @@ struct MigrateImportIAMCommand: AsyncParsableCommand {
             Repeatable; may contain *.
             """)
     var allowBucket: [String] = []
-    @OptionGroup var options: MigrateCommand.Options
+    @OptionGroup var options: ReportOptions
 
     func run() async throws {
         var request = IAMImportRequest(archive: try read().base64EncodedString(), isDryRun: dryRun)
@@ -38,8 +38,7 @@ struct MigrateImportIAMCommand: AsyncParsableCommand {
         // A key that works in MinIO and is not in the archive is the root user's.
         request.rootUser = rootUser ?? ProcessInfo.processInfo.environment["SOURCE_ACCESS_KEY"]
         request.allowedBuckets = allowBucket
-        let report = try await options.connection.client().jsonOfNewRoute(
-            "POST", AdminPaths.iamImport, body: request, as: IAMImportReport.self)
+        let report = try await options.client().call(adminAPI.iamImport.run.sending(request))
         if options.json { try Terminal.sayJSON(report) } else { show(report) }
         guard !report.failedCredentials.isEmpty else { return }
         Terminal.complain(

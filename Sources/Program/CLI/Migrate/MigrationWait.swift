@@ -53,8 +53,7 @@ struct MigrationWait {
     /// The outcome stands without the list, which only an administrator may read.
     private mutating func listFailures() async {
         do {
-            let list = try await client.json(
-                "GET", AdminPaths.migrationFailures, as: MigrationFailureList.self)
+            let list = try await client.call(adminAPI.migration.failures)
             let text = MigrationText.text(of: list, atMost: Self.failuresShown)
             if isJSON { Terminal.complain(text) } else { Terminal.say("\n" + text) }
         } catch {
@@ -82,8 +81,7 @@ struct MigrationWait {
             line.show(MigrationText.progress(of: status))
             try await Task.sleep(for: backoff.next())
             do {
-                status = try await client.json(
-                    "GET", AdminPaths.migration, as: MigrationStatus.self)
+                status = try await client.call(adminAPI.migration.show)
             } catch {
                 throw CommandFailure(
                     "the migration's progress is unknown (\(error)); \(Self.waitAgain)")

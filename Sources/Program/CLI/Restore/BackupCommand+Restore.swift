@@ -48,9 +48,7 @@ extension BackupCommand {
         @Option(help: "Holds one range of the catalogue at a time. Default: TMPDIR, or /tmp.")
         var workDir: String?
         @OptionGroup var keyOptions: BackupKeyOptions
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var options: ClientOptions
+        @OptionGroup var options: ReportOptions
 
         private var bytesPerSecond: Int? { rate.flatMap { ByteSize.parse($0) } }
 
@@ -99,7 +97,7 @@ extension BackupCommand {
                 throw CommandFailure("\(error)")
             }
             Terminal.endProgress()
-            if json { try Terminal.sayJSON(run.report) } else { Self.print(run.report) }
+            if options.json { try Terminal.sayJSON(run.report) } else { Self.print(run.report) }
             if run.report.damaged > 0 { throw ExitCode(2) }
         }
 
@@ -121,7 +119,7 @@ extension BackupCommand {
                         + "KMS_VAULT_ settings as the gateways of its cluster had them")
             }
             let (reader, keys) = try await keyOptions.unlock(backup, with: search) {
-                await BackupKeyOptions.keyRing(from: options)
+                await BackupKeyOptions.keyRing(from: options.connection)
             }
             let ring = KeyRing()
             ring.add(keys)

@@ -13,26 +13,27 @@ struct RestoreClient: RestoreTransport {
 
     /// Fails at once if the gateway is unreachable or refuses the caller.
     init(_ client: SignedClient) async throws {
-        try await client.sendToNewRoute("POST", AdminPaths.restoreCluster)
+        let probe = adminAPI.restore.cluster.sending(bytes: [])
+        try client.check(await client.send(probe), of: probe.target)
         self.client = client
     }
 
     func send(
         _ request: ProtoRestoreRequest, to endpoint: RestoreEndpoint
     ) async throws -> ProtoRestoreReply {
-        let path =
+        let route =
             switch endpoint {
-            case .cluster: AdminPaths.restoreCluster
-            case .bucket: AdminPaths.restoreBucket
-            case .chunks: AdminPaths.restoreChunks
+            case .cluster: adminAPI.restore.cluster
+            case .bucket: adminAPI.restore.bucket
+            case .chunks: adminAPI.restore.chunks
             }
-        let body: [UInt8] = try request.serializedBytes()
+        let (path, body): (String, [UInt8]) = (route.target, try request.serializedBytes())
         var retrying = RetryingClient(client: client, hasResponded: true)
         let received = Mutex(Data())
         _ = try await retrying.response(of: path) {
             received.withLock { $0 = Data() }
             // With a receiver there is no liveness probe, which would queue behind the uploads.
-            return try await client.send("POST", path, body: body) { piece in
+            return try await client.send(route.sending(bytes: body)) { piece in
                 try received.withLock {
                     $0.append(contentsOf: piece.readableBytesView)
                     guard $0.count <= EndpointConnection.responseBytesMax else {

@@ -44,7 +44,7 @@ struct BucketReplicationCommand: QueueCommand {
         }
 
         func run() async throws {
-            try await queues.show(kind, .resync) { (_: DeliveryStatus) in
+            try await queues.show(adminAPI.replicas.resync) { (_: DeliveryStatus) in
                 "resync started; `dstnode replication wait` waits for its end"
             }
         }
@@ -56,20 +56,20 @@ struct QueueSelection: ParsableArguments {
     var bucket: String?
     @Option(help: "Only this target.")
     var target: String?
-    @OptionGroup var options: TargetCommand.Options
+    @OptionGroup var options: ReportOptions
 
     func validate() throws {
         if bucket == "" { throw ValidationError("the bucket's name is empty") }
     }
 
-    func path(_ kind: DeliveryKind, _ action: DeliveryAction) -> String {
-        AdminPaths.queues(of: kind, action, bucket: bucket, target: target)
+    func selected<Response>(_ route: AdminRoute<NoBody, Response>) -> AdminRoute<NoBody, Response> {
+        route[bucket].with("target", target)
     }
 
     func show<Response: Codable>(
-        _ kind: DeliveryKind, _ action: DeliveryAction, text: (Response) -> String
+        _ route: AdminRoute<NoBody, Response>, text: (Response) -> String
     ) async throws {
-        try await options.show(action.method, path(kind, action), text: text)
+        try await options.show(selected(route), text: text)
     }
 }
 
@@ -86,7 +86,9 @@ enum Queues<Parent: QueueCommand> {
         @OptionGroup var queues: QueueSelection
 
         func run() async throws {
-            try await queues.show(Parent.kind, .status) { TargetText.status($0, of: Parent.kind) }
+            try await queues.show(Parent.kind.routes.status) {
+                TargetText.status($0, of: Parent.kind)
+            }
         }
     }
 
@@ -100,7 +102,7 @@ enum Queues<Parent: QueueCommand> {
         @OptionGroup var queues: QueueSelection
 
         func run() async throws {
-            try await queues.show(Parent.kind, .failures, text: TargetText.failures)
+            try await queues.show(Parent.kind.routes.failures, text: TargetText.failures)
         }
     }
 
@@ -112,7 +114,7 @@ enum Queues<Parent: QueueCommand> {
         @OptionGroup var queues: QueueSelection
 
         func run() async throws {
-            try await queues.show(Parent.kind, .retry) { (before: DeliveryStatus) in
+            try await queues.show(Parent.kind.routes.retry) { (before: DeliveryStatus) in
                 "\(before.total.failed) queued again"
             }
         }
@@ -132,7 +134,7 @@ enum Queues<Parent: QueueCommand> {
 
         func run() async throws {
             if !yes { try Terminal.confirm("discard the refused changes") }
-            try await queues.show(Parent.kind, .clear) { (before: DeliveryStatus) in
+            try await queues.show(Parent.kind.routes.clear) { (before: DeliveryStatus) in
                 "\(before.total.failed) discarded"
                     + (before.total.gap > 0 ? "; a gap of \(before.total.gap) reset" : "")
             }

@@ -21,18 +21,16 @@ struct QueueWait {
 
     private func follow() async throws -> (DeliveryStatus, obstacle: String?) {
         let end = try ContinuousClock.now + timeout.value(of: "--timeout")
-        var client = RetryingClient(client: try queues.options.connection.client(), deadline: end)
+        var client = RetryingClient(client: try queues.options.client(), deadline: end)
         var line = ProgressLine()
         var backoff = Backoff(from: .milliseconds(50), to: .seconds(1), factor: 1.25)
         var mayVanish = false
         defer { Terminal.endProgress() }
         while true {
-            var status = try await client.json(
-                "GET", queues.path(kind, .status), as: DeliveryStatus.self)
+            var status = try await client.call(queues.selected(kind.routes.status))
             // An empty queue says nothing about a destination that was replaced.
             if status.total.isDrained, status.confirmation != nil {
-                status = try await client.json(
-                    "GET", queues.path(kind, .confirm), as: DeliveryStatus.self)
+                status = try await client.call(queues.selected(adminAPI.replicas.confirm))
             }
             // Success would tell a script that data has arrived which was never sent.
             if status.queues.isEmpty, !mayVanish {

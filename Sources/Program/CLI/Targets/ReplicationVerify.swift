@@ -22,9 +22,8 @@ struct ReplicationVerify: AsyncParsableCommand {
     @OptionGroup var queues: QueueSelection
 
     func run() async throws {
-        var client = RetryingClient(client: try queues.options.connection.client())
-        let status = try await client.json(
-            "GET", queues.path(.replication, .status), as: DeliveryStatus.self)
+        var client = RetryingClient(client: try queues.options.client())
+        let status = try await client.call(queues.selected(adminAPI.replication.status))
         let open = status.queues.filter { !$0.isBucketDeleted }
         guard !open.isEmpty else {
             throw CommandFailure("there is nothing to compare; check the bucket's configuration")
@@ -47,13 +46,12 @@ struct ReplicationVerify: AsyncParsableCommand {
             bucket: queue.bucket, target: queue.target, destination: queue.destination ?? "")
         var request = ReplicaVerifyRequest(
             target: result.target, destination: result.destination, deep: deep)
-        let path = AdminPaths.queues(of: .replication, .verify, bucket: queue.bucket, target: nil)
+        let route = adminAPI.replicas.verify[queue.bucket]
         var (line, reads) = (ProgressLine(), [ReplicaVerifyPage.Read]())
         defer { Terminal.endProgress() }
         repeat {
             request.read = reads.popLast()
-            let page = try await client.json(
-                "POST", path, body: request, as: ReplicaVerifyPage.self)
+            let page = try await client.call(route.sending(request))
             result.add(page)
             reads += page.reads
             if request.read == nil { request.cursor = page.next }

@@ -11,37 +11,17 @@ struct TargetCommand: AsyncParsableCommand {
             Remove.self,
         ])
 
-    struct Options: ParsableArguments {
-        @Flag(help: "Print JSON.")
-        var json = false
-        @OptionGroup var connection: ClientOptions
-
-        /// Sends a request and prints its response.
-        @discardableResult
-        func show<Response: Codable>(
-            _ method: String, _ path: String, _ body: (any Encodable)? = nil,
-            text: (Response) -> String
-        ) async throws -> Response {
-            let response = try await connection.client().jsonOfNewRoute(
-                method, path, body: body, as: Response.self)
-            if json { try Terminal.sayJSON(response) } else { Terminal.say(text(response)) }
-            return response
-        }
-    }
-
     struct Named: ParsableArguments {
         @Argument(help: "The target's name.")
         var name: String
-        @OptionGroup var options: Options
-
-        var path: String { AdminPaths.target(name) }
+        @OptionGroup var options: ReportOptions
 
         func validate() throws {
             if name.isEmpty { throw ValidationError("the target's name is empty") }
         }
 
-        func perform(_ method: String, _ suffix: String, outcome: String) async throws {
-            let result = try await options.show(method, path + suffix) { (result: TargetResult) in
+        func perform(_ route: AdminRoute<NoBody, TargetResult>, outcome: String) async throws {
+            let result = try await options.show(route[name]) { result in
                 "target \(result.name) " + (result.failure.map { "fails: \($0)" } ?? outcome)
             }
             if result.failure != nil { throw ExitCode(2) }
@@ -68,7 +48,8 @@ struct TargetCommand: AsyncParsableCommand {
         func run() async throws {
             var change = try flags.change()
             (change.type, change.url) = (type, url.trimmed)
-            try await target.options.show("PUT", target.path, change, text: TargetText.definition)
+            try await target.options.show(
+                adminAPI.targets.add[target.name].sending(change), text: TargetText.definition)
         }
     }
 
@@ -107,7 +88,7 @@ struct TargetCommand: AsyncParsableCommand {
             }
             change.keepSecrets = keepSecrets
             let report = try await target.options.show(
-                "POST", target.path + "/update", change, text: TargetText.definition)
+                adminAPI.targets.update[target.name].sending(change), text: TargetText.definition)
             guard report.type == .s3, url != nil else { return }
             Terminal.complain(
                 "For another store, run `dstnode replication resync --target \(report.name)`."
@@ -119,10 +100,10 @@ struct TargetCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "list", abstract: "List the targets.")
 
-        @OptionGroup var options: Options
+        @OptionGroup var options: ReportOptions
 
         func run() async throws {
-            try await options.show("GET", AdminPaths.targets, text: TargetText.list)
+            try await options.show(adminAPI.targets.list, text: TargetText.list)
         }
     }
 
@@ -134,7 +115,8 @@ struct TargetCommand: AsyncParsableCommand {
         @OptionGroup var target: Named
 
         func run() async throws {
-            try await target.options.show("GET", target.path, text: TargetText.definition)
+            try await target.options.show(
+                adminAPI.targets.show[target.name], text: TargetText.definition)
         }
     }
 
@@ -146,7 +128,9 @@ struct TargetCommand: AsyncParsableCommand {
 
         @OptionGroup var target: Named
 
-        func run() async throws { try await target.perform("POST", "/test", outcome: "works") }
+        func run() async throws {
+            try await target.perform(adminAPI.targets.test, outcome: "works")
+        }
     }
 
     struct Pause: AsyncParsableCommand {
@@ -156,7 +140,9 @@ struct TargetCommand: AsyncParsableCommand {
 
         @OptionGroup var target: Named
 
-        func run() async throws { try await target.perform("POST", "/pause", outcome: "paused") }
+        func run() async throws {
+            try await target.perform(adminAPI.targets.pause, outcome: "paused")
+        }
     }
 
     struct Resume: AsyncParsableCommand {
@@ -166,7 +152,9 @@ struct TargetCommand: AsyncParsableCommand {
 
         @OptionGroup var target: Named
 
-        func run() async throws { try await target.perform("POST", "/resume", outcome: "resumed") }
+        func run() async throws {
+            try await target.perform(adminAPI.targets.resume, outcome: "resumed")
+        }
     }
 
     struct Remove: AsyncParsableCommand {
@@ -179,7 +167,8 @@ struct TargetCommand: AsyncParsableCommand {
         @OptionGroup var target: Named
 
         func run() async throws {
-            try await target.perform("DELETE", force ? "?force" : "", outcome: "removed")
+            try await target.perform(
+                adminAPI.targets.remove.with("force", if: force), outcome: "removed")
         }
     }
 }

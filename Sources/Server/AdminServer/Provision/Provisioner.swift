@@ -84,7 +84,8 @@ package struct Provisioner: Sendable {
         _ changes: [ProvisionReport.Change], _ requestID: String, _ commit: () async throws -> Bool
     ) async throws -> Bool {
         guard let audit else { return try await commit() }
-        let head = S3RequestHead(method: "POST", path: AdminPaths.provision, headers: S3Headers())
+        let head = S3RequestHead(
+            method: "POST", path: adminAPI.provision.apply.target, headers: S3Headers())
         let records = changes.map { change in
             var record = AuditRecord(
                 time: context.clocks.wall, node: audit.configuration.node, requestID: requestID,

@@ -9,61 +9,62 @@ import NIOCore
 import S3
 
 /// The admin API for backups.
-struct AdminBackups: AdminRoute {
+struct AdminBackups: AdminHandlers {
     let context: AdminContext
     let backups: BackupService
     let starter: BackupStarter
 
     private var records: BackupRecords { backups.records }
 
-    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? {
-        let (method, path) = (exchange.head.method, exchange.head.path)
-        guard path == AdminPaths.backups || path.hasPrefix(AdminPaths.backups + "/") else {
-            return nil
+    func register(in router: inout AdminRouter) {
+        router.on(adminAPI.backups.list, gated { _ in try await backups.list() })
+        router.on(adminAPI.backups.start, gated { try await start($0.body()) })
+        router.on(adminAPI.backups.create, gated { try await begin($0.body()) })
+        router.on(adminAPI.backups.authenticate, gated { try authenticate($0.body()) })
+        router.on(adminAPI.backups.endSchedule, gated { _ in try await endSchedule() })
+        router.on(adminAPI.backups.stream) { try await stream(id(in: $0.request)) }
+        router.on(adminAPI.backups.chunks) { try await chunks(of: id(in: $0.request), $0.bytes) }
+        router.on(adminAPI.backups.finish) { try await finish(id(in: $0.request), $0.body()) }
+        router.on(adminAPI.backups.delete) { try await delete(id(in: $0.request)) }
+        router.on(adminAPI.backups.renew) {
+            try await records.change(
+                "\(id(in: $0.request))", .renewLease(true),
+                progress: $0.bytes.isEmpty ? nil : $0.body())
         }
+    }
+
+    private func gated<Request, Response, Result>(
+        _ handler: @escaping AdminRouter.Handler<Request, Response, Result>
+    ) -> AdminRouter.Handler<Request, Response, Result> {
+        {
+            try await context.require(FeatureVersion.recovery, for: "A backup")
+            return try await handler($0)
+        }
+    }
+
+    private func id(in request: AdminRequest) async throws -> BackupID {
         try await context.require(FeatureVersion.recovery, for: "A backup")
-        switch (method, path) {
-        case ("GET", AdminPaths.backups):
-            return try AdminApplication.json(try await backups.list())
-        case ("POST", AdminPaths.startBackup):
-            let withData = body.isEmpty ? nil : (try Self.decode(body) as BackupStart).withData
-            if withData == true { try await requireData() }
-            var reply = try self.reply(beginning: try await starter.start(withData: withData))
-            reply.status = 202
-            return reply
-        case ("POST", AdminPaths.backups): return try await begin(try Self.decode(body))
-        case ("POST", AdminPaths.authenticateBackup): try authenticate(try Self.decode(body))
-        case ("DELETE", AdminPaths.backupSchedule):
-            try await records.propose(.endBackupSchedule(ProtoEndBackupSchedule()))
-            await backups.refresh()
-        default:
-            let parts = path.dropFirst(AdminPaths.backups.count).split(separator: "/")
-            guard let id = parts.first.flatMap({ BackupID(String($0)) }) else { return nil }
-            return try await reply(method, id, parts.dropFirst().joined(separator: "/"), body)
-        }
-        return Reply(204)
+        guard let id = request.resource.flatMap({ BackupID($0) }) else { throw request.noSuchRoute }
+        return id
     }
 
-    private func reply(
-        _ method: String, _ id: BackupID, _ action: String, _ body: [UInt8]
-    ) async throws -> Reply? {
-        switch (method, action) {
-        case ("POST", "stream"): return try await stream(id)
-        case ("POST", "chunks"): return try await chunks(of: id, body)
-        case ("POST", "renew"):
-            let progress = body.isEmpty ? nil : try Self.decode(body) as BackupDataReport
-            try await records.change("\(id)", .renewLease(true), progress: progress)
-        case ("POST", "finish"): try await finish(id, try Self.decode(body))
-        case ("DELETE", ""):
-            try await records.change("\(id)", .delete(true))
-            context.logger.notice("backup record deleted", metadata: ["backup": "\(id)"])
-            await backups.refresh()
-        default: return nil
-        }
-        return Reply(204)
+    private func start(_ request: BackupStart) async throws -> BackupReport {
+        if request.withData == true { try await requireData() }
+        return report(beginning: try await starter.start(withData: request.withData))
     }
 
-    private func begin(_ request: NewBackup) async throws -> Reply {
+    private func endSchedule() async throws {
+        try await records.propose(.endBackupSchedule(ProtoEndBackupSchedule()))
+        await backups.refresh()
+    }
+
+    private func delete(_ id: BackupID) async throws {
+        try await records.change("\(id)", .delete(true))
+        context.logger.notice("backup record deleted", metadata: ["backup": "\(id)"])
+        await backups.refresh()
+    }
+
+    private func begin(_ request: NewBackup) async throws -> BackupReport {
         guard NewBackup.pinSecondsRange.contains(request.pinSeconds),
             (try? BackupLocation(request.target))?.description == request.target
         else {
@@ -76,13 +77,13 @@ struct AdminBackups: AdminRoute {
         let producer = try await backups.begin(
             target: request.target, pinMilliseconds: request.pinSeconds * 1000,
             withData: request.withData == true, schedule: nil)
-        return try reply(beginning: producer.report)
+        return report(beginning: producer.report)
     }
 
-    private func reply(beginning backup: BackupReport) throws -> Reply {
+    private func report(beginning backup: BackupReport) -> BackupReport {
         var backup = backup
         backup.secretsWarning = context.secretsWarning
-        return try AdminApplication.json(backup)
+        return backup
     }
 
     private func requireData() async throws {
@@ -96,7 +97,7 @@ struct AdminBackups: AdminRoute {
         return backups.producer(id, record)
     }
 
-    private func chunks(of id: BackupID, _ body: [UInt8]) async throws -> Reply {
+    private func chunks(of id: BackupID, _ body: [UInt8]) async throws -> Reply.Body {
         guard let request = ChunkRequest(body) else {
             throw S3Error(.invalidRequest, "The body must be a key ID and entries of a chunk list.")
         }
@@ -108,14 +109,12 @@ struct AdminBackups: AdminRoute {
             if case .invalid = error { throw S3Error(.invalidRequest, "\(error)") }
             throw S3Error(.serviceUnavailable, "\(error)")
         }
-        return Reply(
-            200, fields: [.contentType: "application/octet-stream"],
-            body: .stream { try await $0(frames) })
+        return .stream { try await $0(frames) }
     }
 
-    private func stream(_ id: BackupID) async throws -> Reply {
+    private func stream(_ id: BackupID) async throws -> Reply.Body {
         let producer = try await producer(ofRunning: id)
-        let body = Reply.Body.stream { [logger = context.logger] write in
+        return .stream { [logger = context.logger] write in
             do {
                 try await producer.stream { event in
                     do {
@@ -135,7 +134,6 @@ struct AdminBackups: AdminRoute {
                 try await write(BackupEvent.failure("\(error)").frame)
             }
         }
-        return Reply(200, fields: [.contentType: "application/octet-stream"], body: body)
     }
 
     private func finish(_ id: BackupID, _ outcome: BackupOutcome) async throws {
@@ -151,7 +149,9 @@ struct AdminBackups: AdminRoute {
         await backups.refresh()
     }
 
-    private func authenticate(_ signature: ManifestFile.Signature) throws {
+    private func authenticate(_ sent: ManifestSignature) throws {
+        let signature = ManifestFile.Signature(
+            keyID: sent.keyID, digest: sent.digest, tag: sent.tag)
         let keys = [UInt64(signature.keyID, radix: 16).flatMap(context.ring.key)]
             .compactMap { $0.map(BackupKey.init) }
         do {
@@ -161,11 +161,4 @@ struct AdminBackups: AdminRoute {
         }
     }
 
-    private static func decode<Value: Decodable>(_ body: [UInt8]) throws -> Value {
-        do {
-            return try JSONDecoder().decode(Value.self, from: Data(body))
-        } catch {
-            throw S3Error(.invalidRequest, "The body is not the JSON that this request takes.")
-        }
-    }
 }

@@ -1,4 +1,3 @@
-import HTTPServer
 import AdminAPI
 import Core
 import Foundation
@@ -8,37 +7,23 @@ import ObjectStore
 import S3
 
 /// Lists the buckets of all users with their usage, and sets quotas.
-struct AdminBuckets: AdminRoute {
-    private let context: AdminContext
+struct AdminBuckets: AdminHandlers {
+    let context: AdminContext
 
-    init(_ context: AdminContext) { self.context = context }
-
-    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? {
-        let head = exchange.head
-        if head.method == "GET", head.path == AdminPaths.buckets {
-            return try AdminApplication.json(try await list(try S3Query(head.query)))
-        }
-        guard head.path.hasPrefix(AdminPaths.buckets + "/") else { return nil }
-        let segments = head.path.dropFirst(AdminPaths.buckets.count + 1)
-            .split(separator: "/", omittingEmptySubsequences: false)
-        guard let first = segments.first, let bytes = PercentCoding.decode(first.utf8) else {
-            return nil
-        }
-        let name = String(decoding: bytes, as: UTF8.self)
-        switch (head.method, Array(segments.dropFirst())) {
-        case ("GET", []): return try await reply(with: try await bucket(name))
-        case ("PUT", ["quota"]):
-            let quota = try Self.quota(in: body)
-            let bucket = try await bucket(name)
+    func register(in router: inout AdminRouter) {
+        router.on(adminAPI.buckets.list) { try await list($0.query()) }
+        router.on(adminAPI.buckets.show) { try await reports(of: [bucket($0.name)])[0] }
+        router.on(adminAPI.buckets.setQuota) { call in
+            let quota = try Self.quota(in: call.bytes)
+            let bucket = try await bucket(call.name)
             try await context.objects.setQuota(quota, of: bucket)
             context.logger.notice(
                 "bucket quota changed",
                 metadata: [
-                    "bucket": "\(name)", "bytes": quota.hasBytes ? "\(quota.bytes)" : "none",
+                    "bucket": "\(call.name)", "bytes": quota.hasBytes ? "\(quota.bytes)" : "none",
                     "objects": quota.hasObjects ? "\(quota.objects)" : "none",
                 ])
-            return try await reply(with: bucket)
-        default: return nil
+            return try await reports(of: [bucket])[0]
         }
     }
 
@@ -60,10 +45,6 @@ struct AdminBuckets: AdminRoute {
 
     private func requireUsage() async throws {
         try await context.require(FeatureVersion.recovery, for: "Bucket usage")
-    }
-
-    private func reply(with bucket: BucketInfo) async throws -> Reply {
-        try AdminApplication.json(try await reports(of: [bucket])[0])
     }
 
     private func reports(of buckets: [BucketInfo]) async throws -> [BucketReport] {

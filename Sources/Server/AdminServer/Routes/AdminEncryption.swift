@@ -1,5 +1,4 @@
 import ClusterClient
-import HTTPServer
 import AdminAPI
 import ClusterView
 import Core
@@ -8,29 +7,24 @@ import S3
 import Vault
 
 /// The admin API for the cluster's key ring. A gateway with a wrong key serves it too.
-package struct AdminEncryption: AdminRoute {
+struct AdminEncryption: AdminHandlers {
     let context: AdminContext
     let controller: KeyRingController
 
-    package static func serves(_ path: String) -> Bool {
-        [AdminPaths.encryption, AdminPaths.adoptEncryptionKey, AdminPaths.keyRing].contains(path)
-    }
-
-    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? {
-        switch (exchange.head.method, exchange.head.path) {
-        case ("GET", AdminPaths.encryption): break
-        case ("POST", AdminPaths.adoptEncryptionKey):
+    func register(in router: inout AdminRouter) {
+        router.on(adminAPI.encryption.show) { _ in status }
+        router.on(adminAPI.encryption.adopt) { _ in
             try await context.require(FeatureVersion.recovery, for: "Adopting an encryption key")
             try await controller.adopt()
-        case ("GET", AdminPaths.keyRing):
+            return status
+        }
+        router.on(adminAPI.encryption.exportRing) { _ in
             let view = controller.check.loaded.view
             guard view.exists else {
                 throw S3Error(.invalidRequest, "This gateway has not loaded a key ring.")
             }
-            return try AdminApplication.json(ExportedKeyRing(try KeyRingFile.encode(view.ring)))
-        default: return nil
+            return ExportedKeyRing(try KeyRingFile.encode(view.ring))
         }
-        return try AdminApplication.json(status)
     }
 
     private var status: EncryptionStatus {

@@ -2,7 +2,6 @@ import AdminAPI
 import ClusterClient
 import ClusterView
 import Core
-import HTTPServer
 import Logging
 import Maintenance
 import Messages
@@ -10,7 +9,7 @@ import Placement
 import S3
 
 /// Shows and changes the erasure policy, and controls conversion.
-struct AdminErasure: AdminRoute {
+struct AdminErasure: AdminHandlers {
     private static let bytesPerSecondMin = 64 << 10
     private static let newNodeWait = Duration.seconds(1)
     private static let poolWait = Duration.seconds(5)
@@ -18,27 +17,21 @@ struct AdminErasure: AdminRoute {
     let context: AdminContext
     let conversion: ConversionService
 
-    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? {
-        var notes: [String] = []
-        switch (exchange.head.method, exchange.head.path) {
-        case ("GET", AdminPaths.erasure): break
-        case ("POST", AdminPaths.erasure):
-            notes = try await set(
-                AdminBody.decode(
-                    ErasurePolicyChange.self, from: body, fields: ["profile", "bucket"]),
-                isForced: exchange.head.query == "force")
-        case ("POST", AdminPaths.pauseConversion): try await control(.isPaused(true), "paused")
-        case ("POST", AdminPaths.resumeConversion): try await control(.isPaused(false), "resumed")
-        case ("POST", AdminPaths.conversionRate):
-            let rate = try Self.rate(
-                AdminBody.decode(ConversionRate.self, from: body, fields: ["rate"]).rate)
-            let text = rate == .max ? "unlimited" : ByteSize.format(rate) + "/s"
-            try await control(.bytesPerSecond(UInt64(rate)), text)
-        default: return nil
+    func register(in router: inout AdminRouter) {
+        router.on(adminAPI.erasure.show) { _ in try await show(isAfterChange: false) }
+        router.on(adminAPI.erasure.set) {
+            let notes = try await set($0.body(), isForced: $0.request.isForced)
+            var report = try await show(isAfterChange: true)
+            report.notes = notes + report.notes
+            return report
         }
-        var report = try await show(isAfterChange: exchange.head.method == "POST")
-        report.notes = notes + report.notes
-        return try AdminApplication.json(report)
+        router.on(adminAPI.erasure.pause) { _ in try await control(.isPaused(true), "paused") }
+        router.on(adminAPI.erasure.resume) { _ in try await control(.isPaused(false), "resumed") }
+        router.on(adminAPI.erasure.setRate) {
+            let rate = try Self.rate($0.body().rate)
+            let text = rate == .max ? "unlimited" : ByteSize.format(rate) + "/s"
+            return try await control(.bytesPerSecond(UInt64(rate)), text)
+        }
     }
 
     private func show(isAfterChange: Bool) async throws -> ErasurePolicyReport {
@@ -103,11 +96,12 @@ struct AdminErasure: AdminRoute {
     }
 
     private func control(_ change: ProtoControlConversion.OneOf_Change, _ value: String)
-        async throws
+        async throws -> ErasurePolicyReport
     {
         try await context.require(FeatureVersion.interoperability, for: "Erasure coding")
         try await context.system.propose(.controlConversion(.with { $0.change = change }))
         context.logger.notice("conversion changed by an operator", metadata: ["value": "\(value)"])
+        return try await show(isAfterChange: true)
     }
 
     private static func check(_ failure: ProtoCatalogueFailure, _ detail: String) throws {

@@ -1,4 +1,3 @@
-import HTTPServer
 import AdminAPI
 import ClusterView
 import Core
@@ -11,23 +10,18 @@ import S3
 import SwiftProtobuf
 
 /// The steps of `dstnode fsck`. It keeps no state, so each request may reach another gateway.
-struct AdminFsck: AdminRoute {
+struct AdminFsck: AdminHandlers {
     /// One page of a deep check must take less time than the client waits.
     private static let deepChunksPerPage: UInt32 = 250
     private static let deepBytesPerPage: UInt64 = 32 << 20
 
-    private let context: AdminContext
+    let context: AdminContext
 
-    init(_ context: AdminContext) { self.context = context }
-
-    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? {
-        switch (exchange.head.method, exchange.head.path) {
-        case ("POST", AdminPaths.fsck): try AdminApplication.json(try await start())
-        case ("GET", AdminPaths.fsck): try AdminApplication.json(try await progress())
-        case ("POST", AdminPaths.fsckDeep): try AdminApplication.json(try await deep(body))
-        case ("POST", AdminPaths.fsckDamaged): try AdminApplication.json(try await damaged(body))
-        default: nil
-        }
+    func register(in router: inout AdminRouter) {
+        router.on(adminAPI.fsck.start) { _ in try await start() }
+        router.on(adminAPI.fsck.show) { _ in try await progress() }
+        router.on(adminAPI.fsck.deep) { try await deep($0.body()) }
+        router.on(adminAPI.fsck.damaged) { try await damaged($0.body()) }
     }
 
     private func progress() async throws -> FsckProgress {
@@ -43,8 +37,8 @@ struct AdminFsck: AdminRoute {
         return progress
     }
 
-    private func damaged(_ body: [UInt8]) async throws -> DamagedPage {
-        let (range, after): (RangeID, ProtoBodyAddress) = try await position(body)
+    private func damaged(_ request: FsckCursor) async throws -> DamagedPage {
+        let (range, after): (RangeID, ProtoBodyAddress) = try await position(request)
         let list = try await ask(.listDamaged(.with { $0.after = after }), of: range).damaged
         let names = bucketNames
         var page = DamagedPage()
@@ -57,8 +51,8 @@ struct AdminFsck: AdminRoute {
         return page
     }
 
-    private func deep(_ body: [UInt8]) async throws -> DeepCheckPage {
-        let (range, from): (RangeID, ProtoWalkCursor) = try await position(body)
+    private func deep(_ request: FsckCursor) async throws -> DeepCheckPage {
+        let (range, from): (RangeID, ProtoWalkCursor) = try await position(request)
         var walk = ProtoWalkObjects()
         (walk.from, walk.withBodies) = (from, true)
         (walk.limit, walk.bytesMax) = (Self.deepChunksPerPage, Self.deepBytesPerPage)
@@ -117,20 +111,17 @@ struct AdminFsck: AdminRoute {
 
     private var ranges: [RangeID] { Set(context.follower.state.ranges.map(\.range)).sorted() }
 
-    private func position<Position: Message>(_ body: [UInt8]) async throws -> (RangeID, Position) {
+    private func position<Position: Message>(_ request: FsckCursor) async throws -> (
+        RangeID, Position
+    ) {
         try await context.require(FeatureVersion.recovery, for: "fsck")
         guard let first = ranges.first else { throw S3Error.noContact }
-        let invalid = S3Error(
-            .invalidRequest, #"The body must be {} or {"cursor": `next` of the previous page}."#)
-        guard let request = try? JSONDecoder().decode(FsckCursor.self, from: Data(body)) else {
-            throw invalid
-        }
         guard let cursor = request.cursor else { return (first, Position()) }
         let fields = cursor.split(separator: ":", omittingEmptySubsequences: false)
         guard fields.count == 2, let range = UInt32(fields[0]).map(RangeID.init(rawValue:)),
             ranges.contains(range), let bytes = Data(base64Encoded: String(fields[1])),
             let position = try? Position(serializedBytes: bytes)
-        else { throw invalid }
+        else { throw S3Error(.invalidRequest, FsckCursor.rule) }
         return (range, position)
     }
 

@@ -1,4 +1,3 @@
-import HTTPServer
 import AdminAPI
 import ClusterView
 import Core
@@ -8,22 +7,17 @@ import Messages
 import S3
 
 /// Shows, sets and releases the hold.
-struct AdminHold: AdminRoute {
+struct AdminHold: AdminHandlers {
     /// What the catalogue stores of one text.
     static let reasonBytesMax = 255
 
-    private let context: AdminContext
+    let context: AdminContext
 
-    init(_ context: AdminContext) { self.context = context }
-
-    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? {
-        switch (exchange.head.method, exchange.head.path) {
-        case ("GET", AdminPaths.hold): try AdminApplication.json(try await status())
-        case ("POST", AdminPaths.hold): try AdminApplication.json(try await set(body))
-        case ("DELETE", AdminPaths.hold): try AdminApplication.json(try await release())
-        case ("POST", AdminPaths.acceptRollback): try AdminApplication.json(try await accept())
-        default: nil
-        }
+    func register(in router: inout AdminRouter) {
+        router.on(adminAPI.hold.show) { _ in try await status() }
+        router.on(adminAPI.hold.set) { try await set($0.body()) }
+        router.on(adminAPI.hold.release) { _ in try await release() }
+        router.on(adminAPI.hold.acceptRollback) { _ in try await accept() }
     }
 
     private func status() async throws -> HoldStatus {
@@ -38,11 +32,7 @@ struct AdminHold: AdminRoute {
 
     private var watched: HoldStatus { HoldStatus(hold: HoldReport(context.follower.state.hold)) }
 
-    static func reason(in body: [UInt8]) throws(S3Error) -> String {
-        if body.isEmpty { return "" }
-        guard let request = try? JSONDecoder().decode(NewHold.self, from: Data(body)) else {
-            throw S3Error(.invalidRequest, "The body must be {\"reason\": TEXT}.")
-        }
+    static func reason(in request: NewHold) throws(S3Error) -> String {
         let reason = request.reason ?? ""
         guard reason.utf8.count <= reasonBytesMax, reason.printable == reason else {
             throw S3Error(
@@ -53,8 +43,8 @@ struct AdminHold: AdminRoute {
         return reason
     }
 
-    private func set(_ body: [UInt8]) async throws -> HoldStatus {
-        let reason = try Self.reason(in: body)
+    private func set(_ request: NewHold) async throws -> HoldStatus {
+        let reason = try Self.reason(in: request)
         try await context.require(FeatureVersion.recovery, for: "The hold")
         let revision = try await context.system.propose(.setHold(.with { $0.reason = reason }))
         context.logger.notice("hold set by an operator", metadata: ["reason": "\(reason)"])

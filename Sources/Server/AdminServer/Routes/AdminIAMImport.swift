@@ -4,7 +4,6 @@ import ClusterClient
 import ClusterView
 import Core
 import Foundation
-import HTTPServer
 import IAM
 import Logging
 import Messages
@@ -13,7 +12,7 @@ import ObjectStore
 import S3
 
 /// The route of `dstnode migrate import-iam`: reads the cluster, plans, and commits the steps.
-struct AdminIAMImport: AdminRoute {
+struct AdminIAMImport: AdminHandlers {
     /// Another request has changed what the plan was based on.
     private struct Conflict: Error {}
 
@@ -24,16 +23,17 @@ struct AdminIAMImport: AdminRoute {
     let keys: AccessKeys
     let rootAccessKey: String?
 
-    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? {
-        guard exchange.head.method == "POST", exchange.head.path == AdminPaths.iamImport else {
-            return nil
-        }
+    func register(in router: inout AdminRouter) {
+        router.on(adminAPI.iamImport.run) { try await run($0) }
+    }
+
+    private func run(_ call: AdminCall<IAMImportRequest, IAMImportReport>) async throws
+        -> IAMImportReport
+    {
         try await context.require(FeatureVersion.interoperability, for: "Importing IAM entities")
         let memory = try await context.objects.reserveMemory(MinIOLimits.memoryBytes)
         defer { withExtendedLifetime(memory) {} }
-        let request = try AdminBody.decode(
-            IAMImportRequest.self, from: body,
-            fields: ["archive", "isDryRun", "account", "rootUser", "allowedBuckets"])
+        let request = try call.body()
         let archive = try await Self.offload { try Self.archive(of: request) }
         var firstReport: IAMImportReport?
         for _ in 0..<Self.attemptsMax {
@@ -53,7 +53,7 @@ struct AdminIAMImport: AdminRoute {
                 do { try await apply(plan, on: target.directory) } catch is Conflict { continue }
                 log(report)
             }
-            return try AdminApplication.json(report)
+            return report
         }
         throw S3Error(
             .operationAborted,

@@ -3,7 +3,6 @@ import AdminAPI
 import ClusterView
 import Core
 import Foundation
-import HTTPServer
 import Messages
 import Migration
 import MigrationJobs
@@ -12,39 +11,32 @@ import Placement
 import S3
 
 /// The steps of a migration's dry run and of `verify`. Each request may reach another gateway.
-struct AdminMigrationChecks: AdminRoute {
+struct AdminMigrationChecks: AdminHandlers {
     let context: AdminContext
     let migration: MigrationService
 
-    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? {
-        guard exchange.head.method == "POST" else { return nil }
-        do {
-            guard let result = try await result(of: exchange.head.path, body) else { return nil }
-            return try AdminApplication.json(result)
-        } catch SourceError.unavailable(let reason) {
-            throw S3Error(.serviceUnavailable, "The source is unavailable: \(reason.printable).")
-        } catch let error as SourceError {
-            throw S3Error(.invalidRequest, "The source cannot be read: \(error.reason.printable).")
-        }
+    func register(in router: inout AdminRouter) {
+        router.on(adminAPI.migrationChecks.survey, step(surveyScope))
+        router.on(adminAPI.migrationChecks.surveyBucket, step(survey))
+        router.on(adminAPI.migrationChecks.surveySpace, step(space))
+        router.on(adminAPI.migrationChecks.verify, step(verifyScope))
+        router.on(adminAPI.migrationChecks.verifyBucket, step(verify))
     }
 
-    private func result(of path: String, _ body: [UInt8]) async throws -> (any Encodable)? {
-        func request<Value: Decodable>(_ fields: [String]) async throws -> Value {
+    private func step<Request: Decodable, Response>(
+        _ run: @escaping @Sendable (Request) async throws -> Response
+    ) -> AdminRouter.Handler<Request, Response, Response> {
+        {
             try await context.require(FeatureVersion.interoperability, for: "A migration")
-            return try AdminBody.decode(Value.self, from: body, fields: fields)
-        }
-        switch path {
-        case AdminPaths.migrationSurvey:
-            return try await surveyScope(request(MigrationStart.fields))
-        case AdminPaths.migrationSurveyBucket:
-            return try await survey(request(MigrationSliceRequest.fields))
-        case AdminPaths.migrationSurveySpace:
-            return try await space(request(["account", "demand"]))
-        case AdminPaths.migrationVerify:
-            return try await verifyScope(request(["source", "buckets"]))
-        case AdminPaths.migrationVerifyBucket:
-            return try await verify(request(MigrationSliceRequest.fields))
-        default: return nil
+            do {
+                return try await run($0.body())
+            } catch SourceError.unavailable(let reason) {
+                throw S3Error(
+                    .serviceUnavailable, "The source is unavailable: \(reason.printable).")
+            } catch let error as SourceError {
+                throw S3Error(
+                    .invalidRequest, "The source cannot be read: \(error.reason.printable).")
+            }
         }
     }
 

@@ -1,5 +1,4 @@
 import ClusterClient
-import Access
 import AdminAPI
 import ClusterView
 import Core
@@ -8,46 +7,50 @@ import Logging
 import Messages
 import S3
 
-/// What an operator decides about nodes: `POST /-/admin/v1/nodes/{name}/{drain, undrain,
-/// remove}`.
-struct AdminNodes: Sendable {
-    let door: AdminCatalogue
-    let cluster: ClusterState
-    let waitUntil: AccessStore.Wait
-    let logger: Logger
+/// Drains and removes nodes.
+struct AdminNodes: AdminHandlers {
+    let context: AdminContext
 
-    func change(_ path: String, _ query: String) async throws {
-        let parts = path.dropFirst(AdminPaths.nodes.count + 1).split(
-            separator: "/", omittingEmptySubsequences: false)
-        guard parts.count == 2, let bytes = PercentCoding.decode(parts[0].utf8) else {
-            throw S3Error(.methodNotAllowed, "The admin API has no \(path).")
+    func register(in router: inout AdminRouter) {
+        let routes: ClusterRoutes = adminAPI.cluster
+        for (route, membership) in [
+            (routes.drain, ProtoMembership.draining), (routes.undrain, .member),
+            (routes.remove, .left),
+        ] {
+            router.on(route) {
+                try await MembershipChange(context: context, cluster: context.follower.state)
+                    .change($0.name, to: membership, $0.request)
+            }
         }
-        let name = String(decoding: bytes, as: UTF8.self)
-        let nodes = cluster.nodes(named: name, withLostDisks: parts[1] == "remove")
+    }
+}
+
+private struct MembershipChange {
+    let context: AdminContext
+    let cluster: ClusterState
+
+    func change(_ name: String, to membership: ProtoMembership, _ request: AdminRequest)
+        async throws
+    {
+        let nodes = cluster.nodes(named: name, withLostDisks: membership == .left)
         guard !nodes.isEmpty else { throw Self.refused("No node has the name or id '\(name)'.") }
-        let options = query.split(separator: "&")
         let catalogue = CatalogueDisks(
-            cluster: cluster, leaving: options.contains("chunks-only") ? [] : nodes)
-        let membership: ProtoMembership
-        switch parts[1] {
-        case "drain":
+            cluster: cluster, leaving: request.has(flag: "chunks-only") ? [] : nodes)
+        switch membership {
+        case .draining:
             try checkDrain(nodes, name: nodes.count == 1 ? nodes[0].label : name)
             if let refusal = catalogue.refusal { throw Self.refused(refusal) }
-            membership = .draining
-        case "undrain":
+        case .member:
             if let lost = nodes.first(where: { $0.membership == .lost }) {
                 throw Self.refused("\(lost.label) is not draining.")
             }
-            membership = .member
-        case "remove":
-            for node in nodes where !options.contains("force") { try checkRemoval(node) }
+        default:
+            for node in nodes where !request.isForced { try checkRemoval(node) }
             if let refusal = catalogue.refusal { throw Self.refused(refusal) }
-            if let replica = catalogue.replicas.first, !options.contains("force") {
+            if let replica = catalogue.replicas.first, !request.isForced {
                 throw Self.refused(
                     "\(CatalogueDisks.contents(of: replica)): wait for `dstnode disk drain`.")
             }
-            membership = .left
-        default: throw S3Error(.methodNotAllowed, "The admin API has no \(path).")
         }
         for node in nodes { try await set(node, membership) }
     }
@@ -96,15 +99,17 @@ struct AdminNodes: Sendable {
     }
 
     private func set(_ node: ClusterState.Node, _ membership: ProtoMembership) async throws {
-        try await door.propose(
+        try await context.system.propose(
             .setMembership(
                 .with {
                     $0.node = node.id.data
                     $0.membership = membership
                 }))
         // So that the status that is asked for next shows it.
-        _ = await waitUntil { $0.nodes[node.id]?.membership == membership }
-        logger.notice(
+        _ = await context.follower.wait(atMost: ClusterClientLimits.adminWait) {
+            $0.nodes[node.id]?.membership == membership
+        }
+        context.logger.notice(
             "node membership changed by an operator",
             metadata: ["node": "\(node.label) \(node.id)", "membership": "\(membership)"])
     }

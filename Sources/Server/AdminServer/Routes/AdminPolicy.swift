@@ -1,27 +1,20 @@
 import Access
-import HTTPServer
 import AdminAPI
 import Core
 import ObjectStore
 import S3
 
 /// `dstnode policy explain`: gathers what a request would meet, and asks the same `Authorizer`.
-struct AdminPolicy: AdminRoute {
+struct AdminPolicy: AdminHandlers {
     let context: AdminContext
     let keys: AccessKeys
 
-    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? {
-        guard exchange.head.method == "POST", exchange.head.path == AdminPaths.explainPolicy else {
-            return nil
+    func register(in router: inout AdminRouter) {
+        router.on(adminAPI.policy.explain) {
+            let question = try $0.body()
+            try await context.require(FeatureVersion.recovery, for: "Explaining a policy")
+            return try await explain(question)
         }
-        let question = try AdminBody.decode(
-            PolicyQuestion.self, from: body,
-            fields: [
-                "action", "resource", "user", "accessKey", "iamUser", "role", "sessionName",
-                "sessionPolicy", "conditions",
-            ])
-        try await context.require(FeatureVersion.recovery, for: "Explaining a policy")
-        return try AdminApplication.json(try await explain(question))
     }
 
     private func explain(_ question: PolicyQuestion) async throws -> PolicyExplanation {

@@ -5,25 +5,25 @@ import Provisioning
 import S3
 
 /// The routes of `dstnode apply`.
-struct AdminProvision: AdminRoute {
+struct AdminProvision: AdminHandlers {
     let provisioner: Provisioner
 
-    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? {
-        let isDryRun: Bool
-        switch (exchange.head.method, exchange.head.path) {
-        case ("POST", AdminPaths.provision): isDryRun = false
-        case ("POST", AdminPaths.provisionPlan): isDryRun = true
-        default: return nil
-        }
-        guard exchange.head.query.isEmpty else {
+    func register(in router: inout AdminRouter) {
+        router.on(adminAPI.provision.apply) { try await apply($0, isDryRun: false) }
+        router.on(adminAPI.provision.plan) { try await apply($0, isDryRun: true) }
+    }
+
+    private func apply(_ call: AdminCall<DocumentBody, ProvisionReport>, isDryRun: Bool)
+        async throws -> ProvisionReport
+    {
+        guard call.request.head.query.isEmpty else {
+            let plan: String = adminAPI.provision.plan.target
             throw S3Error(
-                .invalidRequest,
-                "This route takes no parameters. For a dry run, use \(AdminPaths.provisionPlan).")
+                .invalidRequest, "This route takes no parameters. For a dry run, use \(plan).")
         }
-        return try AdminApplication.json(
-            try await provisioner.apply(
-                try Self.spec(in: body), trigger: .command, isDryRun: isDryRun,
-                requestID: exchange.id))
+        return try await provisioner.apply(
+            try Self.spec(in: call.bytes), trigger: .command, isDryRun: isDryRun,
+            requestID: call.exchange.id)
     }
 
     private static func spec(in body: [UInt8]) throws(S3Error) -> ProvisionSpec {

@@ -1,4 +1,3 @@
-import HTTPServer
 import AdminAPI
 import ClusterView
 import Core
@@ -7,17 +6,14 @@ import NIOCore
 import Wire
 
 /// Shows what repair and rebalancing have left to do.
-struct AdminRepair: AdminRoute {
-    private let context: AdminContext
+struct AdminRepair: AdminHandlers {
+    let context: AdminContext
 
-    init(_ context: AdminContext) { self.context = context }
-
-    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? {
-        guard exchange.head.method == "GET", exchange.head.path == AdminPaths.repair else {
-            return nil
+    func register(in router: inout AdminRouter) {
+        router.on(adminAPI.repair.show) { _ in
+            let state = context.follower.state
+            return RepairSurvey(state, await ask(state)).report
         }
-        let state = context.follower.state
-        return try AdminApplication.json(RepairSurvey(state, await ask(state)).report)
     }
 
     /// Asks all at once. Storage nodes that are known to be down are left out.

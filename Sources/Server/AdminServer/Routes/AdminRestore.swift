@@ -13,37 +13,46 @@ import S3
 
 /// Takes the records, rows and chunks that `dstnode backup restore` reads from a backup. All state
 /// is in the catalogue, so each request may go to another gateway.
-struct AdminRestore: AdminRoute {
+struct AdminRestore: AdminHandlers {
     let context: AdminContext
     let keys: AccessKeys
 
-    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? {
-        let path = exchange.head.path
-        guard exchange.head.method == "POST", AdminPaths.restore.contains(path) else { return nil }
-        try await context.require(FeatureVersion.interoperability, for: "A restore")
-        guard let request = try? ProtoRestoreRequest(serializedBytes: body),
-            request.chunks.count <= RestoreLimits.chunksMax, request.consumers.count <= 2,
-            request.change.append.records.count <= RestoreLimits.recordsMax
-        else { throw S3Error(.invalidRequest, "The body is not a request of a restore.") }
-        var reply = ProtoRestoreReply()
-        switch path {
-        case AdminPaths.restoreCluster:
-            if request.hasChange { try await change(request.change) }
-            let state = context.follower.state
-            reply.featureVersion = UInt32(state.featureVersion)
-            if let restore = state.restore { reply.cluster = restore }
-            if request.change.append.records.isEmpty { reply.buckets = state.restoringBuckets }
-        case AdminPaths.restoreBucket: reply.state = try await step(request)
-        default:
-            guard let bucket = try await bucket(of: request), bucket.hasRestore else {
-                throw Self.notInProgress
-            }
-            reply.chunks = try await context.objects.restore(
-                request.chunks, into: BucketInfo(bucket))
+    func register(in router: inout AdminRouter) {
+        router.on(
+            adminAPI.restore.cluster,
+            handler { request, reply in
+                if request.hasChange { try await change(request.change) }
+                let state = context.follower.state
+                reply.featureVersion = UInt32(state.featureVersion)
+                if let restore = state.restore { reply.cluster = restore }
+                if request.change.append.records.isEmpty { reply.buckets = state.restoringBuckets }
+            })
+        router.on(adminAPI.restore.bucket, handler { $1.state = try await step($0) })
+        router.on(
+            adminAPI.restore.chunks,
+            handler { request, reply in
+                guard let bucket = try await bucket(of: request), bucket.hasRestore else {
+                    throw Self.notInProgress
+                }
+                reply.chunks = try await context.objects.restore(
+                    request.chunks, into: BucketInfo(bucket))
+            })
+    }
+
+    private func handler(
+        _ fill:
+            @escaping @Sendable (ProtoRestoreRequest, inout ProtoRestoreReply) async throws -> Void
+    ) -> AdminRouter.Handler<ProtobufBody, ProtobufBody, Reply.Body> {
+        {
+            try await context.require(FeatureVersion.interoperability, for: "A restore")
+            guard let request = try? ProtoRestoreRequest(serializedBytes: $0.bytes),
+                request.chunks.count <= RestoreLimits.chunksMax, request.consumers.count <= 2,
+                request.change.append.records.count <= RestoreLimits.recordsMax
+            else { throw S3Error(.invalidRequest, "The body is not a request of a restore.") }
+            var reply = ProtoRestoreReply()
+            try await fill(request, &reply)
+            return .bytes(ByteBuffer(bytes: try reply.serializedData()))
         }
-        return Reply(
-            200, fields: [.contentType: "application/x-protobuf"],
-            body: .bytes(ByteBuffer(bytes: try reply.serializedData())))
     }
 
     /// For `dstnode status`.

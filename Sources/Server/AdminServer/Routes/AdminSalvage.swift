@@ -1,36 +1,19 @@
-import HTTPServer
 import AdminAPI
 import Core
-import Foundation
 import Maintenance
-import S3
 
 /// The admin API for salvage.
-struct AdminSalvage: AdminRoute {
+struct AdminSalvage: AdminHandlers {
     let context: AdminContext
     let salvage: SalvageService
 
-    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? {
-        switch (exchange.head.method, exchange.head.path) {
-        case ("POST", AdminPaths.salvage):
-            let request: NewSalvage = try Self.decode(
-                body, expected: #"{"bucket": NAME, "dryRun": BOOLEAN}, both optional"#)
+    func register(in router: inout AdminRouter) {
+        router.on(adminAPI.salvage.start) {
+            let request = try $0.body()
             try await context.require(FeatureVersion.recovery, for: "Salvage")
-            return try AdminApplication.json(try await salvage.start(request))
-        case ("POST", AdminPaths.salvagePoll):
-            let poll: SalvagePoll = try Self.decode(
-                body, expected: #"{"id": TEXT, "received": NUMBER}"#)
-            return try AdminApplication.json(try await salvage.page(for: poll))
-        default: return nil
+            return try await salvage.start(request)
         }
+        router.on(adminAPI.salvage.poll) { try await salvage.page(for: $0.body()) }
     }
 
-    private static func decode<Value: Decodable>(_ body: [UInt8], expected: String) throws -> Value
-    {
-        do {
-            return try JSONDecoder().decode(Value.self, from: Data(body))
-        } catch {
-            throw S3Error(.invalidRequest, "The body must be \(expected).")
-        }
-    }
 }

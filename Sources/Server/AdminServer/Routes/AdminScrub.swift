@@ -1,4 +1,3 @@
-import HTTPServer
 import AdminAPI
 import ClusterView
 import Core
@@ -9,33 +8,29 @@ import S3
 import Wire
 
 /// Starts the scrub and reports on it, by asking the storage nodes.
-struct AdminScrub: AdminRoute {
+struct AdminScrub: AdminHandlers {
     private static let deadline = TimeAmount.seconds(5)
 
-    private let context: AdminContext
+    let context: AdminContext
 
-    init(_ context: AdminContext) { self.context = context }
+    func register(in router: inout AdminRouter) {
+        router.on(adminAPI.scrub.show) { try await report(on: $0.request.resource, start: false) }
+        router.on(adminAPI.scrub.start) { try await report(on: $0.request.resource, start: true) }
+    }
 
-    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? {
-        let (method, path) = (exchange.head.method, exchange.head.path)
-        guard method == "GET" || method == "POST",
-            path == AdminPaths.scrub || path.hasPrefix(AdminPaths.scrub + "/")
-        else { return nil }
-        let nodes = try nodes(for: path)
-        let request = ProtoScrubRequest.with { $0.start = method == "POST" }
+    private func report(on name: String?, start: Bool) async throws -> ScrubReport {
+        let nodes = try nodes(named: name)
+        let request = ProtoScrubRequest.with { $0.start = start }
         if request.start {
             context.logger.notice(
                 "scrub started by an operator", metadata: ["nodes": "\(nodes.count)"])
-        }
-        if request.start {
-            await startCatalogueChecks(beside: path == AdminPaths.scrub ? nil : nodes)
+            await startCatalogueChecks(beside: name == nil ? nil : nodes)
         }
         let reports = await withTaskGroup(of: ScrubReport.Node.self) { group in
             for node in nodes { group.addTask { await ask(node, request) } }
             return await group.reduce(into: []) { $0.append($1) }
         }
-        return try AdminApplication.json(
-            ScrubReport(nodes: reports.sorted { ($0.label, $0.id) < ($1.label, $1.id) }))
+        return ScrubReport(nodes: reports.sorted { ($0.label, $0.id) < ($1.label, $1.id) })
     }
 
     /// Coordinators report what they find in `dstnode status`.
@@ -59,14 +54,12 @@ struct AdminScrub: AdminRoute {
     }
 
     /// A lost node is included only by name: it no longer holds copies that count.
-    private func nodes(for path: String) throws(S3Error) -> [ClusterState.Node] {
+    private func nodes(named name: String?) throws(S3Error) -> [ClusterState.Node] {
         let cluster = context.follower.state
         guard cluster.cluster != nil else { throw S3Error.noContact }
         let storage = cluster.nodes(of: .storage).filter { $0.membership != .left }
         let active = storage.filter { $0.membership != .lost }
-        if path == AdminPaths.scrub { return active }
-        let segment = path.dropFirst(AdminPaths.scrub.count + 1)
-        let name = String(decoding: PercentCoding.decode(segment.utf8) ?? [], as: UTF8.self)
+        guard let name else { return active }
         let named = cluster.nodes(named: name).filter { $0.role == .storage }
         guard !named.isEmpty else {
             throw S3Error(.invalidRequest, "No storage node has the name or id '\(name)'.")

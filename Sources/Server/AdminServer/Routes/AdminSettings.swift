@@ -1,4 +1,3 @@
-import HTTPServer
 import AdminAPI
 import ClusterView
 import Core
@@ -8,7 +7,7 @@ import Messages
 import S3
 
 /// Shows the cluster-wide settings, and changes those that are not fixed.
-struct AdminSettings: AdminRoute {
+struct AdminSettings: AdminHandlers {
     enum Change: Equatable {
         case repairDelay(milliseconds: Int64)
         case blockPublicAccess(Bool)
@@ -19,16 +18,11 @@ struct AdminSettings: AdminRoute {
     private static let fixedNames = ["CLUSTER_NAME", "METADATA_RANGES"]
     private static let newNodeWait = Duration.seconds(1)
 
-    private let context: AdminContext
+    let context: AdminContext
 
-    init(_ context: AdminContext) { self.context = context }
-
-    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? {
-        switch (exchange.head.method, exchange.head.path) {
-        case ("GET", AdminPaths.settings): try AdminApplication.json(try await show())
-        case ("POST", AdminPaths.settings): try AdminApplication.json(try await set(body))
-        default: nil
-        }
+    func register(in router: inout AdminRouter) {
+        router.on(adminAPI.settings.show) { _ in try await show() }
+        router.on(adminAPI.settings.set) { try await set($0.bytes) }
     }
 
     private func show() async throws -> ClusterSettings {
@@ -101,10 +95,8 @@ struct AdminSettings: AdminRoute {
         return try await show()
     }
 
-    static func change(in body: [UInt8]) throws(S3Error) -> Change {
-        guard let change = try? JSONDecoder().decode(SettingChange.self, from: Data(body)) else {
-            throw S3Error(.invalidRequest, "The body must be {\"name\": TEXT, \"value\": TEXT}.")
-        }
+    static func change(in body: [UInt8]) throws -> Change {
+        let change = try adminAPI.settings.set.decode(body)
         let name = change.canonicalName
         if fixedNames.contains(name) {
             throw S3Error(.invalidRequest, "\(name) is fixed when the cluster forms.")

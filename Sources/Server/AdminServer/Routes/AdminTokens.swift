@@ -8,11 +8,18 @@ import S3
 import Wire
 
 /// Join tokens by the admin API, or beside a coordinator: see ``DirectTokens``.
-package struct AdminTokens: Sendable {
+package struct AdminTokens: AdminHandlers, Sendable {
     let door: AdminCatalogue
     let clocks: any Clocks
     let logger: Logger
-    let fingerprint: String?
+    /// Of the cluster's certificate authority.
+    let fingerprint: @Sendable () -> String?
+
+    func register(in router: inout AdminRouter) {
+        router.on(adminAPI.tokens.list) { _ in try await list() }
+        router.on(adminAPI.tokens.create) { try await create($0.body()) }
+        router.on(adminAPI.tokens.revoke) { try await revoke($0.name) }
+    }
 
     package func list() async throws -> JoinTokenList {
         let now = clocks.wall.milliseconds
@@ -26,19 +33,12 @@ package struct AdminTokens: Sendable {
             })
     }
 
-    func create(_ body: [UInt8]) async throws -> CreatedJoinToken {
-        guard let wish = try? JSONDecoder().decode(NewJoinToken.self, from: Data(body)) else {
-            throw Self.badWish
-        }
-        return try await create(wish)
-    }
-
     package func create(_ wish: NewJoinToken) async throws -> CreatedJoinToken {
         guard let role = NodeRole(rawValue: wish.role), role != .coordinator,
-            AdminLimits.joinTokenSeconds.contains(wish.expiresSeconds)
-        else { throw Self.badWish }
+            NewJoinToken.secondsRange.contains(wish.expiresSeconds)
+        else { throw S3Error(.invalidRequest, NewJoinToken.rule) }
         try AdminLabel.check(wish.label)
-        guard let fingerprint else {
+        guard let fingerprint = fingerprint() else {
             throw S3Error(.serviceUnavailable, "This gateway has no certificate yet.")
         }
         var random = SystemRandomNumberGenerator()
@@ -57,14 +57,6 @@ package struct AdminTokens: Sendable {
             metadata: ["token": "\(Hex.encode(token.id))", "role": "\(role.rawValue)"])
         return CreatedJoinToken(
             id: Hex.encode(token.id), token: token.text, expiresMilliseconds: expiry)
-    }
-
-    private static var badWish: S3Error {
-        S3Error(
-            .invalidRequest,
-            "The body must be {\"role\": \"storage\" or \"gateway\", \"expiresSeconds\": "
-                + "\(AdminLimits.joinTokenSeconds.lowerBound) to "
-                + "\(AdminLimits.joinTokenSeconds.upperBound), \"label\": TEXT}.")
     }
 
     package func revoke(_ id: String) async throws {

@@ -1,4 +1,3 @@
-import HTTPServer
 import AdminAPI
 import ClusterView
 import Core
@@ -10,16 +9,17 @@ import Wire
 
 /// Reports the traffic of all gateways by asking each, so that the response does not depend on the
 /// gateway that a load balancer chose.
-package struct AdminTraffic: AdminRoute {
+package struct AdminTraffic: AdminHandlers {
     private static let deadline = TimeAmount.seconds(1)
 
     let context: AdminContext
     let counters: TrafficCounters
 
-    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? {
-        guard exchange.head.method == "GET", exchange.head.path == AdminPaths.traffic else {
-            return nil
-        }
+    func register(in router: inout AdminRouter) {
+        router.on(adminAPI.traffic.show) { _ in await report() }
+    }
+
+    private func report() async -> TrafficReport {
         let (state, own) = (context.follower.state, counters.current)
         let others = state.liveGateways.filter { "\($0.id)" != own.id }
         var report = TrafficReport(gateways: [own], missing: [])
@@ -35,7 +35,7 @@ package struct AdminTraffic: AdminRoute {
         }
         report.gateways.sort { ($0.label, $0.id) < ($1.label, $1.id) }
         report.missing.sort()
-        return try AdminApplication.json(report)
+        return report
     }
 
     /// - Returns: `nil` if it does not respond, or runs release 0.1.0.

@@ -1,4 +1,3 @@
-import HTTPServer
 import AdminAPI
 import ClusterView
 import Core
@@ -7,17 +6,12 @@ import Messages
 import S3
 
 /// Shows and finalizes an upgrade.
-struct AdminUpgrade: AdminRoute {
-    private let context: AdminContext
+struct AdminUpgrade: AdminHandlers {
+    let context: AdminContext
 
-    init(_ context: AdminContext) { self.context = context }
-
-    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? {
-        switch (exchange.head.method, exchange.head.path) {
-        case ("GET", AdminPaths.upgrade): try AdminApplication.json(try await status())
-        case ("POST", AdminPaths.finalizeUpgrade): try AdminApplication.json(try await finalize())
-        default: nil
-        }
+    func register(in router: inout AdminRouter) {
+        router.on(adminAPI.upgrade.show) { _ in try await status() }
+        router.on(adminAPI.upgrade.finalize) { _ in try await finalize() }
     }
 
     private func status() async throws -> UpgradeReport {

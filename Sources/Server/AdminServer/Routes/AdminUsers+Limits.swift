@@ -1,7 +1,6 @@
 import AdminAPI
 import ClusterClient
 import Core
-import HTTPServer
 import Logging
 import Messages
 import ObjectStore
@@ -10,20 +9,25 @@ import S3
 
 /// The limits of accounts, and what they store.
 extension AdminUsers {
-    func replyWithLimits(of name: String) async throws -> Reply {
+    func registerLimits(in router: inout AdminRouter) {
+        router.on(adminAPI.limits.show) { try await limits(of: $0.name) }
+        router.on(adminAPI.limits.set) {
+            try Self.check($0.name)
+            try await setLimits(of: $0.name, $0.body())
+            return try await limits(of: $0.name)
+        }
+    }
+
+    private func limits(of name: String) async throws -> UserReport {
         try Self.check(name)
         guard let user = list().users.first(where: { $0.name == name }) else {
             throw S3Error(.noSuchUser)
         }
-        return try AdminApplication.json(await addingUsage(to: [user])[0])
+        return await addingUsage(to: [user])[0]
     }
 
-    func setLimits(of name: String, _ body: [UInt8]) async throws {
-        try Self.check(name)
-        let limits = try AdminBody.decode(
-            AccountLimits.self, from: body,
-            fields: ["bytes", "requestsPerSecond", "bytesPerSecond"]
-        ).stored
+    private func setLimits(of name: String, _ request: AccountLimits) async throws {
+        let limits = request.stored
         if let problem = limits.problem {
             throw S3Error(.invalidRequest, "Nothing was changed: \(problem).")
         }

@@ -1,6 +1,5 @@
 import ClusterClient
 import Access
-import HTTPServer
 import AdminAPI
 import ClusterView
 import Core
@@ -12,56 +11,35 @@ import Provisioning
 import S3
 
 /// Users, the creation of their keys, and the policies of keys.
-struct AdminUsers: AdminRoute {
+struct AdminUsers: AdminHandlers {
     let context: AdminContext
     let keys: AccessKeys
 
-    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? {
-        let (method, path) = (exchange.head.method, exchange.head.path)
-        if path == AdminPaths.users {
-            switch method {
-            case "GET":
-                var list = list()
-                if try S3Query(exchange.head.query)["usage"] == "true" {
-                    list.users = await addingUsage(to: list.users)
-                }
-                return try AdminApplication.json(list)
-            case "POST": return try AdminApplication.json(try await create(body))
-            default: return nil
-            }
+    func register(in router: inout AdminRouter) {
+        router.on(adminAPI.users.list) {
+            var list = list()
+            if try $0.query()["usage"] == "true" { list.users = await addingUsage(to: list.users) }
+            return list
         }
-        if method == "GET", let (id, action) = Self.item(of: AdminPaths.keys, in: path),
-            action == "policy"
-        {
-            return try AdminApplication.json(try await policy(ofKey: id))
-        }
-        guard let (name, action) = Self.item(of: AdminPaths.users, in: path) else { return nil }
-        switch (method, action) {
-        case ("POST", "keys"): return try AdminApplication.json(try await createKey(name, body))
-        case ("GET", "limits"): return try await replyWithLimits(of: name)
-        case ("PUT", "limits"):
-            try await setLimits(of: name, body)
-            return try await replyWithLimits(of: name)
-        case ("POST", "enable"), ("POST", "disable"):
-            let isEnabled = action == "enable"
+        router.on(adminAPI.users.create) { try await create($0.body()) }
+        router.on(adminAPI.users.enable) { try await setEnabled($0.name, true) }
+        router.on(adminAPI.users.disable) { try await setEnabled($0.name, false) }
+        router.on(adminAPI.users.delete) { call in
             try await change(
-                name, .setUserEnabled(.with { ($0.name, $0.isEnabled) = (name, isEnabled) }),
-                logging: isEnabled ? "user enabled" : "user disabled")
-        case ("DELETE", ""):
-            try await change(name, .deleteUser(.with { $0.name = name }), logging: "user deleted")
-        default: return nil
+                call.name, .deleteUser(.with { $0.name = call.name }), logging: "user deleted")
         }
-        return Reply(204)
+        router.on(adminAPI.users.createKey) {
+            try Self.check($0.name)
+            return try await createKey($0.name, $0.body())
+        }
+        router.on(adminAPI.users.keyPolicy) { try await policy(ofKey: $0.name) }
+        registerLimits(in: &router)
     }
 
-    /// Splits `collection/{name}` or `collection/{name}/{action}`.
-    static func item(of collection: String, in path: String) -> (name: String, action: String)? {
-        guard path.hasPrefix(collection + "/") else { return nil }
-        let parts = path.dropFirst(collection.count + 1).split(
-            separator: "/", omittingEmptySubsequences: false)
-        guard let first = parts.first, !first.isEmpty, let name = PercentCoding.decode(first.utf8)
-        else { return nil }
-        return (String(decoding: name, as: UTF8.self), parts.dropFirst().joined(separator: "/"))
+    private func setEnabled(_ name: String, _ isEnabled: Bool) async throws {
+        try await change(
+            name, .setUserEnabled(.with { ($0.name, $0.isEnabled) = (name, isEnabled) }),
+            logging: isEnabled ? "user enabled" : "user disabled")
     }
 
     func list() -> UserList {
@@ -90,9 +68,7 @@ struct AdminUsers: AdminRoute {
         return report
     }
 
-    private func create(_ body: [UInt8]) async throws -> UserReport {
-        let wish = try AdminBody.decode(
-            NewUser.self, from: body, fields: ["name", "email", "reuseName"])
+    private func create(_ wish: NewUser) async throws -> UserReport {
         try Self.check(wish.name)
         guard !UserName.isReserved(wish.name) else {
             throw S3Error(.invalidRequest, "The name \(wish.name) is reserved.")
@@ -150,10 +126,7 @@ struct AdminUsers: AdminRoute {
         }
     }
 
-    private func createKey(_ user: String, _ body: [UInt8]) async throws -> CreatedAccessKey {
-        try Self.check(user)
-        let wish = try AdminBody.decode(
-            NewAccessKey.self, from: body, fields: ["label", "expiresSeconds", "policy", "iamUser"])
+    private func createKey(_ user: String, _ wish: NewAccessKey) async throws -> CreatedAccessKey {
         if let policy = wish.policy {
             try await context.access.admit(try Policy(Array(policy.utf8), kind: .key), keys: keys)
         }

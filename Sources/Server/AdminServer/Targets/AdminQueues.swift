@@ -2,70 +2,82 @@ import AdminAPI
 import Core
 import Delivery
 import DeliveryJobs
-import HTTPServer
 import Logging
 import Messages
 import ObjectStore
 import S3
 
 /// Shows and controls the queues of notifications, or of bucket replication.
-struct AdminQueues: AdminRoute {
+struct AdminQueues: AdminHandlers {
     let kind: DeliveryKind
     let context: AdminContext
     let monitor: DeliveryMonitor
 
-    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? {
-        let (head, collection) = (exchange.head, AdminPaths.queues(of: kind))
-        guard let item = AdminUsers.item(of: collection, in: head.path) else { return nil }
-        let bucket = item.action.isEmpty ? nil : item.name
-        // Not decoded, so that the audit log names the action that runs.
-        let word = bucket == nil ? String(head.path.dropFirst(collection.count + 1)) : item.action
-        guard let action = DeliveryAction(rawValue: word), action.method == head.method,
-            !action.isForReplicationOnly || kind == .replication
-        else { return nil }
-        if action == .verify {
-            guard let bucket, head.query.isEmpty else { return nil }
-            let survey = try await select(bucket: bucket, target: nil)
-            return try AdminApplication.json(try await monitor.verify(body, in: survey))
-        }
-        let target = try S3Query(head.query)["target"]
-        // A misspelt selection would select everything.
-        guard body.isEmpty, head.query.isEmpty || target != nil && !head.query.contains("&") else {
-            throw S3Error(.invalidRequest, "This request takes no body, and only ?target=NAME.")
-        }
-        let survey = try await select(bucket: bucket, target: target)
-        let all = survey.consumers
-        switch action {
-        case .status:
-            var status = survey.status
+    func register(in router: inout AdminRouter) {
+        router.on(kind.routes.status) {
+            var status = try await select($0).status
             if kind == .replication { status.confirmation = DeliveryConfirmation(.unchecked) }
-            return try AdminApplication.json(status)
-        case .confirm:
-            let confirmation = await monitor.confirm(survey)
-            var status = try await select(bucket: bucket, target: target).status
-            status.confirmation = confirmation
-            return try AdminApplication.json(status)
-        case .verify: return nil
-        case .failures: return try AdminApplication.json(try await failures(of: all))
-        case .retry: try await monitor.control(all.filter { $0.progress.refused > 0 }, .retry)
-        case .clear:
-            try await monitor.control(
-                all.filter { $0.progress.refused > 0 || $0.progress.gap > 0 }, .clear)
-        case .resync:
-            let open = all.filter { !$0.progress.isClosed }
-            guard bucket != nil || target != nil, !open.isEmpty else {
-                throw S3Error(.invalidRequest, "Name a replicated bucket, or a target in use.")
-            }
-            try await monitor.control(open, .resync)
+            return status
         }
+        router.on(kind.routes.failures) { try await failures(of: select($0).consumers) }
+        router.on(kind.routes.retry) { call in
+            try await control(call, "retry") { all in
+                try await monitor.control(all.filter { $0.progress.refused > 0 }, .retry)
+            }
+        }
+        router.on(kind.routes.clear) { call in
+            try await control(call, "clear") { all in
+                try await monitor.control(
+                    all.filter { $0.progress.refused > 0 || $0.progress.gap > 0 }, .clear)
+            }
+        }
+        guard kind == .replication else { return }
+        router.on(adminAPI.replicas.resync) { call in
+            try await control(call, "resync") { all in
+                let open = all.filter { !$0.progress.isClosed }
+                guard try call.request.resource ?? call.query()["target"] != nil, !open.isEmpty
+                else {
+                    throw S3Error(.invalidRequest, "Name a replicated bucket, or a target in use.")
+                }
+                try await monitor.control(open, .resync)
+            }
+        }
+        router.on(adminAPI.replicas.confirm) {
+            let confirmation = try await monitor.confirm(select($0))
+            var status = try await select($0).status
+            status.confirmation = confirmation
+            return status
+        }
+        router.on(adminAPI.replicas.verify) {
+            guard $0.request.head.query.isEmpty else { throw $0.request.noSuchRoute }
+            let survey = try await select(bucket: $0.name, target: nil)
+            return try await monitor.verify($0.body(), in: survey)
+        }
+    }
+
+    /// - Returns: The status as it was before, which says what the request has acted on.
+    private func control(
+        _ call: AdminCall<NoBody, DeliveryStatus>, _ action: String,
+        _ perform: ([ProtoConsumer]) async throws -> Void
+    ) async throws -> DeliveryStatus {
+        let (survey, target) = (try await select(call), try call.query()["target"])
+        try await perform(survey.consumers)
         context.logger.notice(
             "delivery request accepted",
             metadata: [
-                "request": "\(kind.rawValue) \(action.rawValue)", "bucket": "\(bucket ?? "*")",
-                "target": "\(target ?? "*")",
+                "request": "\(kind.rawValue) \(action)",
+                "bucket": "\(call.request.resource ?? "*")", "target": "\(target ?? "*")",
             ])
-        // As it was before, which says what the request has acted on.
-        return try AdminApplication.json(survey.status)
+        return survey.status
+    }
+
+    private func select(_ call: AdminCall<NoBody, some Any>) async throws -> DeliverySurvey {
+        let (query, target) = (call.request.head.query, try call.query()["target"])
+        // A misspelt selection would select everything.
+        guard call.bytes.isEmpty, query.isEmpty || target != nil && !query.contains("&") else {
+            throw S3Error(.invalidRequest, "This request takes no body, and only ?target=NAME.")
+        }
+        return try await select(bucket: call.request.resource, target: target)
     }
 
     private func select(bucket: String?, target: String?) async throws -> DeliverySurvey {

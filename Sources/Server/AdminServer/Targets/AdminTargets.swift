@@ -5,14 +5,13 @@ import Core
 import Delivery
 import DeliveryJobs
 import EventSinks
-import HTTPServer
 import Logging
 import Messages
 import Replication
 import S3
 
 /// Defines, tests, pauses and removes the targets of notifications and bucket replication.
-struct AdminTargets: AdminRoute {
+struct AdminTargets: AdminHandlers {
     private static let attemptsMax = 4
 
     let context: AdminContext
@@ -20,40 +19,40 @@ struct AdminTargets: AdminRoute {
 
     private var directory: TargetDirectory { monitor.delivery.targets }
 
-    func reply(to exchange: Exchange, body: [UInt8]) async throws -> Reply? {
-        do {
-            return try await respond(to: exchange.head, body).map { try AdminApplication.json($0) }
-        } catch let error as InvalidTarget {
-            throw S3Error(.invalidRequest, error.description)
+    func register(in router: inout AdminRouter) {
+        func on<Request, Response: Encodable>(
+            _ route: AdminRoute<Request, Response>,
+            _ handler: @escaping AdminRouter.Handler<Request, Response, Response>
+        ) {
+            router.on(route) {
+                do { return try await handler($0) } catch let error as InvalidTarget {
+                    throw S3Error(.invalidRequest, error.description)
+                }
+            }
+        }
+        on(adminAPI.targets.list) { _ in TargetList(targets: try await reports()) }
+        on(adminAPI.targets.show) { call in
+            guard let report = try await reports().first(where: { $0.name == call.name }) else {
+                throw Self.unknown(call.name)
+            }
+            return report
+        }
+        on(adminAPI.targets.add) { try await add($0.name, $0.body()) }
+        on(adminAPI.targets.update) { try await update($0.name, $0.body()) }
+        on(adminAPI.targets.test) {
+            let definition = try await directory.decrypt(stored($0.name))
+            return TargetResult(name: $0.name, failure: try await check(definition, connects: true))
+        }
+        on(adminAPI.targets.pause) { try await setPaused($0.name, true) }
+        on(adminAPI.targets.resume) { try await setPaused($0.name, false) }
+        on(adminAPI.targets.remove) {
+            try await remove($0.name, force: $0.request.isForced)
+            return TargetResult(name: $0.name)
         }
     }
 
-    private func respond(to head: S3RequestHead, _ body: [UInt8]) async throws -> (any Encodable)? {
-        if head.method == "GET", head.path == AdminPaths.targets {
-            return TargetList(targets: try await reports())
-        }
-        guard let (name, action) = AdminUsers.item(of: AdminPaths.targets, in: head.path) else {
-            return nil
-        }
-        func change() throws -> TargetChange {
-            try AdminBody.decode(TargetChange.self, from: body, fields: TargetChange.fields)
-        }
-        switch (head.method, action) {
-        case ("GET", ""):
-            guard let report = try await reports().first(where: { $0.name == name }) else {
-                throw Self.unknown(name)
-            }
-            return report
-        case ("PUT", ""): return try await add(name, change())
-        case ("POST", "update"): return try await update(name, change())
-        case ("POST", "test"):
-            let definition = try await directory.decrypt(stored(name))
-            return TargetResult(name: name, failure: try await check(definition, connects: true))
-        case ("POST", "pause"), ("POST", "resume"):
-            try await edit(name, request: action) { $0.isPaused = action == "pause" }
-        case ("DELETE", ""): try await remove(name, force: head.query == "force")
-        default: return nil
-        }
+    private func setPaused(_ name: String, _ isPaused: Bool) async throws -> TargetResult {
+        try await edit(name, request: isPaused ? "pause" : "resume") { $0.isPaused = isPaused }
         return TargetResult(name: name)
     }
 

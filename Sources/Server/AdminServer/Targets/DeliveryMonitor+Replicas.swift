@@ -32,9 +32,9 @@ extension DeliveryMonitor {
     }
 
     /// - Parameter survey: Of one bucket.
-    func verify(_ body: [UInt8], in survey: DeliverySurvey) async throws -> ReplicaVerifyPage {
-        let request = try AdminBody.decode(
-            ReplicaVerifyRequest.self, from: body, fields: ReplicaVerifyRequest.fields)
+    func verify(_ request: ReplicaVerifyRequest, in survey: DeliverySurvey) async throws
+        -> ReplicaVerifyPage
+    {
         let consumer = survey.consumers.first {
             !$0.progress.isClosed && $0.spec.target == request.target
                 && $0.spec.destination == request.destination

@@ -1,8 +1,8 @@
+import AdminAPI
 import Core
 import S3
 
-/// The response of `GET /permissions`: who the caller is, and which pages the console offers it.
-struct CallerReport: Encodable {
+extension CallerReport {
     /// With the resource type of each.
     private static let creations: KeyValuePairs = [
         "iam:CreateUser": "user", "iam:CreateGroup": "group", "iam:CreateRole": "role",
@@ -10,15 +10,8 @@ struct CallerReport: Encodable {
     ]
     private static let listing = "iam:GetAccountAuthorizationDetails"
 
-    private let account: String
-    private let isRoot: Bool
-    /// Of an IAM principal.
-    private var name: String?
-    private var actions: [String]
-
     init(account: String, _ authorizer: Authorizer) {
-        self.account = account
-        isRoot = authorizer.requester.isRoot
+        self.init(account: account, isRoot: authorizer.requester.isRoot)
         let isAdministrator = authorizer.isAdministrator
         actions = AdminAction.allCases.filter {
             $0 == .administer ? isAdministrator : authorizer.decide($0).isAllowed

@@ -1,34 +1,13 @@
-import AdminServer
 import AdminAPI
 import Core
 import ObjectStore
 import S3
 
-/// The body of `POST /permissions`, by which any key asks what it may do.
-struct PermissionQuery: Decodable {
-    static let path = AdminPaths.root + "/permissions"
+extension PermissionQuery {
     static let checksMax = 250
-    static let bytesMax = 1 << 20
 
-    /// One action, with the parts of its request that a client chooses. The caller, its address
-    /// and the time are always the real ones.
-    struct Check: Decodable {
-        let action: String
-        let key: String?
-        let versionId: String?
-        /// Percent-encoded, as in a URL.
-        let query: String?
-        let headers: [String: String]?
-    }
-
-    let bucket: String
-    /// The bucket is yet to be created, so only the policies of the caller apply.
-    let isNew: Bool?
-    let checks: [Check]
-
-    static func parse(_ body: [UInt8]) throws(S3Error) -> PermissionQuery {
-        let query = try AdminBody.decode(
-            Self.self, from: body, fields: ["bucket", "isNew", "checks"])
+    static func parse(_ body: [UInt8]) throws -> PermissionQuery {
+        let query = try adminAPI.permissions.check.decode(body)
         guard query.checks.count <= checksMax else {
             throw S3Error(.invalidRequest, "A request has at most \(checksMax) checks.")
         }

@@ -1,3 +1,4 @@
+import AdminAPI
 import AdminServer
 import Access
 import HTTPServer
@@ -13,10 +14,11 @@ extension S3Application {
     ) async throws -> Reply {
         if exchange.head.method == "GET" {
             let authorizer = try await authorizer(of: identity, exchange)
-            return try AdminApplication.json(CallerReport(account: identity.user, authorizer))
+            return try .json(CallerReport(account: identity.user, authorizer))
         }
         let body = try await exchange.collect(
-            identity.proof, bytesMax: PermissionQuery.bytesMax, tooLarge: .entityTooLarge
+            identity.proof, bytesMax: adminAPI.permissions.check.operation.bodyBytesMax,
+            tooLarge: .entityTooLarge
         ) { bytes in
             exchange.reservation = try await objects.reserveMemory(
                 ObjectStoreLimits.smallStreamBytesMin + bytes * GatewayLimits.documentMemoryFactor)
@@ -46,7 +48,7 @@ extension S3Application {
                 allowed.append(try await isPermitted(action, check, in: bucket, grant))
             }
         }
-        return try AdminApplication.json(["allowed": allowed])
+        return try .json(PermissionResults(allowed: allowed))
     }
 
     private func isPermitted(

@@ -34,7 +34,7 @@ extension S3Application {
             }
         default: throw S3Error(.methodNotAllowed)
         }
-        var reply = try AdminApplication.json(result)
+        var reply = try Reply.json(result)
         reply.fields[.cacheControl] = "no-store"
         return reply
     }

@@ -8,14 +8,14 @@ import S3
 /// Authenticates and authorizes requests to the admin API.
 extension S3Application {
     func answerAdmin(
-        _ admin: AdminApplication, _ exchange: Exchange, _ query: S3Query,
+        _ admin: AdminRouter, _ exchange: Exchange, _ query: S3Query,
         _ operation: inout String, _ audit: RequestAudit?
     ) async throws -> Reply {
-        let head = exchange.head
+        let (head, request) = (exchange.head, AdminRequest(exchange.head))
         if !gate.isFresh() {
             guard
                 let identity = try? authenticator.authenticate(
-                    head, query: query, bucketOfHost: nil), servesWhileStale(head, to: identity)
+                    head, query: query, bucketOfHost: nil), servesWhileStale(request, to: identity)
             else { throw S3Error.noContact }
         }
         guard let identity = try authenticate(head, query, bucketOfHost: nil, audit) else {
@@ -26,44 +26,47 @@ extension S3Application {
             audit?.denied()
             throw SigV4Claim.unsupported
         }
-        if !AdminApplication.servesWhileStale(head), !AdminEncryption.serves(head.path) {
+        if !request.has(.duringOutage), !request.has(.withWrongKey) {
             try requireEncryptionKey()
         }
-        if head.method == "POST" || head.method == "GET", head.path == PermissionQuery.path {
+        if request.matches(adminAPI.permissions.show) || request.matches(adminAPI.permissions.check)
+        {
             try await audit?.admit()
             return try await offEventLoop { try await permissions(exchange, of: identity) }
         }
-        try await authorizeAdmin(exchange, identity, body: nil, audit)
+        try await authorizeAdmin(request, exchange, identity, body: nil, audit)
         try await audit?.admit()
         return try await offEventLoop {
-            let body = try await AdminApplication.body(of: exchange, identity)
+            let body = try await exchange.collect(
+                identity.proof, bytesMax: request.bodyBytesMax, tooLarge: .entityTooLarge)
             // The body can need more, and a client can hold it back until its rights are revoked.
-            try await authorizeAdmin(exchange, identity, body: body, audit)
-            return try await admin.reply(to: exchange, body: body)
+            try await authorizeAdmin(request, exchange, identity, body: body, audit)
+            return try await admin.reply(to: request, body: body, in: exchange)
         }
     }
 
     /// The root key is in this gateway's own settings. Any other may have been revoked since the
     /// last contact, so it can only read the status. A key's policy would have to be fetched.
     private func servesWhileStale(
-        _ head: S3RequestHead, to identity: Authenticator.Identity
+        _ request: AdminRequest, to identity: Authenticator.Identity
     ) -> Bool {
-        guard AdminApplication.servesWhileStale(head), !identity.isVersion2 else { return false }
+        guard request.has(.duringOutage), !identity.isVersion2 else { return false }
         guard let subject = identity.subject else { return identity.isRoot }
-        return AdminRights.action(for: head, body: nil) == .getStatus
+        return request.right(body: nil) == .getStatus
             && identity.policyRevision == 0 && (try? access.lastKnownRights(of: subject)) != nil
     }
 
     private func authorizeAdmin(
-        _ exchange: Exchange, _ identity: Authenticator.Identity, body: [UInt8]?,
+        _ request: AdminRequest, _ exchange: Exchange, _ identity: Authenticator.Identity,
+        body: [UInt8]?,
         _ audit: RequestAudit?
     ) async throws(S3Error) {
         if identity.isRoot { return }
-        guard gate.isFresh() || servesWhileStale(exchange.head, to: identity) else {
+        guard gate.isFresh() || servesWhileStale(request, to: identity) else {
             throw .noContact
         }
         try authenticator.checkStillValid(identity)
-        let needed = AdminRights.action(for: exchange.head, body: body)
+        let needed = request.right(body: body)
         let (action, decision) = AdminRights.decide(
             needed, by: try await authorizer(of: identity, exchange))
         audit?.decided(action.name, decision)

@@ -47,6 +47,7 @@ final class S3Application: HTTPApplication {
     }
 
     private static let statusRequestsReserved = 4
+    private static let statusPath: String = adminAPI.cluster.status.target
 
     let configuration: Configuration
     let objects: ObjectService
@@ -54,7 +55,7 @@ final class S3Application: HTTPApplication {
     let identityProviders: IdentityProviders
     /// Requests whose body is being read to authenticate them.
     let unauthenticatedReads = Atomic<Int>(0)
-    private let admin: AdminApplication?
+    private let admin: AdminRouter?
     private let iam: IAMService?
     /// Why this gateway's encryption key keeps it from serving.
     private let keyRefusal: @Sendable () -> String?
@@ -64,7 +65,7 @@ final class S3Application: HTTPApplication {
 
     init(
         configuration: Configuration, objects: ObjectService, authenticator: Authenticator,
-        access: AccessStore, identityProviders: IdentityProviders, admin: AdminApplication?,
+        access: AccessStore, identityProviders: IdentityProviders, admin: AdminRouter?,
         metrics: RequestMetrics, logger: Logger,
         clocks: any Clocks, isFresh: @escaping @Sendable () -> Bool,
         keyRefusal: @escaping @Sendable () -> String? = { nil }, iam: IAMService? = nil
@@ -139,7 +140,7 @@ final class S3Application: HTTPApplication {
     /// An overloaded gateway still reports its status.
     private func inFlightMax(for head: S3RequestHead) -> Int {
         configuration.requestsInFlightMax
-            + (head.path == AdminPaths.status ? Self.statusRequestsReserved : 0)
+            + (head.path == Self.statusPath ? Self.statusRequestsReserved : 0)
     }
 
     private func answer(
@@ -169,7 +170,7 @@ final class S3Application: HTTPApplication {
                 guard gate.isFresh() else { throw S3Error.noContact }
                 return try await offEventLoop { try await signIn(exchange, audit) }
             }
-            if let admin, bucketOfHost == nil, admin.serves(head.path) {
+            if let admin, bucketOfHost == nil, head.path.hasPrefix("/-/") {
                 return try await answerAdmin(admin, exchange, query, &operation, audit)
             }
             guard gate.isFresh() else { throw S3Error.noContact }

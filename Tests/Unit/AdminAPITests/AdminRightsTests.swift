@@ -4,20 +4,20 @@ import IAM
 import S3
 import Testing
 
-@testable import AdminServer
-
 @Suite struct AdminRightsTests {
     func action(_ request: String, body: String? = nil) -> AdminAction {
         let parts = request.split(separator: " ").map(String.init)
         let head = S3RequestHead(
-            method: parts[0], target: AdminPaths.root + parts[1], headers: S3Headers())
-        return AdminRights.action(for: head, body: body.map { Array($0.utf8) })
+            method: parts[0], target: AdminRoutes.root + parts[1], headers: S3Headers())
+        return AdminRequest(head).right(body: body.map { Array($0.utf8) })
     }
 
     @Test(arguments: [
         "GET /new", "PUT /status", "GET /status/", "GET //status", "GET /%73tatus",
         "GET /buckets/../encryption/ring", "POST /keys//disable", "POST /users/disable/keys",
         "POST /users/a/keys/disable", "POST /nodes/é/drain", "POST /nodes/a/remove?force",
+        "POST /nodes/a/remove?chunks-only&force", "POST /nodes/a/remove?force&",
+        "POST /erasure?force=",
     ]) func `a request that is not listed needs an administrator`(request: String) {
         #expect(action(request) == .administer)
     }
@@ -32,20 +32,14 @@ import Testing
         #expect(action("POST /backups/1/finish", body: #"{"bytes": 1}"#) == .administer)
     }
 
-    @Test func `the manual has each action with its routes and its policy`() throws {
-        let file = URL(filePath: #filePath).deletingLastPathComponent()
-            .appending(path: "../../docs/access/admin-rights.md")
-        let rows = try String(contentsOf: file, encoding: .utf8).split(separator: "\n")
-            .map { $0.components(separatedBy: " | ") }
-        #expect(AdminRights.routes.map(\.key) + [.administer] == AdminAction.allCases)
-        for (expected, routes) in AdminRights.routes {
-            let row = try #require(rows.first { $0[0] == "| `\(expected.rawValue)`" })
-            #expect(row[3].components(separatedBy: "`").filter { $0.contains("/") } == routes)
-            #expect(routes.allSatisfy { action($0.replacing("*", with: "a")) == expected })
+    @Test func `each action has a route, and the manual names its policy`() throws {
+        let page = try String(contentsOfFile: "docs/access/admin-rights.md", encoding: .utf8)
+        #expect(Set(adminAPI.operations.compactMap(\.operation.right)) == Set(AdminAction.allCases))
+        for expected in AdminAction.allCases where expected != .administer {
             let least = ["viewer", "operator"].first {
                 BuiltInPolicies.named($0)?.defaultDocument?.contains(expected.name) == true
             }
-            #expect(row[1] == least ?? "administrator")
+            #expect(page.contains("| `\(expected.rawValue)` | \(least ?? "administrator") |"))
         }
     }
 }
