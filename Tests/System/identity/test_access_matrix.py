@@ -226,17 +226,6 @@ def read(pattern):
     return "\n".join(path.read_text() for path in sorted(ROOT.glob(pattern)))
 
 
-def admin_paths():
-    """The constants of `AdminPaths`, by name."""
-    blocks = re.findall(r"(?s)(?:enum|extension) AdminPaths \{.*?\n\}", read("Sources/**/*.swift"))
-    pending = re.findall(r'static let (\w+) =\s+(\w+) \+ "([^"?]*)', "\n".join(blocks))
-    paths = {"root": ""}
-    for _ in pending:
-        paths.update({name: paths[base] + rest for name, base, rest in pending if base in paths})
-    del paths["root"]
-    return paths
-
-
 class Completeness(unittest.TestCase):
     def test_every_s3_operation_has_an_entry(self):
         # CompatibilityPageTests keeps this table equal to what the router does.
@@ -248,20 +237,13 @@ class Completeness(unittest.TestCase):
         self.assertEqual(names, {*BUCKET_OPERATIONS, *OTHER_OPERATIONS})
 
     def test_every_admin_route_has_an_entry(self):
-        paths, sources = admin_paths(), read("Sources/Server/AdminServer/**/*.swift")
-        self.assertIn("/hold/accept-rollback", paths.values())
-        listed = ADMIN_ROUTES + ANY_KEY_ROUTES
-        for path in paths.values():
-            self.assertTrue(any(f"{own}/".startswith(f"{path}/") for _, own in listed), path)
-        handled = re.findall(r'\("([A-Z]+)", AdminPaths\.(\w+)\)', sources)
-        routes = {(method, paths[name]) for method, name in handled}
-        for method, path in re.findall(r"`([A-Z]+) (/[^`?]+)", read("docs/reference/admin-api*.md")):
-            routes.add((method, re.sub(r"\{\w+\}", "{id}", path)))
-        self.assertEqual(routes - set(listed), set())
-        for method, action in re.findall(r'case \("([A-Z]+)", "([a-z-]+)"\)', sources):
-            self.assertTrue(
-                any(own == method and path.endswith(f"/{action}") for own, path in ADMIN_ROUTES),
-                f"{method} {action}")
+        # RouteTableTests keeps this file equal to the route table.
+        routes = {
+            (method.upper(), re.sub(r"\{\w+\}", "{id}", path.removeprefix(ADMIN)))
+            for path, methods in json.loads(read("docs/reference/openapi.json"))["paths"].items()
+            for method in methods
+        }
+        self.assertEqual(routes, {*ADMIN_ROUTES, *ANY_KEY_ROUTES})
 
 
 class MatrixCase(AccessCase):
