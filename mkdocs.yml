@@ -13,6 +13,7 @@ validation:
 
 theme:
   name: material
+  custom_dir: scripts/site/theme
   font: false
   features: [content.code.copy, navigation.footer, search.highlight]
   palette:
@@ -20,6 +21,11 @@ theme:
       scheme: default
     - media: "(prefers-color-scheme: dark)"
       scheme: slate
+
+plugins:
+  - search:
+      # Also finds the names in NAME=value and s3:Action.
+      separator: '[\s\-,:=()/]+|\.(?!\w)'
 
 markdown_extensions:
   - pymdownx.superfences

@@ -28,12 +28,14 @@ def site_path(path: Path) -> str:
 
 
 def as_markdown(path: Path) -> str:
-    title = f"# `{path.relative_to(ROOT)}`\n\n"
+    title = f"---\nsearch: {{exclude: true}}\n---\n# `{path.relative_to(ROOT)}`\n\n"
     if path.is_dir():
         # Not a listing: a directory may hold untracked files, such as generated secrets.
         return f"{title}This is a directory of dstorage's source tree.\n"
     text = path.read_text(encoding="utf-8")
-    return text if path.suffix == ".md" else f"{title}`````{path.suffix[1:]}\n{text}\n`````\n"
+    if path.suffix == ".md":
+        return re.sub(r"<doc:(\w+)>", r"[\1](\1.md)", text)
+    return f"{title}`````{path.suffix[1:]}\n{text}\n`````\n"
 
 
 def relink(page: Path) -> tuple[str, set[Path]]:
@@ -87,10 +89,8 @@ def on_files(files: Files, config: MkDocsConfig) -> None:
 
 
 def on_page_markdown(markdown: str, page: Page, **_: object) -> str:
-    if page.file.src_uri.startswith(("repository/Sources/", "repository/Tests/")):
-        page.meta["search"] = {"exclude": True}
-    elif page.file.src_uri.startswith("decisions/"):
-        page.meta["search"] = {"boost": 0.2}
+    if page.file.src_uri.startswith(("decisions/", "repository/Sources/", "repository/Tests/")):
+        page.meta.setdefault("search", {"boost": 0.1})
     parts = FENCE.split(markdown)
     parts[::2] = [LIST_ITEM.sub(indent_item, prose) for prose in parts[::2]]
     return "".join(parts)
