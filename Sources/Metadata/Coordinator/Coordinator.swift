@@ -4,6 +4,7 @@ import Core
 import Logging
 import Messages
 import NIOCore
+import NodeSettings
 import ServiceLifecycle
 import Synchronization
 import Wire
@@ -16,14 +17,7 @@ package final class Coordinator: Service {
         package var version: String
         package var directory: String
         package var policy: FormationCore.Policy
-        /// How long chunks of overwritten and deleted objects stay for their readers.
-        package var garbageGraceMilliseconds: Int64
-        /// SWEEP_AGE: chunks that nothing names are removed once they are older.
-        package var sweepAgeMilliseconds: Int64
-        /// STALE_UPLOADS_EXPIRY: uploads to which nothing is added for longer are aborted. `nil`:
-        /// never.
-        package var staleUploadsExpiryMilliseconds: Int64?
-        package var lifecycle = LifecycleSettings()
+        package var settings: NodeSettings
         /// ERASURE_CODING, if it is set: `status` notes a difference from the cluster's.
         package var erasureCoding: ErasureSetting?
         /// What secrets of access keys are sealed with; given to gateways that join by a token.
@@ -31,10 +25,6 @@ package final class Coordinator: Service {
         /// What the program knows of the catalogue's rules; the groups' stores are opened with the
         /// same.
         package var rules = CatalogueRules.current
-        /// UPGRADE_FINALIZE_AFTER. `nil`: only an operator finalizes an upgrade.
-        package var upgradeFinalizeMilliseconds: Int64?
-        /// FSCK_INTERVAL. `nil`: only on request.
-        package var fsckIntervalMilliseconds: Int64?
         /// The event loops that serve this node. `nil` turns stall detection off: a simulation runs
         /// all nodes on one thread.
         package var eventLoops: (any EventLoopGroup)?
@@ -46,15 +36,13 @@ package final class Coordinator: Service {
 
         package init(
             me: FormationProposal.Member, version: String, directory: String,
-            policy: FormationCore.Policy, garbageGraceMilliseconds: Int64,
-            sweepAgeMilliseconds: Int64
+            policy: FormationCore.Policy, settings: NodeSettings
         ) {
             self.me = me
             self.version = version
             self.directory = directory
             self.policy = policy
-            self.garbageGraceMilliseconds = garbageGraceMilliseconds
-            self.sweepAgeMilliseconds = sweepAgeMilliseconds
+            self.settings = settings
         }
     }
 

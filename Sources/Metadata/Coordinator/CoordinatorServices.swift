@@ -1,6 +1,7 @@
 import ClusterView
 import Core
 import Messages
+import NodeSettings
 import Wire
 
 /// The requests that a running coordinator answers, besides formation and those of its groups.
@@ -35,13 +36,14 @@ struct CoordinatorServices: Sendable {
         upgrade = UpgradeController(
             consensus: consensus, mirror: mirror, nodes: keeper, client: context.client,
             newest: configuration.rules.newest,
-            waitMilliseconds: configuration.upgradeFinalizeMilliseconds, clocks: clocks,
+            waitMilliseconds: configuration.settings.milliseconds(.data.upgradeFinalizeAfter),
+            clocks: clocks,
             logger: logger)
         rollback = RollbackDetector(
             me: context.me, consensus: consensus, history: consensus, mirror: mirror,
             upgrade: upgrade, pool: context.pool, clocks: clocks, logger: logger)
         backups = BackupService(context, nodes: keeper)
-        let interval = configuration.fsckIntervalMilliseconds
+        let interval = configuration.settings.milliseconds(.data.fsckInterval)
         census = CensusService(context, intervalMilliseconds: interval)
         witnesses = Witnesses(context: context, checks: ReplicaChecks(context))
         comparison = CatalogueComparison(witnesses, intervalMilliseconds: interval)
@@ -54,7 +56,7 @@ struct CoordinatorServices: Sendable {
             nodes: keeper, obstacles: obstacles, clocks: clocks)
         sweep = SweepService(
             consensus: consensus, witnesses: witnesses, clocks: clocks, logger: logger,
-            ageMilliseconds: configuration.sweepAgeMilliseconds)
+            ageMilliseconds: configuration.settings.milliseconds(.data.sweepAge))
     }
 
     func addRoutes(to routes: inout WireRoutes) {

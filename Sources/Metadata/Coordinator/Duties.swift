@@ -3,6 +3,7 @@ import Core
 import Logging
 import Messages
 import NIOCore
+import NodeSettings
 import Synchronization
 import Wire
 
@@ -53,7 +54,8 @@ struct Duties: Sendable {
         services.start(in: &group)
         group.addTask {
             var worker = LifecycleWorker(
-                services.witnesses, settings: configuration.lifecycle, progress: lifecycle)
+                services.witnesses, settings: LifecycleSettings(configuration.settings),
+                progress: lifecycle)
             try await worker.run()
         }
     }
@@ -67,7 +69,8 @@ struct Duties: Sendable {
             garbage: GarbageWorker(
                 consensus: consensus, witnesses: services.witnesses, mirror: mirror,
                 pool: base.pool, clocks: base.clocks,
-                logger: base.logger, graceMilliseconds: configuration.garbageGraceMilliseconds),
+                logger: base.logger,
+                graceMilliseconds: configuration.settings.milliseconds(.data.garbageGrace)),
             repairs: RepairWorker(
                 consensus: consensus, mirror: mirror, backlog: backlog, pool: base.pool,
                 clocks: base.clocks, logger: base.logger,
@@ -80,8 +83,8 @@ struct Duties: Sendable {
             uploads: StaleUploadWorker(
                 consensus: consensus, witnesses: services.witnesses, clocks: base.clocks,
                 logger: base.logger,
-                expiryMilliseconds: configuration.staleUploadsExpiryMilliseconds,
-                sweepAgeMilliseconds: configuration.sweepAgeMilliseconds),
+                expiryMilliseconds: configuration.settings.milliseconds(.data.staleUploadsExpiry),
+                sweepAgeMilliseconds: configuration.settings.milliseconds(.data.sweepAge)),
             usage: UsageWorker(consensus: consensus, clocks: base.clocks, logger: base.logger),
             clocks: paced, logger: base.logger)
     }

@@ -1,5 +1,6 @@
 import Core
 import Foundation
+import NodeSettings
 
 /// The data directory of `NODE_TYPE=all`: an ordinary data directory for each role, and the secrets
 /// that the node generated.

@@ -1,5 +1,6 @@
 import Core
 import Foundation
+import NodeSettings
 
 /// `DATA_PATHS`: the disks of a process that runs one storage node on each.
 package struct DiskSettings: Sendable, Equatable {
@@ -10,8 +11,6 @@ package struct DiskSettings: Sendable, Equatable {
     package private(set) var paths: [String] = []
     /// By path. The capacity of a disk without an entry follows its file system.
     package private(set) var capacityBytes: [String: Int] = [:]
-    package private(set) var requiresMounts = true
-    package private(set) var replicatesCatalogue = true
     /// Of an `all` node: `DATA_PATH`, if it was set or holds the catalogue, and is not in the list.
     package fileprivate(set) var cataloguePath: String?
     /// Of an `all` node: the directories that responded, among the list and `DATA_PATH`.
@@ -20,31 +19,37 @@ package struct DiskSettings: Sendable, Equatable {
     private(set) var isSet = false
 
     init(_ reader: inout SettingReader, _ type: NodeType?) {
-        guard type == .storage || type == .all, let text = reader.text(.dataPaths) else { return }
+        let dependents: [Setting] = [.node.requireMounts, .node.replicateCatalogue]
+        guard type == .storage || type == .all, let text = reader.text(.node.dataPaths) else {
+            reader.ignore(dependents)
+            return
+        }
         isSet = true
-        requiresMounts = reader.flag(.requireMounts) ?? true
-        replicatesCatalogue = reader.flag(.replicateCatalogue) ?? true
+        reader.read(dependents)
         do {
             paths = try PathList.parse(text)
         } catch {
-            reader.refuse(.dataPaths, error.text, error.advice)
+            reader.refuse(.node.dataPaths, error.text, error.advice)
         }
         readCapacities(&reader)
     }
 
     private mutating func readCapacities(_ reader: inout SettingReader) {
-        guard let text = reader.text(.capacity) else {
-            return reader.derive(.capacity, "auto", from: .derived("DATA_PATHS"))
+        guard let text = reader.text(.node.capacity) else {
+            return reader.derive(.node.capacity, "auto", from: .derived("DATA_PATHS"))
         }
         let sizes = text.split(separator: ",", omittingEmptySubsequences: false).map(\.trimmed)
         guard sizes.count == 1 || sizes.count == paths.count || paths.isEmpty else {
             return reader.refuse(
-                .capacity, "has \(sizes.count) values for \(paths.count) disks",
+                .node.capacity, "has \(sizes.count) values for \(paths.count) disks",
                 "give one value for every disk, or one for each entry of DATA_PATHS")
         }
         let bytes = sizes.map { size in
             size.lowercased() == "auto"
-                ? nil : reader.gigabytes(.capacity, size, min: NodeConfiguration.capacityBytesMin)
+                ? nil
+                : reader.parse(
+                    .node.capacity, item: size,
+                    as: .gigabytes(min: NodeConfiguration.capacityBytesMin))
         }
         for (index, path) in paths.enumerated() { capacityBytes[path] = bytes[index % bytes.count] }
     }
@@ -86,9 +91,9 @@ extension NodeConfiguration {
         guard let first = disks.paths.first else { return }
         // The image sets DATA_PATH itself. That counts only if a volume is mounted there.
         let isOfImage =
-            reader.machine.isImage && dataPath == Setting.dataPath.defaultText
+            reader.machine.isImage && dataPath == Setting.node.dataPath.defaultText
             && !reader.machine.isOnVolume(dataPath)
-        let isGiven = !isOfImage && reader.values[.dataPath]?.origin != .standard
+        let isGiven = !isOfImage && reader.values[.node.dataPath]?.origin != .standard
         let places = disks.paths + (disks.paths.contains(dataPath) ? [] : [dataPath])
         let calls = places.map(AllInOneLayout.init).map { layout in
             BlockingCall {
@@ -101,13 +106,13 @@ extension NodeConfiguration {
         let added = answers.filter { $1?.added == true }.map(\.0)
         if found.count > 1 {
             reader.refuse(
-                .dataPaths, "\(found.joined(separator: " and ")) each hold a catalogue",
+                .node.dataPaths, "\(found.joined(separator: " and ")) each hold a catalogue",
                 "list each disk once, and set DATA_PATH to the one with this node's catalogue")
         } else if found.isEmpty, added.isEmpty, !isGiven,
             let (hung, _) = answers.first(where: { $1 == nil })
         {
             return reader.refuse(
-                .dataPaths, "\(hung) does not respond, and may hold the catalogue",
+                .node.dataPaths, "\(hung) does not respond, and may hold the catalogue",
                 "check that disk, or set DATA_PATH to the catalogue's directory")
         }
         if !disks.paths.contains(dataPath), isGiven || (found + added).contains(dataPath) {
@@ -118,6 +123,6 @@ extension NodeConfiguration {
         let home = found.first ?? added.first ?? (isGiven ? dataPath : first)
         guard !isGiven || home != dataPath else { return }
         dataPath = home
-        reader.derive(.dataPath, dataPath, from: .derived("DATA_PATHS"))
+        reader.derive(.node.dataPath, dataPath, from: .derived("DATA_PATHS"))
     }
 }

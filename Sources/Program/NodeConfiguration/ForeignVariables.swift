@@ -1,4 +1,5 @@
 import Core
+import NodeSettings
 
 /// Finds variables of the environment that look like settings of ours and are none: a setting has
 /// no prefix, and `DST_…` belongs to the program and the scripts around it. Nearly a setting of
@@ -46,7 +47,7 @@ enum ForeignVariables {
     private static func discoveryProblems(
         in environment: [String: String]
     ) -> [ConfigurationProblem] {
-        let settings = Setting.allCases.map(\.name).filter { $0.hasPrefix(discoveryPrefix) }
+        let settings = Setting.all.map(\.name).filter { $0.hasPrefix(discoveryPrefix) }
         let foreign = environment.filter {
             $0.key.hasPrefix(discoveryPrefix) && !settings.contains($0.key)
         }

@@ -1,4 +1,5 @@
 import Core
+import NodeSettings
 
 /// The configuration, what is odd about it, and where each value came from.
 package struct LoadedConfiguration: Sendable {
@@ -9,7 +10,7 @@ package struct LoadedConfiguration: Sendable {
 
     /// Whether others are told this machine's host name, since it had no address when it was asked.
     package var advertisesHostName: Bool {
-        values.contains { $0.setting == .advertiseAddress && $0.origin == .hostName }
+        values.contains { $0.setting == .node.advertiseAddress && $0.origin == .hostName }
     }
 
     /// Whether the value comes from the command or variables of a MinIO service.

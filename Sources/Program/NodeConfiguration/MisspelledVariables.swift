@@ -1,14 +1,15 @@
 import Core
+import NodeSettings
 
 /// Finds variables that are nearly a setting. Settings have no prefix and share the environment
 /// with other software, so a match only warns, and it is strict: `NODE_IP` is not `NODE_ID`.
 enum MisspelledVariables {
     /// Names that other software uses for the same thing.
     private static let synonyms: [String: Setting] = [
-        "DATADIR": .dataPath, "DATADIRECTORY": .dataPath, "CAPACITY": .capacity,
-        "SEEDS": .seedNodes, "REPLICATION": .replicationFactor, "NODEROLE": .nodeType,
-        "LISTENADDR": .listenAddress, "ADVERTISEADDR": .advertiseAddress,
-        "DISCOVERY": .discoveryMethod, "ROOTSECRETACCESSKEY": .rootSecretKey,
+        "DATADIR": .node.dataPath, "DATADIRECTORY": .node.dataPath, "CAPACITY": .node.capacity,
+        "SEEDS": .node.seedNodes, "REPLICATION": .node.replicationFactor, "NODEROLE": .node.type,
+        "LISTENADDR": .node.listenAddress, "ADVERTISEADDR": .node.advertiseAddress,
+        "DISCOVERY": .node.discoveryMethod, "ROOTSECRETACCESSKEY": .keys.rootSecretKey,
     ]
     private static let prefixes = ["", "DSTORAGE", "DSTNODE", "EXPORT"]
     private static let nameBytesMax = 64

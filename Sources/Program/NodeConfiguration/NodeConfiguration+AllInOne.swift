@@ -1,5 +1,6 @@
 import Core
 import Foundation
+import NodeSettings
 
 /// `NODE_TYPE=all`: its defaults, its stored secrets, and the settings of each of its roles.
 extension NodeConfiguration {
@@ -40,11 +41,11 @@ extension NodeConfiguration {
         } else {
             completeStandalone(&reader, isBlank: !layout.holdsData)
         }
-        clusterSecrets = secret(.clusterSecret, given: clusterSecrets, layout, &reader)
-        encryptionKeys = secret(.encryptionKey, given: encryptionKeys, layout, &reader)
-        if lifecycle != .none {
+        clusterSecrets = secret(.node.clusterSecret, given: clusterSecrets, layout, &reader)
+        encryptionKeys = secret(.keys.encryptionKey, given: encryptionKeys, layout, &reader)
+        if settings[.node.lifecycle] != .none {
             reader.refuse(
-                .lifecycle, "is not supported with NODE_TYPE=all",
+                .node.lifecycle, "is not supported with NODE_TYPE=all",
                 "remove it, or run one role per machine in instance groups")
         }
     }
@@ -56,49 +57,50 @@ extension NodeConfiguration {
             !FileManager.default.fileExists(atPath: dataPath + "/node.json")
         else { return }
         reader.refuse(
-            .dataPath, "'\(dataPath)' belongs to a node with NODE_TYPE=all",
+            .node.dataPath, "'\(dataPath)' belongs to a node with NODE_TYPE=all",
             "set that type, or use \(layout.path(of: role)) to run only this role")
     }
 
     private mutating func completeStandalone(_ reader: inout SettingReader, isBlank: Bool) {
         let origin = Origin.derived("a single node")
-        if reader.values[.bootstrapExpect]?.origin == .standard {
-            bootstrapExpect = 1
-            reader.derive(.bootstrapExpect, "1", from: origin)
+        if reader.values[.node.bootstrapExpect]?.origin == .standard {
+            settings[.node.bootstrapExpect] = 1
+            reader.derive(.node.bootstrapExpect, "1", from: origin)
         }
-        if reader.values[.replicationFactor]?.origin == .standard {
-            replicationFactor = min(3, max(1, disks.paths.count))
-            reader.derive(.replicationFactor, "\(replicationFactor)", from: origin)
+        if reader.values[.node.replicationFactor]?.origin == .standard {
+            settings[.node.replicationFactor] = min(3, max(1, disks.paths.count))
+            reader.derive(.node.replicationFactor, "\(replicationFactor)", from: origin)
         } else if !disks.paths.isEmpty, replicationFactor > disks.paths.count, isBlank {
             reader.refuse(
-                .replicationFactor,
+                .node.replicationFactor,
                 "\(replicationFactor) copies need \(replicationFactor) disks, and DATA_PATHS has "
                     + "\(disks.paths.count)", "lower it, add disks, or set SEED_NODES")
         } else if !disks.isSet, replicationFactor > 1, isBlank {
             reader.refuse(
-                .replicationFactor,
+                .node.replicationFactor,
                 "\(replicationFactor) copies need \(replicationFactor) nodes, and this node is alone",
                 "remove it and raise it once more nodes have joined, or set SEED_NODES")
         }
         if formation == .never, isBlank {
             reader.refuse(
-                .formCluster, "is never, but \(dataPath) holds no cluster",
+                .node.formCluster, "is never, but \(dataPath) holds no cluster",
                 "mount the node's volume, or set SEED_NODES to join a cluster")
         }
     }
 
     private mutating func completeClustered(_ reader: inout SettingReader) {
-        if reader.values[.bootstrapExpect]?.text == "1", formation != .never {
+        if reader.values[.node.bootstrapExpect]?.text == "1", formation != .never {
             reader.refuse(
-                .bootstrapExpect, "is 1, so this node could form a second cluster beside its peers",
+                .node.bootstrapExpect,
+                "is 1, so this node could form a second cluster beside its peers",
                 "remove it to join them, or remove the seeds and discovery to run alone")
         }
-        let isDefault = [Setting.bootstrapExpect, .formCluster].allSatisfy {
+        let isDefault = [Setting.node.bootstrapExpect, Setting.node.formCluster].allSatisfy {
             reader.values[$0]?.origin == .standard
         }
         if isDefault, discovery.methods == [.static], seeds.count == 1 {
             formation = .never
-            reader.derive(.formCluster, "never", from: .derived("a single seed"))
+            reader.derive(.node.formCluster, "never", from: .derived("a single seed"))
         }
     }
 
@@ -115,7 +117,8 @@ extension NodeConfiguration {
         let path = valid ?? copies.first ?? layout.path(of: setting)
         let isGiven = reader.values[setting] != nil
         guard access(path, F_OK) == 0 || errno == EACCES && layout.hasSecretsDirectory else {
-            let isInVault = setting == .encryptionKey && reader.values[.vaultRingKey] != nil
+            let isInVault =
+                setting == .keys.encryptionKey && reader.values[.keys.vaultRingKey] != nil
             if !isGiven, !isInVault { noteAbsence(of: setting, layout, &reader) }
             return given
         }
@@ -160,7 +163,8 @@ extension NodeConfiguration {
                 "is not set and \(layout.path(of: setting)) is missing, but \(layout.path) holds "
                     + "data that was written with it",
                 "put the file back, or set \(setting.name) or \(setting.fileName) to the original"
-                    + (setting == .encryptionKey ? ", or KMS_VAULT_RING_KEY if it used Vault" : ""))
+                    + (setting == .keys.encryptionKey
+                        ? ", or KMS_VAULT_RING_KEY if it used Vault" : ""))
         } else if reader.namesPeers() {
             reader.miss(
                 setting, "is not set, and a node with seeds or discovery never generates it",

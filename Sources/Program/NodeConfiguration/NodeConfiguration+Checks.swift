@@ -1,17 +1,18 @@
 import Core
+import NodeSettings
 
 /// Checks that concern more than the form of one value.
 extension NodeConfiguration {
     static func checkBackend(_ reader: inout SettingReader) {
-        guard let text = reader.text(.storageBackend) else { return }
+        guard let text = reader.text(.node.storageBackend) else { return }
         switch text.lowercased() {
         case "sqlite": break
         case "sled":
             reader.warn(
-                .storageBackend, "'sled' is an alias of sqlite",
+                .node.storageBackend, "'sled' is an alias of sqlite",
                 "use sqlite")
         default:
-            reader.refuse(.storageBackend, "'\(text)' is not a valid value", "use sqlite")
+            reader.refuse(.node.storageBackend, "'\(text)' is not a valid value", "use sqlite")
         }
     }
 
@@ -20,29 +21,30 @@ extension NodeConfiguration {
         checkTrust(isAllInOne ? .coordinator : role, &reader)
         checkDiscovery(isAllInOne ? .coordinator : role, &reader)
         checkDirectoryLayout(&reader)
-        if hooks.launchHook != nil, lifecycle != .aws {
-            reader.refuse(.launchHook, "needs LIFECYCLE=aws", "set that, or remove the hook")
+        if settings[.node.launchHook] != nil, settings[.node.lifecycle] != .aws {
+            reader.refuse(.node.launchHook, "needs LIFECYCLE=aws", "set that, or remove the hook")
         }
         if role == .storage {
             reader.miss(
-                .capacity, "is not set, but a storage node needs it",
+                .node.capacity, "is not set, but a storage node needs it",
                 "set it to the gigabytes that this node may use, or to auto")
         }
-        if role == .gateway, reader.values[.vaultRingKey] == nil {
+        if role == .gateway, reader.values[.keys.vaultRingKey] == nil {
             reader.miss(
-                .encryptionKey, "is not set, but a gateway needs it",
+                .keys.encryptionKey, "is not set, but a gateway needs it",
                 "use 64 hex digits, the same on all gateways; `openssl rand -hex 32` generates them"
             )
         }
         if role == .gateway {
-            let hasRootKey = (reader.values[.rootAccessKey] ?? reader.values[.rootSecretKey]) != nil
+            let hasRootKey =
+                (reader.values[.keys.rootAccessKey] ?? reader.values[.keys.rootSecretKey]) != nil
             if !hasRootKey, isStandalone {
                 reader.miss(
-                    .rootAccessKey, "is not set, so no client could use this node",
+                    .keys.rootAccessKey, "is not set, so no client could use this node",
                     "set ROOT_ACCESS_KEY and ROOT_SECRET_KEY")
             } else if !hasRootKey {
                 reader.warn(
-                    .rootAccessKey,
+                    .keys.rootAccessKey,
                     "is not set, so this gateway has no root key: only IAM users and roles with "
                         + "admin rights can use its admin API",
                     "unless the cluster has such an administrator, set ROOT_ACCESS_KEY and "
@@ -51,7 +53,7 @@ extension NodeConfiguration {
         }
         if replicationFactor == 1, !isStandalone {
             reader.warn(
-                .replicationFactor, "with one copy, a failed disk loses data",
+                .node.replicationFactor, "with one copy, a failed disk loses data",
                 "use 3 unless the data can be recreated")
         }
         checkErasureCoding(&reader)
@@ -59,41 +61,42 @@ extension NodeConfiguration {
     }
 
     private func checkTimes(_ reader: inout SettingReader) {
-        if garbageGrace < .seconds(60) {
+        if settings[.data.garbageGrace] < .seconds(60) {
             reader.warn(
-                .garbageGrace,
+                .data.garbageGrace,
                 "a download longer than this breaks when its object is overwritten",
                 "use 1m or more unless this is a test")
         }
-        if sweepAge < .seconds(3600) {
+        if settings[.data.sweepAge] < .seconds(3600) {
             reader.warn(
-                .sweepAge, "an upload that takes longer than this is refused when it completes",
+                .data.sweepAge,
+                "an upload that takes longer than this is refused when it completes",
                 "use 1h or more unless this is a test")
         }
-        if let staleUploadsExpiry, staleUploadsExpiry < .seconds(86400) {
+        if let expiry = settings[.data.staleUploadsExpiry], expiry < .seconds(86400) {
             reader.warn(
-                .staleUploadsExpiry,
+                .data.staleUploadsExpiry,
                 "a multipart upload that pauses for longer than this is aborted",
                 "use 1d or more unless this is a test")
         }
-        if lifecycleDay < .seconds(86400) {
+        if settings[.data.lifecycleDay] < .seconds(86400) {
             reader.warn(
-                .lifecycleDay, "lifecycle rules delete objects earlier than they say",
+                .data.lifecycleDay, "lifecycle rules delete objects earlier than they say",
                 "use 24h unless this is a test")
         }
     }
 
     private func checkTrust(_ role: NodeRole, _ reader: inout SettingReader) {
-        let hasToken = reader.text(.joinToken) != nil
+        let hasToken = reader.text(.node.joinToken) != nil
         if joinToken != nil, role == .coordinator {
             reader.refuse(
-                .joinToken, "a coordinator cannot join with a token",
+                .node.joinToken, "a coordinator cannot join with a token",
                 "remove it and set CLUSTER_SECRET or CLUSTER_SECRET_FILE")
         }
-        if reader.values[.joinTokenSource] != nil, role != .coordinator {
+        if reader.values[.node.joinTokenSource] != nil, role != .coordinator {
             if hasToken || !clusterSecrets.isEmpty {
                 reader.refuse(
-                    .joinTokenSource,
+                    .node.joinTokenSource,
                     "conflicts with \(hasToken ? "JOIN_TOKEN" : "CLUSTER_SECRET")",
                     "remove one of the two")
             }
@@ -102,12 +105,12 @@ extension NodeConfiguration {
         if hasToken, role != .coordinator {
             if !clusterSecrets.isEmpty {
                 reader.refuse(
-                    .joinToken, "conflicts with CLUSTER_SECRET",
+                    .node.joinToken, "conflicts with CLUSTER_SECRET",
                     "remove one of the two; a node with a token needs no secret")
             }
             if let joinToken, joinToken.value.role != role {
                 reader.refuse(
-                    .joinToken, "is for \(joinToken.value.role.rawValue) nodes",
+                    .node.joinToken, "is for \(joinToken.value.role.rawValue) nodes",
                     "create one with `dstnode token create --role \(role.rawValue)`")
             }
             return
@@ -115,7 +118,7 @@ extension NodeConfiguration {
         let other =
             role == .coordinator ? "" : ", or set JOIN_TOKEN (`dstnode token create` prints one)"
         reader.miss(
-            .clusterSecret, "is not set, but a \(role.rawValue) node needs it",
+            .node.clusterSecret, "is not set, but a \(role.rawValue) node needs it",
             "use 64 hex digits, the same on all nodes; `openssl rand -hex 32` generates them\(other)"
         )
     }

@@ -1,24 +1,26 @@
 import Core
 import Foundation
+import NodeSettings
 
 /// `DATA_PATH`. A wrong path starts a blank node, so stray characters in it are never passed over.
 extension NodeConfiguration {
     static func readDataPath(_ reader: inout SettingReader) -> String? {
-        guard let path = reader.text(.dataPath) else { return nil }
+        guard let path = reader.text(.node.dataPath) else { return nil }
         // Version 0.1.0 did not trim the path, so a node may live in the padded directory.
-        if let padded = reader.untrimmed(.dataPath), padded != path, holdsNode(padded) {
+        if let padded = reader.untrimmed(.node.dataPath), padded != path, holdsNode(padded) {
             return choose(padded, over: path, &reader)
         }
         guard path.hasPrefix("/"), path != "/", !path.contains("\0") else {
             reader.refuse(
-                .dataPath, "'\(path)' is not an absolute path of a directory",
+                .node.dataPath, "'\(path)' is not an absolute path of a directory",
                 "use a path such as /opt/dstorage/data")
             return nil
         }
         let isSuspect = path.contains(" # ") || path.unicodeScalars.contains(where: \.isInvisible)
         if isSuspect, !holdsNode(path) {
             reader.refuse(
-                .dataPath, "'\(path)' contains a comment or an invisible character", "remove it")
+                .node.dataPath, "'\(path)' contains a comment or an invisible character",
+                "remove it")
             return nil
         }
         return path
@@ -29,15 +31,16 @@ extension NodeConfiguration {
     ) -> String? {
         if holdsNode(path) {
             reader.refuse(
-                .dataPath, "'\(padded)' ends in white space, and both it and '\(path)' hold a node",
+                .node.dataPath,
+                "'\(padded)' ends in white space, and both it and '\(path)' hold a node",
                 "keep the right directory as '\(path)' and move the other away")
             return nil
         }
         reader.warn(
-            .dataPath, "'\(padded)' ends in white space and is used because it holds a node",
+            .node.dataPath, "'\(padded)' ends in white space and is used because it holds a node",
             "stop the node, rename the directory to '\(path)' and correct the setting")
-        if let origin = reader.values[.dataPath]?.origin {
-            reader.derive(.dataPath, padded, from: origin)
+        if let origin = reader.values[.node.dataPath]?.origin {
+            reader.derive(.node.dataPath, padded, from: origin)
         }
         return padded
     }

@@ -1,4 +1,5 @@
 import Core
+import NodeSettings
 
 /// How coordinators are found: reading it, and what goes together.
 extension NodeConfiguration {
@@ -6,22 +7,22 @@ extension NodeConfiguration {
         let methods = readMethods(&reader)
         return Discovery(
             methods: methods.isEmpty ? [.static] : methods, dnsNames: readDNSNames(&reader),
-            dnsServer: reader.address(.discoveryDNSServer, defaultPort: 53),
-            port: reader.whole(.discoveryPort, in: 1...65535) ?? HostPort.defaultPort,
-            azureClientID: reader.label(.discoveryAzureClientID))
+            dnsServer: reader.value(.node.discoveryDNSServer),
+            port: reader.value(.node.discoveryPort),
+            azureClientID: reader.value(.node.discoveryAzureClientID))
     }
 
     private static func readMethods(_ reader: inout SettingReader) -> [DiscoveryMethod] {
         let known = DiscoveryMethod.allCases.map(\.rawValue)
         var methods: [DiscoveryMethod] = []
-        for word in reader.words(.discoveryMethod) {
+        for word in reader.words(.node.discoveryMethod) {
             if let method = DiscoveryMethod(rawValue: word.lowercased()) {
                 if !methods.contains(method) { methods.append(method) }
                 continue
             }
             let nearest = Suggestion.nearest(to: word.lowercased(), among: known)
             reader.refuse(
-                .discoveryMethod,
+                .node.discoveryMethod,
                 "'\(word)' is not a discovery method; known: \(known.joined(separator: ", "))",
                 nearest.map { "did you mean \($0)?" } ?? "use one or more of them")
         }
@@ -29,14 +30,14 @@ extension NodeConfiguration {
     }
 
     private static func readDNSNames(_ reader: inout SettingReader) -> [String] {
-        let names = reader.words(.discoveryDNSNames)
+        let names = reader.words(.node.discoveryDNSNames)
         if names.count > dnsNamesMax {
             reader.refuse(
-                .discoveryDNSNames, "has \(names.count) names", "use at most \(dnsNamesMax)")
+                .node.discoveryDNSNames, "has \(names.count) names", "use at most \(dnsNamesMax)")
         }
         for name in names where !isDNSName(name) {
             reader.refuse(
-                .discoveryDNSNames, "'\(name)' is neither host:port nor an SRV name",
+                .node.discoveryDNSNames, "'\(name)' is neither host:port nor an SRV name",
                 "use host:port, or an SRV name such as _dst._tcp.example.com")
         }
         return names
@@ -72,8 +73,9 @@ extension NodeConfiguration {
     ) throws -> DiscoveryPlan {
         var reader = SettingReader(sources)
         let plan = DiscoveryPlan(
-            discovery: readDiscovery(&reader), clusterName: reader.label(.clusterName) ?? "",
-            seeds: reader.addresses(.seedNodes))
+            discovery: readDiscovery(&reader),
+            clusterName: reader.validValue(.node.clusterName) ?? "",
+            seeds: reader.addresses(.node.seedNodes))
         check(plan, &reader)
         guard reader.problems.isEmpty else {
             throw ConfigurationProblems(problems: reader.problems, warnings: reader.warnings)
@@ -91,15 +93,15 @@ extension NodeConfiguration {
         let methods = discovery.methods
         if methods.contains(.dns) {
             reader.miss(
-                .discoveryDNSNames, "is not set, but DISCOVERY_METHOD includes dns",
+                .node.discoveryDNSNames, "is not set, but DISCOVERY_METHOD includes dns",
                 "use the coordinators' host:port, or an SRV name such as _dst._tcp.example.com")
         } else if !discovery.dnsNames.isEmpty {
             reader.warn(
-                .discoveryDNSNames, "is not used", "add dns to DISCOVERY_METHOD or remove it")
+                .node.discoveryDNSNames, "is not used", "add dns to DISCOVERY_METHOD or remove it")
         }
         if methods.contains(where: \.isCloud), !isTagValue(clusterName) {
             reader.refuse(
-                .clusterName,
+                .node.clusterName,
                 "'\(clusterName)' can't be the value of a tag or label in every cloud",
                 "use 1 to 32 lower-case letters, digits and hyphens, a letter or digit at both "
                     + "ends")
@@ -123,7 +125,7 @@ extension NodeConfiguration {
         guard discovery.methods.contains(.static) else {
             if !seeds.isEmpty {
                 reader.warn(
-                    .seedNodes, "is not used", "add static to DISCOVERY_METHOD or remove it")
+                    .node.seedNodes, "is not used", "add static to DISCOVERY_METHOD or remove it")
             }
             return
         }
@@ -131,13 +133,13 @@ extension NodeConfiguration {
         let isOnly = discovery.methods == [.static]
         if seeds.isEmpty, !isAlone {
             reader.miss(
-                .seedNodes, "is not set, so the coordinators can't be found",
+                .node.seedNodes, "is not set, so the coordinators can't be found",
                 "list their host:port, separated by commas")
         } else if isOnly, role == .coordinator, formation != .never,
             seeds.count + 1 < bootstrapExpect
         {
             reader.refuse(
-                .seedNodes,
+                .node.seedNodes,
                 "lists \(seeds.count), but BOOTSTRAP_EXPECT needs \(bootstrapExpect) coordinators",
                 "list all \(bootstrapExpect); this node may be one of them")
         }

@@ -1,15 +1,16 @@
 import Core
 import Foundation
+import NodeSettings
 
 /// `ERASURE_CODING`.
 extension NodeConfiguration {
     static func readErasureCoding(_ reader: inout SettingReader) -> ErasureSetting? {
-        guard let text = reader.text(.erasureCoding),
-            reader.values[.erasureCoding]?.origin != .standard
+        guard let text = reader.text(.node.erasureCoding),
+            reader.values[.node.erasureCoding]?.origin != .standard
         else { return nil }
         if let setting = ErasureSetting(text) { return setting }
         reader.refuse(
-            .erasureCoding, "'\(text.printable)' is not supported",
+            .node.erasureCoding, "'\(text.printable)' is not supported",
             "use one of \(ErasureSetting.choices)")
         return nil
     }
@@ -20,12 +21,12 @@ extension NodeConfiguration {
         let diskCount = max(1, disks.paths.count)
         if isStandalone, diskCount < profile.width {
             reader.refuse(
-                .erasureCoding,
+                .node.erasureCoding,
                 "\(profile) needs \(profile.width) disks, and this node is alone with \(diskCount)",
                 "list more in DATA_PATHS, set SEED_NODES, or use auto")
         } else if replicationFactor < profile.copiesNeeded {
             reader.refuse(
-                .erasureCoding,
+                .node.erasureCoding,
                 "\(profile) needs \(profile.copiesNeeded) copies of small chunks, and "
                     + "REPLICATION_FACTOR is \(replicationFactor)",
                 "set that to \(profile.copiesNeeded) or more")

@@ -1,6 +1,6 @@
 import Core
 import Foundation
-import Logging
+import NodeSettings
 import Provisioning
 import Vault
 
@@ -12,17 +12,14 @@ package struct NodeConfiguration: Sendable, Equatable {
         case until(WallTime)
     }
 
-    package enum LogFormat: String, Sendable, CaseIterable {
-        case auto, text, json
-    }
-
+    /// The typed settings. The other properties need more than a format to be read.
+    package var settings: NodeSettings
     /// For `NODE_TYPE=all` this is the gateway, until ``configuration(of:)`` selects a role.
     package var role: NodeRole
     /// `NODE_TYPE=all`: this process runs all three roles.
     package var isAllInOne: Bool
     /// `NODE_ID`: for people. The identity is the UUID in the data directory.
     package var label: String
-    package var listenAddress: HostPort
     package var advertiseAddress: HostPort
     package var dataPath: String
     package var disks: DiskSettings
@@ -33,20 +30,14 @@ package struct NodeConfiguration: Sendable, Equatable {
     package var storedSecrets: [Setting: Date] = [:]
     /// The entry of `DATA_PATHS` whose file system holds ``dataPath``, once known. May be empty.
     package var disk = ""
-    package var replicationFactor: Int
     /// `nil` unless it is set.
     package var erasureCoding: ErasureSetting?
     package var seeds: [HostPort]
     /// Storage nodes: bytes the node may fill. 0 for other roles.
     /// `nil`: it follows the disk.
     package var capacityBytes: Int?
-    package var zone: String
-    package var clusterName: String
     /// One or two of 32 bytes; the first is used, both are accepted.
     package var clusterSecrets: [Redacted<[UInt8]>]
-    /// In place of the secret; storage nodes and gateways.
-    package var joinToken: Redacted<JoinToken>?
-    package var bootstrapExpect: Int
     package var formation: Formation
     /// Gateways; `nil` where none is given.
     package var rootKey: RootKey?
@@ -54,39 +45,23 @@ package struct NodeConfiguration: Sendable, Equatable {
     package var encryptionKeys: [Redacted<[UInt8]>]
     /// `nil` without `KMS_VAULT_URL`.
     package var vault: VaultSettings?
-    /// Which clients must sign for; `nil`: any.
-    package var region: String?
-    package var domain: String?
-    package var websiteDomain: String?
-    /// For the requests of a gateway.
-    package var gatewayMemoryBytes: Int
-    package var metadataRanges: Int
-    package var repairDelay: Duration
-    package var garbageGrace: Duration
-    package var sweepAge: Duration
-    /// `nil`: stale uploads are kept.
-    package var staleUploadsExpiry: Duration?
-    /// The length of a day in buckets' lifecycle rules.
-    package var lifecycleDay: Duration
-    /// Deletions per second by lifecycle rules.
-    package var lifecycleRate: Int
-    /// `nil`: only `dstnode upgrade finalize` raises the feature version.
-    package var upgradeFinalizeAfter: Duration?
     package var backup: BackupSettings
-    package var maintenance: MaintenanceSettings
     package var http: HTTPSettings
-    package var audit: AuditSettings
+    package var auditDestination: AuditDestination
     /// `DEFAULT_BUCKETS` and `PROVISION_FILE`.
     package var provisioning: Redacted<ProvisionSpec>
-    /// Objects up to this size are stored in the catalogue.
-    package var inlineBytesMax: Int
-    package var logLevel: Logger.Level
-    package var logFormat: LogFormat
-
     package var discovery: Discovery
-    package var lifecycle: Lifecycle
-    package var hooks: LifecycleHookSettings
     package var tokenStore: TokenStoreSettings
+
+    package var listenAddress: HostPort { settings[.node.listenAddress] }
+    package var clusterName: String { settings[.node.clusterName] }
+    package var joinToken: Redacted<JoinToken>? { settings[.node.joinToken] }
+    package var replicationFactor: Int { settings[.node.replicationFactor] }
+    package var bootstrapExpect: Int { settings[.node.bootstrapExpect] }
+    package var zone: String {
+        get { settings[.node.zone] }
+        set { settings[.node.zone] = newValue }
+    }
 
     /// A source of candidates: `DISCOVERY_METHOD` lists some.
     package enum DiscoveryMethod: String, Sendable, CaseIterable {
@@ -105,11 +80,6 @@ package struct NodeConfiguration: Sendable, Equatable {
         package var dnsServer: HostPort?
         package var port: Int
         package var azureClientID: String?
-    }
-
-    /// Who tells that this machine is about to go.
-    package enum Lifecycle: String, Sendable, CaseIterable {
-        case none, aws, gcp, azure, cloud
     }
 
     /// Whether it has something to wrap the key ring with.

@@ -1,4 +1,5 @@
 import Core
+import NodeSettings
 
 /// `NODE_TYPE`: one role, or all three in one process.
 package enum NodeType: String, Sendable, CaseIterable {
@@ -11,17 +12,17 @@ package enum NodeType: String, Sendable, CaseIterable {
     var role: NodeRole { NodeRole(rawValue: rawValue) ?? .gateway }
 
     init?(_ reader: inout SettingReader, environment: [String: String]) {
-        if let type = reader.choice(.nodeType, of: Self.self) {
+        if let type = reader.parse(.node.type, as: SettingFormat<Self>.choice()) {
             self = type
             return
         }
-        guard reader.values[.nodeType] == nil, !reader.namesPeers(),
+        guard reader.values[.node.type] == nil, !reader.namesPeers(),
             let type = environment[Self.defaultVariable].flatMap(Self.init(rawValue:))
         else {
-            reader.miss(.nodeType, "is not set", "use all, coordinator, storage or gateway")
+            reader.miss(.node.type, "is not set", "use all, coordinator, storage or gateway")
             return nil
         }
-        reader.derive(.nodeType, type.rawValue, from: .environment(Self.defaultVariable))
+        reader.derive(.node.type, type.rawValue, from: .environment(Self.defaultVariable))
         self = type
     }
 }
@@ -29,7 +30,7 @@ package enum NodeType: String, Sendable, CaseIterable {
 extension SettingReader {
     /// Whether any setting, valid or not, points to other nodes.
     mutating func namesPeers() -> Bool {
-        text(.seedNodes) != nil || text(.discoveryDNSNames) != nil
-            || text(.discoveryMethod)?.lowercased() != Setting.discoveryMethod.defaultText
+        text(.node.seedNodes) != nil || text(.node.discoveryDNSNames) != nil
+            || text(.node.discoveryMethod)?.lowercased() != Setting.node.discoveryMethod.defaultText
     }
 }

@@ -1,85 +1,19 @@
 import Core
+import NodeSettings
 
 /// Reading texts as values. Each answers `nil` after noting what is wrong.
 extension SettingReader {
-    mutating func whole(_ setting: Setting, in range: ClosedRange<Int>) -> Int? {
-        guard let text = text(setting) else { return nil }
-        if let number = Int(text), range.contains(number) { return number }
-        refuse(
-            setting, "'\(text)' is not a number from \(range.lowerBound) to \(range.upperBound)",
-            "use a whole number such as \(setting.defaultText ?? "\(range.lowerBound)")")
-        return nil
-    }
-
-    mutating func flag(_ setting: Setting) -> Bool? {
-        guard let text = text(setting) else { return nil }
-        switch text.lowercased() {
-        case "true", "yes", "on", "1": return true
-        case "false", "no", "off", "0": return false
-        default:
-            refuse(setting, "'\(text)' is not a boolean", "use true or false")
+    /// - Parameter item: One item of a list, in place of the setting's whole text.
+    mutating func parse<Value>(
+        _ setting: Setting, item: String? = nil, as format: SettingFormat<Value>
+    ) -> Value? {
+        guard let text = item ?? text(setting) else { return nil }
+        switch format.parse(text, setting.defaultText) {
+        case .valid(let value): return value
+        case .invalid(let problem, let advice):
+            refuse(setting, problem, advice)
             return nil
         }
-    }
-
-    mutating func duration(_ setting: Setting, in range: ClosedRange<Duration>) -> Duration? {
-        guard let text = text(setting) else { return nil }
-        let shortest = DurationText.format(range.lowerBound)
-        let longest = DurationText.format(range.upperBound)
-        guard let duration = DurationText.parse(text) else {
-            refuse(
-                setting, "'\(text)' is not a duration",
-                "use a number and a unit, such as 10m or 1h30m")
-            return nil
-        }
-        if range.contains(duration) { return duration }
-        refuse(
-            setting, "\(text) is out of range", "use a duration from \(shortest) to \(longest)")
-        return nil
-    }
-
-    /// Gigabytes, or a size with its unit.
-    mutating func gigabytes(_ setting: Setting, min: Int) -> Int? {
-        guard let text = text(setting) else { return nil }
-        return gigabytes(setting, text, min: min)
-    }
-
-    /// The same for one item of a list.
-    mutating func gigabytes(_ setting: Setting, _ text: String, min: Int) -> Int? {
-        let isPlainNumber = text.utf8.allSatisfy { "0123456789.".utf8.contains($0) }
-        guard let bytes = ByteSize.parse(isPlainNumber ? text + "GB" : text) else {
-            refuse(
-                setting, "'\(text)' is not a size",
-                "use a number of gigabytes such as 100, a size such as 500GiB or 1.5TB, or auto")
-            return nil
-        }
-        return atLeast(min, bytes, text, setting)
-    }
-
-    /// A size with its unit.
-    mutating func size(_ setting: Setting, min: Int) -> Int? {
-        guard let text = text(setting) else { return nil }
-        guard let bytes = ByteSize.parse(text) else {
-            refuse(setting, "'\(text)' is not a size", "use a number and a unit, such as 1GiB")
-            return nil
-        }
-        return atLeast(min, bytes, text, setting)
-    }
-
-    private mutating func atLeast(
-        _ min: Int, _ bytes: Int, _ text: String, _ setting: Setting
-    ) -> Int? {
-        if bytes >= min { return bytes }
-        refuse(
-            setting, "\(text) is too small", "use \(ByteSize.format(min)) or more")
-        return nil
-    }
-
-    mutating func address(_ setting: Setting, defaultPort: Int?) -> HostPort? {
-        guard let text = text(setting) else { return nil }
-        if let address = HostPort(text, defaultPort: defaultPort) { return address }
-        refuse(setting, "'\(text)' is not an address", "use host:port, such as 10.0.0.5:9000")
-        return nil
     }
 
     mutating func addresses(_ setting: Setting) -> [HostPort] {
@@ -99,41 +33,6 @@ extension SettingReader {
     /// Words separated by commas or white space, as written.
     mutating func words(_ setting: Setting) -> [String] {
         text(setting)?.listItems ?? []
-    }
-
-    /// Letters, digits, dots, hyphens and underscores.
-    mutating func label(_ setting: Setting, extra: String = "") -> String? {
-        guard let text = text(setting) else { return nil }
-        if isLabel(text) { return text }
-        refuse(
-            setting, "'\(text)' is not a valid name",
-            "use 1 to 64 letters, digits, dots, hyphens or underscores")
-        return nil
-    }
-
-    func isLabel(_ text: String) -> Bool {
-        (1...64).contains(text.utf8.count)
-            && text.unicodeScalars.allSatisfy { scalar in
-                scalar.isASCII
-                    && (scalar.properties.isAlphabetic || scalar.properties.numericType != nil
-                        || scalar == "." || scalar == "-" || scalar == "_")
-            }
-    }
-
-    mutating func choice<Value: RawRepresentable & CaseIterable>(
-        _ setting: Setting, of type: Value.Type, aliases: [String: Value] = [:]
-    ) -> Value? where Value.RawValue == String {
-        guard let text = text(setting) else { return nil }
-        if let value = Value(rawValue: text.lowercased()) ?? aliases[text.lowercased()] {
-            return value
-        }
-        let names = Value.allCases.map(\.rawValue)
-        let nearest = Suggestion.nearest(to: text.lowercased(), among: names)
-        refuse(
-            setting, "'\(text)' is not a valid value",
-            nearest.map { "did you mean \($0)?" } ?? "use one of \(names.joined(separator: ", "))"
-        )
-        return nil
     }
 
     /// Keys of 32 bytes as 64 hex digits, separated by commas or one per line. Never repeats what

@@ -1,5 +1,6 @@
 import Core
 import HTTPTransport
+import NodeSettings
 import Vault
 
 /// The `KMS_VAULT_…` settings. `VAULT_ADDR` and its kin belong to other software and are not read.
@@ -10,26 +11,29 @@ extension SettingReader {
     /// - Parameter isUsed: If not, incomplete settings are no problem: roles may share a file.
     mutating func vault(isUsed: Bool) -> VaultSettings? {
         let (endpoint, authentication) = (vaultEndpoint(), vaultAuthentication(isUsed: isUsed))
-        let (ringKey, oldRingKey) = (transitKey(.vaultRingKey), transitKey(.vaultOldRingKey))
-        let (mount, namespace) = (vaultPath(.vaultMount), vaultPath(.vaultNamespace))
-        let certificates = certificates(.vaultCAFile, isUsed: isUsed || authentication != nil)
-        let interval = duration(.vaultCheckInterval, in: .seconds(1)...Duration.seconds(3600))
+        let (ringKey, oldRingKey) = (
+            transitKey(.keys.vaultRingKey), transitKey(.keys.vaultOldRingKey)
+        )
+        let (mount, namespace) = (vaultPath(.keys.vaultMount), vaultPath(.keys.vaultNamespace))
+        let certificates = certificates(.keys.vaultCAFile, isUsed: isUsed || authentication != nil)
+        let interval = value(.keys.vaultCheckInterval)
         if ringKey != nil, ringKey == oldRingKey {
-            refuse(.vaultOldRingKey, "is the same as KMS_VAULT_RING_KEY", "remove one of the two")
+            refuse(
+                .keys.vaultOldRingKey, "is the same as KMS_VAULT_RING_KEY", "remove one of the two")
         }
-        let objectKey = transitKey(.kmsDefaultKey)
-        let lifetime = duration(.kmsCacheTTL, in: .zero...Duration.seconds(3600))
+        let objectKey = transitKey(.keys.kmsDefaultKey)
+        let lifetime = value(.keys.kmsCacheTTL)
         if objectKey != nil, [ringKey, oldRingKey].contains(objectKey) {
-            refuse(.kmsDefaultKey, "is a transit key of the key ring", "use another key")
+            refuse(.keys.kmsDefaultKey, "is a transit key of the key ring", "use another key")
         }
         if isUsed, ringKey ?? oldRingKey ?? objectKey != nil {
-            miss(.vaultURL, "is not set, but a transit key is", "use https://host:port")
-        } else if isUsed, authentication != nil, values[.vaultURL] == nil {
-            warn(.vaultURL, "is not set, so Vault is not used", "set it, or remove the credentials")
+            miss(.keys.vaultURL, "is not set, but a transit key is", "use https://host:port")
+        } else if isUsed, authentication != nil, values[.keys.vaultURL] == nil {
+            warn(
+                .keys.vaultURL, "is not set, so Vault is not used",
+                "set it, or remove the credentials")
         }
-        guard let endpoint, let authentication, let mount, let interval, let lifetime else {
-            return nil
-        }
+        guard let endpoint, let authentication, let mount else { return nil }
         var settings = VaultSettings(endpoint: endpoint, authentication: authentication)
         (settings.ringKey, settings.oldRingKey) = (ringKey, oldRingKey)
         (settings.mount, settings.namespace) = (mount, namespace)
@@ -40,39 +44,40 @@ extension SettingReader {
 
     /// With a transit key its file may be blank, because deployment templates always name one.
     mutating func encryptionKeys() -> [Redacted<[UInt8]>] {
-        if text(.vaultRingKey) != nil, isFileBlank(.encryptionKey) { return [] }
-        return hexKeys(.encryptionKey, countMax: 8)
+        if text(.keys.vaultRingKey) != nil, isFileBlank(.keys.encryptionKey) { return [] }
+        return hexKeys(.keys.encryptionKey, countMax: 8)
     }
 
     private mutating func vaultEndpoint() -> CloudEndpoint? {
-        guard let text = text(.vaultURL) else { return nil }
+        guard let text = text(.keys.vaultURL) else { return nil }
         guard let endpoint = CloudEndpoint(text) else {
             // Not quoted: it may hold a password.
             refuse(
-                .vaultURL, "is not the URL of a server",
+                .keys.vaultURL, "is not the URL of a server",
                 "use https://host:port, without a path or credentials")
             return nil
         }
         if !endpoint.isSecure, !["localhost", "127.0.0.1", "[::1]"].contains(endpoint.host) {
-            warn(.vaultURL, "sends the token and keys unencrypted", "use https://")
+            warn(.keys.vaultURL, "sends the token and keys unencrypted", "use https://")
         }
         return endpoint
     }
 
     private mutating func vaultAuthentication(isUsed: Bool) -> VaultSettings.Authentication? {
-        let (token, secretID) = (vaultSecret(.vaultToken), vaultSecret(.vaultSecretID))
-        let (roleID, role) = (text(.vaultRoleID), text(.vaultKubernetesRole))
-        let (mount, jwtPath) = (vaultPath(.vaultAuthMount), text(.vaultJWTFile))
-        let methods = [Setting.vaultToken, .vaultRoleID, .vaultKubernetesRole].filter {
+        let (token, secretID) = (vaultSecret(.keys.vaultToken), vaultSecret(.keys.vaultSecretID))
+        let (roleID, role) = (text(.keys.vaultRoleID), text(.keys.vaultKubernetesRole))
+        let (mount, jwtPath) = (vaultPath(.keys.vaultAuthMount), text(.keys.vaultJWTFile))
+        let methods = [Setting.keys.vaultToken, .keys.vaultRoleID, .keys.vaultKubernetesRole].filter
+        {
             values[$0] != nil
         }
         if methods.count > 1 {
             refuse(methods[1], "conflicts with \(methods[0].name)", "keep one way to log in")
         } else if isUsed, roleID != nil {
-            miss(.vaultSecretID, "is not set, but KMS_VAULT_ROLE_ID is", "set both")
-        } else if isUsed, methods.isEmpty, values[.vaultURL] != nil {
+            miss(.keys.vaultSecretID, "is not set, but KMS_VAULT_ROLE_ID is", "set both")
+        } else if isUsed, methods.isEmpty, values[.keys.vaultURL] != nil {
             miss(
-                .vaultToken, "is not set, but KMS_VAULT_URL is",
+                .keys.vaultToken, "is not set, but KMS_VAULT_URL is",
                 "set it, or KMS_VAULT_ROLE_ID and KMS_VAULT_SECRET_ID, or "
                     + "KMS_VAULT_KUBERNETES_ROLE")
         }

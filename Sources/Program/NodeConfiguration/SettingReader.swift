@@ -1,31 +1,11 @@
-import Configuration
 import Foundation
-import Synchronization
+import NodeSettings
 
-/// Looks settings up in the layered providers, remembers where each was found, and collects what is
+/// Looks settings up in the layered sources, remembers where each was found, and collects what is
 /// wrong instead of stopping at the first.
 struct SettingReader {
-    /// Keeps the last look-up, which says the provider that answered.
-    private final class LastAccess: AccessReporter {
-        private let event = Mutex<AccessEvent?>(nil)
-
-        func report(_ event: AccessEvent) { self.event.withLock { $0 = event } }
-
-        var provider: (name: String, isFailure: Bool)? {
-            event.withLock { event in
-                guard let event, let last = event.providerResults.last else { return nil }
-                if case .failure = event.result { return (last.providerName, true) }
-                return (last.providerName, false)
-            }
-        }
-    }
-
-    private static let flagsName = "flags"
-    private static let environmentName = "EnvironmentVariablesProvider"
-    private static let defaultsName = "defaults"
-
-    private let reader: ConfigReader
-    private let lastAccess = LastAccess()
+    /// Normalized, with the settings that MinIO's variables stand for.
+    private let environment: [String: String]
     private let document: YAMLDocument?
     /// Where the service manager keeps what it hands over.
     private let credentials: String?
@@ -40,6 +20,9 @@ struct SettingReader {
     private(set) var values: [Setting: EffectiveValue] = [:]
     /// The files from which values were read.
     private(set) var files: [Setting: String] = [:]
+    /// The typed settings that have been read. One that was refused keeps its default.
+    private(set) var settings = NodeSettings()
+    private var visited: Set<Setting> = []
 
     init(_ sources: ConfigurationSources) {
         let environment = SettingText.normalized(sources.environment)
@@ -57,26 +40,34 @@ struct SettingReader {
         problems += minio.problems
         warnings += minio.warnings
         credentials = environment["CREDENTIALS_DIRECTORY"]
-        let defaults = Setting.allCases.compactMap { setting in
-            setting.defaultText.map { (setting.key, $0) }
-        }
-        let providers: [any ConfigProvider] = [
-            Self.provider(Self.flagsName, sources.flags),
-            EnvironmentVariablesProvider(environmentVariables: minio.environment),
-            Self.provider("file", document?.texts ?? [:]),
-            Self.provider(Self.defaultsName, Dictionary(uniqueKeysWithValues: defaults)),
-        ]
-        reader = ConfigReader(providers: providers, accessReporter: lastAccess)
+        self.environment = minio.environment
         self.problems = problems
     }
 
-    private static func provider(_ name: String, _ texts: [String: String]) -> InMemoryProvider {
-        // An empty value is not set, so that the next source or the default applies.
-        let values = texts.mapValues(\.trimmed).filter { !$0.value.isEmpty }.map { key, text in
-            (AbsoluteConfigKey([key]), ConfigValue(.string(text), isSecret: false))
-        }
-        return InMemoryProvider(name: name, values: Dictionary(uniqueKeysWithValues: values))
+    // MARK: Typed settings
+
+    /// Reads a setting into ``settings``; `nil` if it is refused or has no text.
+    mutating func validValue<Value>(_ setting: TypedSetting<Value>) -> Value? {
+        visited.insert(setting)
+        guard let value = parse(setting, as: setting.format) else { return nil }
+        settings[setting] = value
+        return value
     }
+
+    /// The same, with the default in place of `nil`. A problem is noted only once.
+    mutating func value<Value>(_ setting: TypedSetting<Value>) -> Value {
+        if !visited.contains(setting) { _ = validValue(setting) }
+        return settings[setting]
+    }
+
+    /// Reads those that are typed. Problems are reported in the order of reading.
+    mutating func read(_ list: [Setting]) {
+        func readOne(_ setting: some FormattedSetting) { _ = value(setting.typed) }
+        for case let setting as any FormattedSetting in list { readOne(setting) }
+    }
+
+    /// These keep their defaults, and are neither validated nor shown.
+    mutating func ignore(_ list: [Setting]) { visited.formUnion(list) }
 
     // MARK: Reading
 
@@ -168,21 +159,16 @@ struct SettingReader {
     }
 
     private func lookUp(_ key: String, of setting: Setting) -> (text: String, origin: Origin)? {
-        let text = reader.string(forKey: ConfigKey([key]), isSecret: setting.isSecret)
-        guard let text, let provider = lastAccess.provider else { return nil }
-        return (text, origin(of: key, setting: setting, provider: provider.name))
-    }
-
-    private func origin(of key: String, setting: Setting, provider: String) -> Origin {
-        if provider == "InMemoryProvider[\(Self.flagsName)]" {
-            return .flag(
-                setting.isSecret ? setting.flag : setting.shortFlag ?? setting.flag)
+        // An empty value is not set, so that the next source or the default applies.
+        if let text = sources.flags[key]?.trimmed, !text.isEmpty {
+            return (text, .flag(setting.shortFlag ?? setting.flag))
         }
-        if provider == Self.environmentName {
-            return translated[key.uppercased()] ?? .environment(key.uppercased())
+        let name = key.uppercased()
+        if let text = environment[name] { return (text, translated[name] ?? .environment(name)) }
+        if let document, let text = document.texts[key]?.trimmed, !text.isEmpty {
+            return (text, .yaml(path: document.path, line: document.lines[key] ?? 0))
         }
-        if provider == "InMemoryProvider[\(Self.defaultsName)]" { return .standard }
-        return .yaml(path: document?.path ?? "", line: document?.lines[key] ?? 0)
+        return key == setting.key ? setting.defaultText.map { ($0, .standard) } : nil
     }
 
     // MARK: Noting

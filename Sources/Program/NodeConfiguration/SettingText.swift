@@ -1,4 +1,5 @@
 import Foundation
+import NodeSettings
 
 /// Removes what editors and environment files add around names and values.
 package enum SettingText {
@@ -9,7 +10,7 @@ package enum SettingText {
 
     /// Quotation marks are legal characters of these secrets.
     private static let quotesAreLiteral = [
-        Setting.rootSecretKey.name, "AWS_SECRET_ACCESS_KEY", "MINIO_ROOT_PASSWORD",
+        Setting.keys.rootSecretKey.name, "AWS_SECRET_ACCESS_KEY", "MINIO_ROOT_PASSWORD",
         "MINIO_SECRET_KEY", "SOURCE_SECRET_KEY",
     ]
 

@@ -1,5 +1,6 @@
 import Core
 import Foundation
+import NodeSettings
 import Yams
 
 /// A configuration file: its settings, and the lines that they stand on.
@@ -70,7 +71,7 @@ struct YAMLDocument {
                 continue
             }
             lines[key] = line
-            let isList = Setting.allCases.contains { $0.key == key && $0.isList }
+            let isList = Setting.all.contains { $0.key == key && $0.isList }
             if value.mapping != nil {
                 refuse("has nested keys", "put one value after the colon")
             } else if let sequence = value.sequence {

@@ -14,6 +14,7 @@ import Messages
 import Metrics
 import Migration
 import NIOCore
+import NodeSettings
 import Notifications
 import OIDC
 import ObjectStore
@@ -30,16 +31,7 @@ package final class Gateway: Service {
     package struct Configuration: Sendable {
         /// This node, as its heartbeats tell it.
         package var node: ProtoNode
-        /// `S3_REGION`, which clients must sign for; `nil`: any.
-        package var region: String?
-        /// `S3_DOMAIN`; empty: path style only.
-        package var domain = ""
-        /// `WEBSITE_DOMAIN`; empty: no websites.
-        package var websiteDomain = ""
-        /// `SSE_C_ALLOW_HTTP`.
-        package var allowsCustomerKeysOverHTTP = false
-        /// `S3_ALLOW_SIGV2`.
-        package var allowsSignatureV2 = false
+        package var settings: NodeSettings
         package var rootKey: (id: String, secret: String)?
         /// What secrets of access keys are sealed with, the current one first; see `AccessKeySeal`.
         package var sealKeys: @Sendable () -> [[UInt8]] = { [] }
@@ -48,10 +40,6 @@ package final class Gateway: Service {
         /// `nil` without `KMS_VAULT_URL`.
         package var vault: VaultClient?
         package var requestsInFlightMax = GatewayLimits.requestsInFlight
-        /// `GATEWAY_MEMORY`: bytes that requests may hold.
-        package var memoryBytesMax = ObjectStoreLimits.memoryBytesMax
-        /// `INLINE_LIMIT`.
-        package var inlineBytesMax = Limits.inlineBytesMax
         /// Answers that are no error of ours; errors are logged as warnings.
         package var accessLogLevel = Logger.Level.debug
         /// How long requests in progress may take to end when the node stops.
@@ -63,13 +51,12 @@ package final class Gateway: Service {
         package var secretsWarning: String?
         package var http = HTTPOptions()
         package var audit: AuditLog?
-        /// `CONSOLE`.
-        package var servesConsole = true
         /// `DEFAULT_BUCKETS` and `PROVISION_FILE`.
         package var provisioning = ProvisionSpec()
 
-        package init(node: ProtoNode, encryptionKeys: [[UInt8]]) {
+        package init(node: ProtoNode, settings: NodeSettings, encryptionKeys: [[UInt8]]) {
             self.node = node
+            self.settings = settings
             self.encryptionKeys = encryptionKeys
         }
     }
@@ -166,8 +153,8 @@ package final class Gateway: Service {
         }
         let chunks = ChunksOverWire(pool: base.pool, clocks: base.clocks, logger: base.logger)
         let objects = ObjectService(
-            cluster: cluster, catalogue: catalogue, chunks: chunks,
-            keys: ring, clocks: base.clocks, memoryBytesMax: configuration.memoryBytesMax)
+            cluster: cluster, catalogue: catalogue, chunks: chunks, keys: ring, clocks: base.clocks,
+            memoryBytesMax: configuration.settings[.s3.gatewayMemory])
         self.objects = objects
         heartbeats = Self.heartbeats(configuration.node, base, follower, objects, keyRing, refusals)
         limiter = AccountLimiter(configuration, base, follower: follower, objects: objects)
@@ -176,7 +163,7 @@ package final class Gateway: Service {
         let context = AdminContext(
             pool: base.pool, follower: follower, catalogue: catalogue, chunks: chunks,
             objects: objects, access: access, ring: ring, clocks: base.clocks, logger: base.logger,
-            region: configuration.region ?? "us-east-1",
+            region: configuration.settings[.s3.region] ?? "us-east-1",
             secretsWarning: configuration.secretsWarning)
         kms = configuration.vault.map { KMSService(vault: $0, clocks: base.clocks) }
         jobs = BackgroundJobs(
@@ -198,8 +185,8 @@ package final class Gateway: Service {
         let application = S3Application(
             configuration: settings, objects: objects,
             authenticator: Authenticator(
-                keys: keys, region: configuration.region, clocks: base.clocks,
-                allowsVersion2Headers: configuration.allowsSignatureV2),
+                keys: keys, region: configuration.settings[.s3.region], clocks: base.clocks,
+                allowsVersion2Headers: configuration.settings[.http.signatureV2]),
             access: access, identityProviders: providers, admin: admin,
             metrics: RequestMetrics(factory: base.metrics), logger: base.logger,
             clocks: base.clocks, isFresh: { follower.isFresh }, keyRefusal: { keyCheck.refusal },
@@ -212,7 +199,7 @@ package final class Gateway: Service {
     private static func clusterView(_ configuration: Configuration) -> ClusterByWatch {
         ClusterByWatch(
             zone: configuration.node.zone, address: configuration.node.address,
-            inlineBytesMax: configuration.inlineBytesMax)
+            inlineBytesMax: configuration.settings[.data.inlineLimit])
     }
 
     private static func follower(on base: Foundation) -> ClusterFollower {
@@ -249,14 +236,12 @@ package final class Gateway: Service {
         _ configuration: Configuration, _ traffic: TrafficCounters, _ refusals: RefusalReporter,
         _ kms: KMSService?, _ limiter: AccountLimiter, _ follower: ClusterFollower
     ) -> S3Application.Configuration {
-        S3Application.Configuration(
-            region: configuration.region, domain: configuration.domain,
-            websiteDomain: configuration.websiteDomain,
-            allowsCustomerKeysOverHTTP: configuration.allowsCustomerKeysOverHTTP, kms: kms,
-            requestsInFlightMax: configuration.requestsInFlightMax,
-            accessLogLevel: configuration.accessLogLevel, audit: configuration.audit,
-            servesConsole: configuration.servesConsole, traffic: traffic, refusals: refusals,
-            limiter: limiter, cluster: { follower.state.cluster })
+        var own = S3Application.Configuration(configuration.settings)
+        own.requestsInFlightMax = configuration.requestsInFlightMax
+        (own.accessLogLevel, own.audit) = (configuration.accessLogLevel, configuration.audit)
+        (own.kms, own.traffic, own.refusals, own.limiter) = (kms, traffic, refusals, limiter)
+        own.cluster = { follower.state.cluster }
+        return own
     }
 
     private static func heartbeats(

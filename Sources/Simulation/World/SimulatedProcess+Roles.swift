@@ -8,6 +8,7 @@ import Logging
 import Messages
 import Migration
 import NIOCore
+import NodeSettings
 import ObjectStore
 import RaftLog
 import ServiceLifecycle
@@ -30,12 +31,8 @@ extension SimulatedProcess {
                     rangeCount: settings.rangeCount,
                     repairDelayMilliseconds: settings.repairDelayMilliseconds,
                     erasureCoding: settings.erasureProfile?.description)),
-            garbageGraceMilliseconds: settings.garbageGraceMilliseconds,
-            sweepAgeMilliseconds: settings.effectiveSweepAge)
-        configuration.staleUploadsExpiryMilliseconds = settings.staleUploadsExpiryMilliseconds
-        configuration.lifecycle.dayMilliseconds = VersionWorkload.dayMilliseconds
+            settings: settings.ofCoordinator)
         configuration.rules = node.rules
-        configuration.upgradeFinalizeMilliseconds = 1_000
         let (clocks, pool, loop, logger) = (base.clocks, base.pool, base.loop, base.logger)
         let (me, disk, watch, name) = (identity.node, logDisk, node.watch, node.name)
         let coordinator = try Coordinator(
@@ -191,6 +188,19 @@ extension SimulatedProcess {
     }
 }
 
+extension ClusterWorld.Settings {
+    fileprivate var ofCoordinator: NodeSettings {
+        var settings = NodeSettings()
+        settings[.data.garbageGrace] = .milliseconds(garbageGraceMilliseconds)
+        settings[.data.sweepAge] = .milliseconds(effectiveSweepAge)
+        settings[.data.staleUploadsExpiry] = .milliseconds(staleUploadsExpiryMilliseconds)
+        settings[.data.lifecycleDay] = .milliseconds(VersionWorkload.dayMilliseconds)
+        settings[.data.upgradeFinalizeAfter] = .seconds(1)
+        settings[.data.fsckInterval] = nil
+        return settings
+    }
+}
+
 extension StorageNode.Configuration {
     fileprivate func simulated(
         on disk: SimulatedChunkDisk, _ settings: ClusterWorld.Settings, featureVersion: Int
@@ -199,7 +209,7 @@ extension StorageNode.Configuration {
         configuration.featureVersion = featureVersion
         configuration.simulatedStore = ChunkStore.SimulatedStore(
             disk: disk, segmentBytes: settings.chunkSegmentBytes, tombstoneFileBytes: 64 << 10)
-        configuration.sweepAge = .milliseconds(4 * settings.effectiveSweepAge)
+        configuration.settings[.data.sweepAge] = .milliseconds(4 * settings.effectiveSweepAge)
         configuration.care = settings.care
         configuration.strayGraceMilliseconds = 10_000
         return configuration

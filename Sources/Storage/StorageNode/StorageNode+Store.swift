@@ -3,6 +3,7 @@ import ClusterView
 import Core
 import Logging
 import Messages
+import NodeSettings
 import Wire
 
 /// The life of the chunk store: it is opened, served and maintained, and opened again when its
@@ -170,7 +171,7 @@ extension StorageNode {
             questions: SweepQuestions(client: follower.client(), clocks: base.clocks),
             probe: TombstoneProbe(pool: base.pool, logger: base.logger),
             map: { [follower] in follower.state }, isFresh: { [follower] in follower.isFresh },
-            pause: ChunkSweep.pause(age: configuration.sweepAge), swept: swept,
+            pause: ChunkSweep.pause(age: configuration.settings[.data.sweepAge]), swept: swept,
             lastCount: lastSweep, clocks: base.clocks, logger: base.logger)
     }
 

@@ -4,6 +4,7 @@ import Core
 import Logging
 import Messages
 import NIOCore
+import NodeSettings
 import ServiceLifecycle
 import Synchronization
 import Wire
@@ -25,12 +26,9 @@ package final class StorageNode: Service {
         package var keptFreeBytes = 0
         /// How long chunks stay after their partition has moved away.
         package var strayGraceMilliseconds: UInt64 = 60_000
-        /// SWEEP_AGE: how often this node sweeps. How old chunks must be is for the ranges to say.
-        package var sweepAge = Duration.seconds(24 * 3600)
-        /// REPAIR_RATE.
-        package var repairBytesPerSecond = 256 << 20
+        package var settings: NodeSettings
         /// `nil` in simulations of what must be right without it.
-        package var care: Care? = Care()
+        package var care: Care?
         /// The newest that this binary supports: another's, in simulations.
         package var featureVersion = FeatureVersion.current
         /// In simulations: what takes the place of the store's files.
@@ -38,7 +36,7 @@ package final class StorageNode: Service {
 
         package init(
             node: NodeID, label: String, address: String, zone: String, version: String,
-            directory: String, capacityBytes: Int?
+            directory: String, capacityBytes: Int?, settings: NodeSettings = NodeSettings()
         ) {
             self.node = node
             self.label = label
@@ -47,6 +45,8 @@ package final class StorageNode: Service {
             self.version = version
             self.directory = directory
             self.capacityBytes = capacityBytes
+            self.settings = settings
+            care = Care(settings)
         }
     }
 
@@ -121,7 +121,7 @@ package final class StorageNode: Service {
         self.base = base
         gate = WriteGate(me: configuration.node, clocks: base.clocks)
         repairBudget = RepairBudget(
-            bytesPerSecond: configuration.repairBytesPerSecond, clocks: base.clocks,
+            bytesPerSecond: configuration.settings[.data.repairRate], clocks: base.clocks,
             sharing: base.disk?.repairRate)
         copySlots = CopySlots(divisor: base.disk?.memoryDivisor ?? 1)
         files = NodeFiles(directory: configuration.directory)

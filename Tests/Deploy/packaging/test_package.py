@@ -146,7 +146,7 @@ class Package(unittest.TestCase):
 
     def test_optional_settings(self):
         """the settings that the examples have commented out exist"""
-        known = (ROOT / "Sources/Program/NodeConfiguration/Setting.swift").read_text()
+        known = "".join(path.read_text() for path in (ROOT / "Sources/Base/NodeSettings/Declarations").iterdir())
         examples = "".join(path.read_text() for path in (ROOT / "packaging/env").iterdir())
         names = re.findall(r"(?m)^#([A-Z0-9_]+)=", examples)
         self.assertIn("AUDIT_LOG", names)

@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import HTTPTransport
+import NodeSettings
 
 @testable import Cloud
 @testable import Discovery
@@ -61,7 +62,7 @@ private func feedEnvironment(_ input: [UInt8]) {
         guard parts.count == 2 else { continue }
         let name = String(parts[0])
         if areFlags {
-            guard Setting.allCases.contains(where: { $0.key == name.lowercased() }) else {
+            guard Setting.all.contains(where: { $0.key == name.lowercased() }) else {
                 continue
             }
             pairs[name.lowercased()] = String(parts[1])

@@ -131,9 +131,12 @@ class Manual(unittest.TestCase):
     def test_dev_settings(self):
         """the configuration reference lists exactly the settings that dstnode dev passes on"""
         source = read(ROOT / "Sources/Program/CLI/Dev/DevCommand.swift")
-        cases = re.findall(r"\.(\w+)", re.search(r"handedOn: \[Setting\] = \[([^]]+)", source)[1])
-        settings = read(ROOT / "Sources/Program/NodeConfiguration/Setting.swift")
-        names = dict(re.findall(r'case (\w+) = "(\w+)"', settings))
+        cases = re.findall(r"\.(\w+\.\w+)", re.search(r"handedOn: \[Setting\] = \[([^]]+)", source)[1])
+        names = {
+            f"{path.stem.removesuffix('Declarations').lower()}.{member}": name
+            for path in files("Sources/Base/NodeSettings/Declarations/*.swift")
+            for member, name in re.findall(r'let (\w+) = \S+\(\s*"(\w+)"', read(path))
+        }
         page = read(DOCS / "reference/configuration.md")
         table = re.search(r"\| area \| settings \|\n(?:\|.*\n)+", page)[0]
         self.assertCountEqual(re.findall(r"`([A-Z]\w+)`", table), [names[case] for case in cases])

@@ -4,6 +4,7 @@ import ClusterView
 import Core
 import Logging
 import NIOPosix
+import NodeSettings
 import ObjectStore
 import Placement
 import S3
@@ -39,10 +40,12 @@ final class GatewayWorld: Sendable {
         silenceMax: Duration = GatewayLimits.silenceMax,
         _ body: (GatewayWorld) async throws -> Void
     ) async throws {
-        let world = try await GatewayWorld(
-            S3Application.Configuration(
-                region: region, domain: domain, requestsInFlightMax: inFlightMax,
-                silenceMax: silenceMax))
+        var settings = NodeSettings()
+        settings[.s3.region] = region
+        settings[.s3.domain] = domain
+        var configuration = S3Application.Configuration(settings)
+        (configuration.requestsInFlightMax, configuration.silenceMax) = (inFlightMax, silenceMax)
+        let world = try await GatewayWorld(configuration)
         do { try await body(world) } catch {
             await world.stop()
             throw error

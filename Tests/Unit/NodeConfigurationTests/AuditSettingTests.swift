@@ -1,3 +1,4 @@
+import NodeSettings
 import Testing
 
 @testable import NodeConfiguration
@@ -16,15 +17,16 @@ private func loadGateway(_ more: [String: String]) throws -> LoadedConfiguration
 
 struct AuditSettingTests {
     @Test func `by default, writes go to standard output and never block`() throws {
-        let audit = try loadGateway([:]).configuration.audit
-        #expect(audit.destination == .standardOutput && audit.overflow == .drop)
-        #expect(!audit.includesReads && audit.bufferBytes == 16 << 20)
+        let node = try loadGateway([:]).configuration
+        #expect(
+            node.auditDestination == .standardOutput && node.settings[.log.auditOverflow] == .drop)
+        #expect(!node.settings[.log.auditReads] && node.settings[.log.auditBuffer] == 16 << 20)
     }
 
     @Test func `the token and the URL's query are never shown`() throws {
         let url = "https://127.0.0.1:8443/in?key=hush"
         let loaded = try loadGateway(["AUDIT_LOG": url, "AUDIT_TOKEN": "hush"])
-        #expect(loaded.configuration.audit.destination == .endpoint(url: Redacted(url)))
+        #expect(loaded.configuration.auditDestination == .endpoint(url: Redacted(url)))
         #expect(loaded.report.contains("https://127.0.0.1:8443/in?<redacted>"))
         #expect(!(loaded.report + "\(loaded.configuration)").contains("hush"))
     }

@@ -1,4 +1,5 @@
 import Backup
+import NodeSettings
 import Testing
 
 @testable import NodeConfiguration
@@ -25,9 +26,9 @@ struct BackupSettingTests {
             "BACKUP_S3_ENDPOINT": "http://127.0.0.1:1", "BACKUP_S3_ACCESS_KEY": "id",
             "BACKUP_S3_SECRET_KEY": "hush",
         ])
-        let backup = loaded.configuration.backup
+        let (backup, settings) = (loaded.configuration.backup, loaded.configuration.settings)
         #expect(backup.target == .s3(bucket: "vault", prefix: "a"))
-        #expect(backup.interval == .seconds(6 * 3600) && backup.keep == 7)
+        #expect(settings[.backup.interval] == .seconds(6 * 3600) && settings[.backup.keep] == 7)
         #expect(backup.s3.secretKey == "hush")
         #expect(!(loaded.report + "\(loaded.configuration)").contains("hush"))
     }

@@ -1,3 +1,4 @@
+import NodeSettings
 import Testing
 
 @testable import NodeConfiguration
@@ -18,7 +19,7 @@ struct CloudSettingTests {
     @Test func `a token source replaces the cluster secret`() throws {
         let configuration = try load("storage", ["JOIN_TOKEN_SOURCE": secret])
         #expect(configuration.tokenStore.source?.description == secret)
-        #expect(configuration.hooks.terminationTimeout == .seconds(840))
+        #expect(configuration.settings[.node.terminationHookTimeout] == .seconds(840))
     }
 
     @Test(arguments: [

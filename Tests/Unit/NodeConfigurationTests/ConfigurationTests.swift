@@ -1,5 +1,6 @@
 import Core
 import Foundation
+import NodeSettings
 import Testing
 
 @testable import NodeConfiguration
@@ -68,24 +69,24 @@ private enum JoinTokenText {
             flags: ["zone": "flag"], environment: environment, yaml: yaml)
         #expect(loaded.configuration.zone == "flag")
         #expect(loaded.configuration.clusterName == "environment")
-        #expect(loaded.configuration.logLevel == .debug)
+        #expect(loaded.configuration.settings[.log.level] == .debug)
         #expect(loaded.configuration.replicationFactor == 3)
-        #expect(loaded.configuration.region == nil)
+        #expect(loaded.configuration.settings[.s3.region] == nil)
         let origins = Dictionary(
             uniqueKeysWithValues: loaded.values.map { ($0.setting, "\($0.origin)") })
-        #expect(origins[.zone] == "flag --zone")
-        #expect(origins[.clusterName] == "environment CLUSTER_NAME")
-        #expect(origins[.logLevel] == "\(yaml):3")
-        #expect(origins[.replicationFactor] == "default")
-        #expect(origins[.nodeID] == "default: the host name")
+        #expect(origins[.node.zone] == "flag --zone")
+        #expect(origins[.node.clusterName] == "environment CLUSTER_NAME")
+        #expect(origins[.log.level] == "\(yaml):3")
+        #expect(origins[.node.replicationFactor] == "default")
+        #expect(origins[.node.id] == "default: the host name")
     }
 
     @Test func `a gateway's memory has a unit`() throws {
-        let standard = try load().configuration.gatewayMemoryBytes
+        let standard = try load().configuration.settings[.s3.gatewayMemory]
         #expect(standard == 192 << 20)
         var environment = coordinator
         environment["GATEWAY_MEMORY"] = "1GiB"
-        let more = try load(environment: environment).configuration.gatewayMemoryBytes
+        let more = try load(environment: environment).configuration.settings[.s3.gatewayMemory]
         #expect(more == 1 << 30)
         for (text, expected) in [
             ("512", "512 is too small; use 96 MiB or more"),
@@ -274,8 +275,8 @@ private enum JoinTokenText {
         let handedOver = try load(environment: environment)
         #expect(
             handedOver.configuration.clusterSecrets.map { Hex.encode($0.value) } == [otherSecret])
-        let value = handedOver.values.first { $0.setting == .clusterSecret }
-        #expect(value == .init(setting: .clusterSecret, text: nil, origin: .credential(file)))
+        let value = handedOver.values.first { $0.setting == .node.clusterSecret }
+        #expect(value == .init(setting: .node.clusterSecret, text: nil, origin: .credential(file)))
 
         _ = try directory.file("cluster-secret", "abc")
         #expect(
@@ -358,7 +359,7 @@ private enum JoinTokenText {
         for (text, expiry) in expected {
             let loaded = try load(
                 environment: coordinator.merging(["STALE_UPLOADS_EXPIRY": text]) { $1 })
-            #expect(loaded.configuration.staleUploadsExpiry == expiry, "\(text)")
+            #expect(loaded.configuration.settings[.data.staleUploadsExpiry] == expiry, "\(text)")
             #expect(loaded.warnings.isEmpty)
         }
         let wrong = coordinator.merging(["STALE_UPLOADS_EXPIRY": "never"]) { $1 }

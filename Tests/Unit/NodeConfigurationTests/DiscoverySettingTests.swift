@@ -1,4 +1,5 @@
 import Core
+import NodeSettings
 import Testing
 
 @testable import NodeConfiguration
@@ -37,7 +38,7 @@ private func problems(_ more: [String: String]) throws -> [String] {
         #expect(discovery.dnsServer == HostPort(host: "10.0.0.2", port: 53))
         #expect(discovery.port == 9100 && discovery.azureClientID == "c-1")
         #expect(loaded.configuration.isZoneAutomatic)
-        #expect(loaded.configuration.lifecycle == .cloud)
+        #expect(loaded.configuration.settings[.node.lifecycle] == .cloud)
         #expect(loaded.warnings.isEmpty)
     }
 

@@ -1,5 +1,6 @@
 import Foundation
 import NodeConfiguration
+import NodeSettings
 import Testing
 
 /// Compares the table in docs/reference/configuration.md with the code.
@@ -13,7 +14,7 @@ import Testing
     private static var table: String {
         var text =
             "\n| environment | YAML | flag | default | description |\n|---|---|---|---|---|\n"
-        for setting in Setting.allCases {
+        for setting in Setting.all {
             let short = setting.shortFlag.map { "`--\($0)`, " } ?? ""
             let standard = setting.defaultText.map { "`\($0)`" } ?? ""
             let name =

@@ -1,4 +1,5 @@
 import Foundation
+import NodeSettings
 import Testing
 
 @testable import NodeConfiguration
@@ -124,7 +125,7 @@ struct MinIOSettingTests {
         ).configuration
         #expect(node.rootKey == .init(accessKey: "old", secretKey: Redacted("from a file")))
         #expect(node.region == "eu-1" && node.domain == "s3.test")
-        #expect(!node.http.servesConsole && node.http.consoleAddress == nil)
+        #expect(!node.settings[.http.console] && node.http.consoleAddress == nil)
     }
 
     @Test(arguments: [
@@ -149,7 +150,7 @@ struct MinIOSettingTests {
         _ = try directory.file("full/file", "")
         let loaded = try load(
             "server \(directory.path)", "DEFAULT_BUCKETS=own MINIO_DEFAULT_BUCKETS=one:none;own")
-        let buckets = loaded.values.first { $0.setting == .defaultBuckets }
+        let buckets = loaded.values.first { $0.setting == .s3.defaultBuckets }
         #expect(buckets?.text == "own,one:none,nested,storage")
     }
 }

@@ -1,3 +1,4 @@
+import NodeSettings
 import Testing
 
 @testable import NodeConfiguration
@@ -17,7 +18,7 @@ struct WebsiteSettingTests {
     }
 
     @Test func `the domain is read in lower case`() throws {
-        #expect(try load("Web.Test").websiteDomain == "web.test")
+        #expect(try load("Web.Test").settings[.s3.websiteDomain] == "web.test")
     }
 
     @Test(arguments: [

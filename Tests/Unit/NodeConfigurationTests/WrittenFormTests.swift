@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import Logging
+import NodeSettings
 import Testing
 
 @testable import NodeConfiguration
@@ -92,12 +93,12 @@ private func utf16(_ text: String) -> [UInt8] {
             "SWEEP_AGE": "1.5d", "STALE_UPLOADS_EXPIRY": "2w", "LOG_LEVEL": "WARN",
             "SEED_NODES": "a:1 b:2,\n c:3,",
         ]).configuration
-        #expect(configuration.gatewayMemoryBytes == 512 << 20)
-        #expect(configuration.repairDelay == .seconds(5400))
-        #expect(configuration.garbageGrace == .seconds(5400))
-        #expect(configuration.sweepAge == .seconds(36 * 3600))
-        #expect(configuration.staleUploadsExpiry == .seconds(14 * 86400))
-        #expect(configuration.logLevel == .warning)
+        #expect(configuration.settings[.s3.gatewayMemory] == 512 << 20)
+        #expect(configuration.settings[.data.repairDelay] == .seconds(5400))
+        #expect(configuration.settings[.data.garbageGrace] == .seconds(5400))
+        #expect(configuration.settings[.data.sweepAge] == .seconds(36 * 3600))
+        #expect(configuration.settings[.data.staleUploadsExpiry] == .seconds(14 * 86400))
+        #expect(configuration.settings[.log.level] == .warning)
         #expect(configuration.seeds.map(\.description) == ["a:1", "b:2", "c:3"])
     }
 
@@ -170,7 +171,7 @@ private func utf16(_ text: String) -> [UInt8] {
         let path = directory.path + "/node.yaml"
         try Data(bytes).write(to: URL(fileURLWithPath: path))
         let configuration = try load(["DST_CONFIG": path + " "]).configuration
-        #expect(configuration.zone == "z1" && configuration.logLevel == .warning)
+        #expect(configuration.zone == "z1" && configuration.settings[.log.level] == .warning)
         withExtendedLifetime(directory) {}
     }
 

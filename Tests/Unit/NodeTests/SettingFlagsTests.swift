@@ -1,11 +1,12 @@
 import ArgumentParser
 import NodeConfiguration
+import NodeSettings
 import Testing
 
 @testable import CLI
 
 @Suite struct SettingFlagsTests {
-    @Test(arguments: Setting.allCases)
+    @Test(arguments: Setting.all)
     func `every setting is a flag`(setting: Setting) throws {
         for name in [setting.flag, setting.shortFlag].compactMap({ $0 }) {
             let flags = try SettingFlags.parse(["--\(name)", "value"])
@@ -13,7 +14,12 @@ import Testing
         }
     }
 
-    @Test(arguments: Setting.allCases.filter(\.isSecret))
+    @Test func `a shell's expansion of paths becomes one list`() throws {
+        let flags = try SettingFlags.parse(["--data-paths", "/a", "/b", "--zone", "z"])
+        #expect(flags.given == ["data_paths": "/a,/b", "zone": "z"])
+    }
+
+    @Test(arguments: Setting.all.filter(\.isSecret))
     func `no secret is a flag`(setting: Setting) {
         let name = setting.key.replacing("_", with: "-")
         #expect(throws: (any Error).self) { try SettingFlags.parse(["--\(name)", "value"]) }

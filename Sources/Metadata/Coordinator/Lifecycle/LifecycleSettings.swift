@@ -1,19 +1,23 @@
 import Core
+import NodeSettings
 import S3Lifecycle
 
 /// How often and how fast lifecycle rules are applied. Pure.
 package struct LifecycleSettings: Sendable {
     /// LIFECYCLE_DAY.
-    package var dayMilliseconds = LifecycleDay.real.milliseconds
+    package var dayMilliseconds: Int64
     /// LIFECYCLE_RATE: deletions per second.
-    package var rate = 10_000
+    package var rate: Int
 
     /// How many versions may be examined in the time of one deletion.
     static let scansPerDeletion = 5
     /// A pass begins this long after midnight, so that it is midnight by every good clock.
     static let marginMilliseconds: Int64 = 60_000
 
-    package init() {}
+    package init(_ settings: NodeSettings = NodeSettings()) {
+        dayMilliseconds = settings.milliseconds(.data.lifecycleDay)
+        rate = settings[.data.lifecycleRate]
+    }
 
     var day: LifecycleDay { LifecycleDay(milliseconds: dayMilliseconds) }
 

@@ -1,6 +1,7 @@
 import Core
 import Foundation
 import NodeConfiguration
+import NodeSettings
 
 /// The node that shares this environment: a container's, where tools are run beside it.
 enum LocalNode {
@@ -27,7 +28,7 @@ enum LocalNode {
 
     /// Whether the settings in `environment` are a coordinator's.
     static func isCoordinator(_ environment: [String: String]) -> Bool {
-        environment[Setting.nodeType.name]?.lowercased() == NodeRole.coordinator.rawValue
+        environment[Setting.node.type.name]?.lowercased() == NodeRole.coordinator.rawValue
     }
 
     /// What stock clients would read, worked out from a gateway's own settings in `environment`;
@@ -42,20 +43,20 @@ enum LocalNode {
             flags: [:], environment: environment, yamlPath: nil, machine: .current()
         ).translatedEnvironment
         let type =
-            (environment[Setting.nodeType.name] ?? environment[NodeType.defaultVariable])
+            (environment[Setting.node.type.name] ?? environment[NodeType.defaultVariable])
             .flatMap { NodeType(rawValue: $0.lowercased()) }
         guard type == .gateway || type == .all else { return [:] }
         var variables: [String: String] = [:]
-        let listen = environment[Setting.listenAddress.name].flatMap { HostPort($0) }
+        let listen = environment[Setting.node.listenAddress.name].flatMap { HostPort($0) }
         let port = listen?.port ?? HostPort.defaultPort
         let host = listen.map { $0.isWildcard ? "127.0.0.1" : $0.host } ?? "127.0.0.1"
         let tls = tls(environment)
         let scheme =
             tls.certificateFile != nil && (tls.requiresTLS || prefersTLS) ? "https" : "http"
         variables["AWS_ENDPOINT_URL"] = "\(scheme)://\(HostPort(host: host, port: port))"
-        variables["AWS_ACCESS_KEY_ID"] = try value(of: .rootAccessKey, environment)
-        variables["AWS_SECRET_ACCESS_KEY"] = try value(of: .rootSecretKey, environment)
-        variables["AWS_REGION"] = environment[Setting.s3Region.name]
+        variables["AWS_ACCESS_KEY_ID"] = try value(of: .keys.rootAccessKey, environment)
+        variables["AWS_SECRET_ACCESS_KEY"] = try value(of: .keys.rootSecretKey, environment)
+        variables["AWS_REGION"] = environment[Setting.s3.region.name]
         return variables.filter { !$0.value.isEmpty }
     }
 

@@ -2,6 +2,7 @@ import AdminAPI
 import ArgumentParser
 import Foundation
 import NodeConfiguration
+import NodeSettings
 
 /// `dstnode apply`: validates a provisioning file here, and has a gateway apply it.
 struct ApplyCommand: AsyncParsableCommand {
@@ -29,7 +30,7 @@ struct ApplyCommand: AsyncParsableCommand {
     }
 
     private func read() throws -> ProvisionFile {
-        guard let path = file ?? SettingText.environment[Setting.provisionFile.name] else {
+        guard let path = file ?? SettingText.environment[Setting.s3.provisionFile.name] else {
             throw ValidationError("give a file, or set PROVISION_FILE")
         }
         do {

@@ -2,6 +2,7 @@ import Backup
 import ClusterView
 import Messages
 import NodeConfiguration
+import NodeSettings
 import Vault
 
 /// Looks for a backup's key in key rings, which `ENCRYPTION_KEY` or Vault decrypts.

@@ -3,6 +3,7 @@ import Foundation
 import Logging
 import NodeAssembly
 import NodeConfiguration
+import NodeSettings
 import Telemetry
 
 /// `dstnode start`: one node, in one role or in all three.
@@ -23,7 +24,8 @@ struct StartCommand: AsyncParsableCommand {
         signal(SIGHUP, SIG_IGN)
         let loaded = try flags.load()
         let configuration = loaded.configuration
-        LoggingSetup.bootstrap(level: configuration.logLevel, format: configuration.logFormat)
+        LoggingSetup.bootstrap(
+            level: configuration.settings[.log.level], format: configuration.settings[.log.format])
         let logger = Logger(label: configuration.isAllInOne ? "all" : configuration.role.rawValue)
         #if DST_MUTATIONS
             try BuiltInBug.announce(ProcessInfo.processInfo.environment, logger)

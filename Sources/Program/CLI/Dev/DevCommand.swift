@@ -5,6 +5,7 @@ import Logging
 import NIOPosix
 import NodeAssembly
 import NodeConfiguration
+import NodeSettings
 import Telemetry
 
 /// `dstnode dev`: three coordinators, five storage nodes and two gateways in this process, each
@@ -24,13 +25,15 @@ struct DevCommand: AsyncParsableCommand {
 
     /// Settings that are handed on from the environment.
     static let handedOn: [Setting] = [
-        .repairDelay, .garbageGrace, .sweepAge, .staleUploadsExpiry, .metadataRanges,
-        .replicationFactor, .s3Region, .s3Domain, .gatewayMemory, .clusterName, .logLevel,
-        .logFormat, .auditLog, .auditReads, .metricsToken, .trustedProxies, .tlsCertFile,
-        .tlsKeyFile, .tlsRequired, .tlsCAFile, .websiteDomain, .lifecycleDay, .lifecycleRate,
-        .customerKeysOverHTTP, .console, .defaultBuckets, .erasureCoding,
-        .vaultURL, .vaultToken, .vaultMount, .vaultNamespace, .vaultCAFile, .kmsDefaultKey,
-        .kmsCacheTTL, .signatureV2,
+        .data.repairDelay, .data.garbageGrace, .data.sweepAge, .data.staleUploadsExpiry,
+        .data.metadataRanges, .node.replicationFactor, .s3.region, .s3.domain, .s3.gatewayMemory,
+        .node.clusterName, .log.level, .log.format, .log.auditLog, .log.auditReads,
+        .http.metricsToken, .http.trustedProxies, .http.tlsCertFile, .http.tlsKeyFile,
+        .http.tlsRequired, .http.tlsCAFile, .s3.websiteDomain, .data.lifecycleDay,
+        .data.lifecycleRate, .http.customerKeysOverHTTP, .http.console, .s3.defaultBuckets,
+        .node.erasureCoding, .keys.vaultURL, .keys.vaultToken, .keys.vaultMount,
+        .keys.vaultNamespace, .keys.vaultCAFile, .keys.kmsDefaultKey, .keys.kmsCacheTTL,
+        .http.signatureV2,
     ]
 
     @Option(help: "Directory of the cluster's state.")
@@ -93,14 +96,14 @@ struct DevCommand: AsyncParsableCommand {
     ) throws -> [NodeConfiguration] {
         let seeds = plan.nodes.filter { $0.role == .coordinator }.map { "127.0.0.1:\($0.port)" }
         var common = [
-            Setting.clusterSecret.name: secrets.clusterSecret,
-            Setting.encryptionKey.name: secrets.encryptionKey,
-            Setting.rootAccessKey.name: secrets.rootAccessKey,
-            Setting.rootSecretKey.name: secrets.rootSecretKey,
-            Setting.seedNodes.name: seeds.joined(separator: ","),
-            Setting.clusterName.name: "dev",
-            Setting.customerKeysOverHTTP.name: "true",
-            Setting.capacity.name: environment["DST_CAPACITY"] ?? "20GB",
+            Setting.node.clusterSecret.name: secrets.clusterSecret,
+            Setting.keys.encryptionKey.name: secrets.encryptionKey,
+            Setting.keys.rootAccessKey.name: secrets.rootAccessKey,
+            Setting.keys.rootSecretKey.name: secrets.rootSecretKey,
+            Setting.node.seedNodes.name: seeds.joined(separator: ","),
+            Setting.node.clusterName.name: "dev",
+            Setting.http.customerKeysOverHTTP.name: "true",
+            Setting.node.capacity.name: environment["DST_CAPACITY"] ?? "20GB",
         ]
         for setting in Self.handedOn {
             for name in [setting.name] + (setting.isSecret ? [setting.fileName] : []) {
@@ -110,9 +113,10 @@ struct DevCommand: AsyncParsableCommand {
         var configurations: [NodeConfiguration] = []
         for node in plan.nodes {
             let own = [
-                Setting.nodeType.name: node.role.rawValue, Setting.nodeID.name: node.name,
-                Setting.listenAddress.name: "127.0.0.1:\(node.port)",
-                Setting.dataPath.name: home.nodePath(node.name), Setting.zone.name: node.zone,
+                Setting.node.type.name: node.role.rawValue, Setting.node.id.name: node.name,
+                Setting.node.listenAddress.name: "127.0.0.1:\(node.port)",
+                Setting.node.dataPath.name: home.nodePath(node.name),
+                Setting.node.zone.name: node.zone,
             ]
             do {
                 let loaded = try NodeConfiguration.load(
@@ -140,7 +144,7 @@ struct DevCommand: AsyncParsableCommand {
         _ home: DevHome, _ plan: DevPlan, _ secrets: DevSecrets, gateway: NodeConfiguration
     ) throws {
         let region = gateway.region ?? "us-east-1"
-        let certificate = gateway.http.requiresTLS ? gateway.http.certificate : nil
+        let certificate = gateway.settings[.http.tlsRequired] ? gateway.http.certificate : nil
         let endpoint = plan.nodes.first { $0.role == .gateway }.map {
             "\(certificate == nil ? "http" : "https")://127.0.0.1:\($0.port)"
         }
@@ -154,7 +158,8 @@ struct DevCommand: AsyncParsableCommand {
 
             """
         if let certificate {
-            let path = URL(fileURLWithPath: gateway.http.caFile ?? certificate.chain).path
+            let path = URL(fileURLWithPath: gateway.settings[.http.tlsCAFile] ?? certificate.chain)
+                .path
             variables += "export AWS_CA_BUNDLE='\(path.replacing("'", with: "'\\''"))'\n"
         }
         try DurableFile.replace(

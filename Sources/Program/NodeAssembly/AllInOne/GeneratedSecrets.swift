@@ -2,6 +2,7 @@ import Core
 import Foundation
 import Logging
 import NodeConfiguration
+import NodeSettings
 
 /// The secrets that a single node generates into its data directory at its first start.
 enum GeneratedSecrets {
@@ -14,27 +15,31 @@ enum GeneratedSecrets {
     ) throws -> NodeConfiguration {
         let layout = AllInOneLayout(path: configuration.dataPath)
         var complete = configuration
-        if complete.clusterSecrets.isEmpty { complete.storedSecrets[.clusterSecret] = Date() }
-        if !complete.canWrapKeyRing { complete.storedSecrets[.encryptionKey] = Date() }
+        if complete.clusterSecrets.isEmpty { complete.storedSecrets[.node.clusterSecret] = Date() }
+        if !complete.canWrapKeyRing { complete.storedSecrets[.keys.encryptionKey] = Date() }
         if complete.clusterSecrets.isEmpty {
-            complete.clusterSecrets = [try generate(.clusterSecret, in: layout, logger: logger)]
+            complete.clusterSecrets = [
+                try generate(.node.clusterSecret, in: layout, logger: logger)
+            ]
         }
         if !complete.canWrapKeyRing {
-            complete.encryptionKeys = [try generate(.encryptionKey, in: layout, logger: logger)]
+            complete.encryptionKeys = [
+                try generate(.keys.encryptionKey, in: layout, logger: logger)
+            ]
         }
-        for setting in [Setting.clusterSecret, .encryptionKey] {
+        for setting in [Setting.node.clusterSecret, .keys.encryptionKey] {
             // A directory of secrets may be read-only.
             do { try ShadowCopy.synchronize(layout.path(of: setting)) } catch {
                 logger.warning("cannot keep a copy of a secret", metadata: ["error": "\(error)"])
             }
         }
-        guard layout.stores(.clusterSecret) || layout.stores(.encryptionKey) else {
+        guard layout.stores(.node.clusterSecret) || layout.stores(.keys.encryptionKey) else {
             return complete
         }
         // Also if an earlier start wrote the files and was killed before it synced their names.
         try DurableFile.syncDirectory(layout.secretsPath)
         try DurableFile.syncDirectory(layout.path)
-        guard layout.stores(.encryptionKey) || complete.vault?.ringKey == nil else {
+        guard layout.stores(.keys.encryptionKey) || complete.vault?.ringKey == nil else {
             logger.notice(
                 "CLUSTER_SECRET is stored beside the data: keep a copy elsewhere for a restore",
                 metadata: ["path": "\(layout.secretsPath)"])

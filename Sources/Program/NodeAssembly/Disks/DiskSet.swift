@@ -1,6 +1,7 @@
 import ClusterView
 import Core
 import NodeConfiguration
+import NodeSettings
 import StorageNode
 import Synchronization
 import Telemetry
@@ -44,7 +45,7 @@ final class DiskSet: Sendable {
         self.shared = shared
         self.savesZone = savesZone
         catalogueDevice = shared == nil ? nil : Container.device(of: survey.home)
-        repairRate = .init(bytesPerSecond: host.configuration.maintenance.repairBytesPerSecond)
+        repairRate = .init(bytesPerSecond: host.configuration.settings[.data.repairRate])
         state = Mutex(State(disks: survey.disks.map { Disk(path: $0.path) }))
         host.metrics.add { [weak self] in
             (self?.all ?? []).filter { !$0.isRemoved }.map {

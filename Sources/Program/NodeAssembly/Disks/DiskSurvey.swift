@@ -3,6 +3,7 @@ import Core
 import Foundation
 import Logging
 import NodeConfiguration
+import NodeSettings
 
 /// All entries of `DATA_PATHS` before the node starts. A list that is wrong stops the start. A disk
 /// that is merely unavailable does not.
@@ -26,7 +27,7 @@ package struct DiskSurvey: Sendable {
         // A container engine mounts /etc/hosts from the host. An empty mount point of the host,
         // passed in as a volume, is usually on the same file system.
         let rules = DiskRules(
-            requiresMounts: configuration.disks.requiresMounts,
+            requiresMounts: configuration.settings[.node.requireMounts],
             systemDevices: Set(["/", "/etc/hosts"].compactMap(Container.device)))
         self.rules = rules
         let paths = configuration.disks.paths

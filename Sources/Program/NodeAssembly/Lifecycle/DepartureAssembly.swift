@@ -2,6 +2,7 @@ import Cloud
 import Core
 import Logging
 import NodeConfiguration
+import NodeSettings
 
 /// `LIFECYCLE`: which cloud is asked whether this machine is about to go.
 enum DepartureAssembly {
@@ -11,14 +12,14 @@ enum DepartureAssembly {
         host.logger.info(
             "watching for instance termination notices", metadata: ["cloud": "\(cloud)"])
         let watch = host.clouds.lifecycle(
-            of: cloud, hookTimeout: host.configuration.hooks.terminationTimeout)
+            of: cloud, hookTimeout: host.configuration.settings[.node.terminationHookTimeout])
         await DepartureWatch(watch: watch, node: node, clocks: host.clocks, logger: host.logger)
             .run()
     }
 
     /// - Returns: `nil` where nobody is to be asked, or when cancelled.
     private static func cloud(_ host: NodeHost) async -> Cloud? {
-        switch host.configuration.lifecycle {
+        switch host.configuration.settings[.node.lifecycle] {
         case .none: return nil
         case .aws: return .aws
         case .gcp: return .gcp

@@ -1,6 +1,7 @@
 import Cloud
 import Core
 import Logging
+import NodeSettings
 
 /// Completes the instance's launch hook once the node has caught up, and extends it until then.
 ///
@@ -22,7 +23,7 @@ struct LaunchWatch: Sendable {
 
     /// Returns at once unless `LAUNCH_HOOK` is set.
     static func run(_ host: NodeHost, obstacle: @escaping NodeChecks.Check) async {
-        guard let name = host.configuration.hooks.launchHook else { return }
+        guard let name = host.configuration.settings[.node.launchHook] else { return }
         await LaunchWatch(
             hook: AWSLaunchHook(client: host.clouds.aws, name: name), obstacle: obstacle,
             clocks: host.clocks, logger: host.logger

@@ -1,6 +1,7 @@
 import Core
 import Logging
 import NodeConfiguration
+import NodeSettings
 import Synchronization
 
 /// The cluster's record of join tokens, as the system range's leader has it.
@@ -54,7 +55,8 @@ final class TokenPublisher: Sendable {
         return settings.targets.sorted { $0.key.rawValue < $1.key.rawValue }.map {
             TokenPublisher(
                 role: $0, store: TokenSecret(reference: $1, base: base),
-                lifetime: settings.lifetime, clocks: base.clocks, logger: base.logger)
+                lifetime: base.configuration.settings[.node.joinTokenLifetime], clocks: base.clocks,
+                logger: base.logger)
         }
     }
 

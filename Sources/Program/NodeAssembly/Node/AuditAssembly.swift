@@ -2,18 +2,19 @@ import Audit
 import Foundation
 import NIOSSL
 import NodeConfiguration
+import NodeSettings
 import Telemetry
 
 /// Builds a gateway's audit log from its settings.
 enum AuditAssembly {
     /// - Returns: `nil` for `AUDIT_LOG=off`.
     static func log(_ base: NodeBase) throws(AuditSetupError) -> AuditLog? {
-        let settings = base.configuration.audit
+        let settings = base.configuration.settings
         guard let sink = try sink(base.configuration) else { return nil }
         var configuration = AuditLog.Configuration(
-            node: base.configuration.label, bufferBytes: settings.bufferBytes)
-        configuration.overflow = settings.overflow == .block ? .block : .drop
-        configuration.includesReads = settings.includesReads
+            node: base.configuration.label, bufferBytes: settings[.log.auditBuffer])
+        configuration.overflow = settings[.log.auditOverflow] == .block ? .block : .drop
+        configuration.includesReads = settings[.log.auditReads]
         configuration.rootSecret = base.configuration.rootKey?.secretKey.value
         let log = AuditLog(configuration, sink: sink, logger: base.logger)
         base.metrics.add { samples(log) }
@@ -34,15 +35,16 @@ enum AuditAssembly {
     private static func sink(
         _ configuration: NodeConfiguration
     ) throws(AuditSetupError) -> (any AuditSink)? {
-        let settings = configuration.audit
-        switch settings.destination {
+        let settings = configuration.settings
+        switch configuration.auditDestination {
         case .off: return nil
         case .standardOutput: return sink(.standardOutput, name: "standard output")
         case .file(let path):
             do {
                 if let stream = try specialFile(path) { return sink(stream, name: path) }
                 return try FileAuditSink(
-                    path: path, rotateBytes: settings.rotateBytes, keep: settings.rotateKeep)
+                    path: path, rotateBytes: settings[.log.auditRotateSize],
+                    keep: settings[.log.auditRotateKeep])
             } catch {
                 throw AuditSetupError(
                     "AUDIT_LOG: \(error): use a file in a directory that exists and that the "
@@ -50,8 +52,8 @@ enum AuditAssembly {
             }
         case .endpoint(let url):
             return HTTPAuditSink(
-                url: url.value, token: settings.token?.value,
-                authorities: try authorities(in: configuration.http.caFile))
+                url: url.value, token: settings[.log.auditToken]?.value,
+                authorities: try authorities(in: configuration.settings[.http.tlsCAFile]))
         }
     }
 

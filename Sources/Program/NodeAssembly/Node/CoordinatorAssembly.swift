@@ -5,6 +5,7 @@ import Foundation
 import Logging
 import NIOCore
 import NodeConfiguration
+import NodeSettings
 import Telemetry
 
 /// Puts a coordinator together.
@@ -16,20 +17,7 @@ enum CoordinatorAssembly {
         try ballast.releaseIfFull()
         var settings = Coordinator.Configuration(
             me: member(base), version: BuildInfo.version, directory: directory.path,
-            policy: policy(configuration),
-            garbageGraceMilliseconds: configuration.garbageGrace.wholeNanoseconds / 1_000_000,
-            sweepAgeMilliseconds: configuration.sweepAge.wholeNanoseconds / 1_000_000)
-        settings.staleUploadsExpiryMilliseconds = configuration.staleUploadsExpiry.map {
-            $0.wholeNanoseconds / 1_000_000
-        }
-        settings.lifecycle.dayMilliseconds = configuration.lifecycleDay.wholeNanoseconds / 1_000_000
-        settings.lifecycle.rate = configuration.lifecycleRate
-        settings.upgradeFinalizeMilliseconds = configuration.upgradeFinalizeAfter.map {
-            $0.wholeNanoseconds / 1_000_000
-        }
-        settings.fsckIntervalMilliseconds = configuration.maintenance.fsckInterval.map {
-            $0.wholeNanoseconds / 1_000_000
-        }
+            policy: policy(configuration), settings: configuration.settings)
         settings.erasureCoding = configuration.erasureCoding
         settings.sealKeys = base.sealKeys()
         settings.isAllInOne = configuration.isAllInOne
@@ -98,8 +86,8 @@ enum CoordinatorAssembly {
             settings: FormationProposal.Settings(
                 clusterName: configuration.clusterName,
                 replicationFactor: configuration.replicationFactor,
-                rangeCount: configuration.metadataRanges,
-                repairDelayMilliseconds: configuration.repairDelay.wholeNanoseconds / 1_000_000,
+                rangeCount: configuration.settings[.data.metadataRanges],
+                repairDelayMilliseconds: configuration.settings.milliseconds(.data.repairDelay),
                 erasureCoding: configuration.erasureCoding.flatMap { $0 == .off ? nil : "\($0)" }))
     }
 

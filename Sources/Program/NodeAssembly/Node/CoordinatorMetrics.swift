@@ -1,5 +1,6 @@
 import Coordinator
 import Core
+import NodeSettings
 import Telemetry
 
 /// A coordinator's metrics about the cluster. ``ConsensusMetrics`` has those of its Raft groups.
@@ -21,7 +22,7 @@ enum CoordinatorMetrics {
         metrics.add { [clocks = base.clocks] in
             CensusMetrics.samples(of: coordinator.censusTotals, now: clocks.wall)
         }
-        if let interval = base.configuration.maintenance.fsckInterval {
+        if let interval = base.configuration.settings[.data.fsckInterval] {
             metrics.add { [Sample("census.interval.seconds", [], interval / .seconds(1))] }
         }
         metrics.add {

@@ -1,6 +1,7 @@
 import Foundation
 import Logging
 import NodeConfiguration
+import NodeSettings
 
 /// Checks `DATA_PATH` before anything is written to it.
 package enum DataPathCheck {
@@ -32,7 +33,7 @@ package enum DataPathCheck {
         let failure = access(existing, W_OK | X_OK) == 0 ? 0 : errno
         if Container.isImage, Container.isOnVolume(path) {
             if failure == EACCES { throw Refusal.owner(path: existing) }
-        } else if Container.isImage, loaded.isFromMinIO(.dataPath) || !FirstProcess.isThis {
+        } else if Container.isImage, loaded.isFromMinIO(.node.dataPath) || !FirstProcess.isThis {
             // Many MinIO services, as for tests, have no volume on purpose.
             guard failure == 0 else { throw MissingVolume(path: path) }
             logger.warning(

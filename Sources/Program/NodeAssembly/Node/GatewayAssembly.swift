@@ -5,6 +5,7 @@ import Core
 import Gateway
 import Messages
 import NodeConfiguration
+import NodeSettings
 import Telemetry
 import Vault
 
@@ -15,27 +16,21 @@ enum GatewayAssembly {
         let directory = base.directory
         let metrics = base.metrics
         var settings = Gateway.Configuration(
-            node: node(base), encryptionKeys: configuration.encryptionKeys.map(\.value))
+            node: node(base), settings: configuration.settings,
+            encryptionKeys: configuration.encryptionKeys.map(\.value))
         settings.vault = try configuration.vault.map { try VaultClient($0, clocks: base.clocks) }
-        settings.region = configuration.region
-        settings.domain = configuration.domain ?? ""
-        settings.websiteDomain = configuration.websiteDomain ?? ""
-        settings.allowsCustomerKeysOverHTTP = configuration.http.allowsCustomerKeysOverHTTP
-        settings.allowsSignatureV2 = configuration.http.allowsSignatureV2
-        settings.servesConsole = configuration.http.servesConsole
-        settings.memoryBytesMax = configuration.gatewayMemoryBytes
-        settings.inlineBytesMax = configuration.inlineBytesMax
         settings.rootKey = configuration.rootKey.map { ($0.accessKey, $0.secretKey.value) }
         settings.sealKeys = base.sealKeys
         settings.provisioning = configuration.provisioning.value
         settings.monitorsBackups = true
         settings.secretsWarning = GeneratedSecrets.backupWarning(configuration)
         settings.http = base.host.httpOptions
-        let backup = configuration.backup
+        let (backup, values) = (configuration.backup, configuration.settings)
         settings.backupSchedule = try backup.target.map {
             BackupSchedule(
-                target: try $0.target(s3: backup.s3), interval: backup.interval, keep: backup.keep,
-                withData: backup.withData, rate: backup.rate)
+                target: try $0.target(s3: backup.s3), interval: values[.backup.interval],
+                keep: values[.backup.keep], withData: values[.backup.withData],
+                rate: values[.backup.rate])
         }
         let audit = try AuditAssembly.log(base)
         settings.audit = audit

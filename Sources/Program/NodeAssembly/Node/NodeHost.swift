@@ -5,6 +5,7 @@ import HTTPServer
 import Logging
 import NIOCore
 import NodeConfiguration
+import NodeSettings
 import Telemetry
 import Wire
 
@@ -142,7 +143,8 @@ package struct NodeHost: Sendable {
 
     var httpOptions: HTTPOptions {
         var options = HTTPOptions()
-        options.requiresTLS = configuration.http.requiresTLS
+        let hasGateway = configuration.role == .gateway || configuration.isAllInOne
+        options.requiresTLS = hasGateway && configuration.settings[.http.tlsRequired]
         options.trustedProxies = configuration.http.trustedProxies
         options.metricsToken = configuration.http.metricsToken.map { BearerToken($0.value) }
         options.consolePort = configuration.http.consoleAddress?.port

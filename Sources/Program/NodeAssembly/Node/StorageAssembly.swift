@@ -3,6 +3,7 @@ import Coordinator
 import Core
 import Messages
 import NodeConfiguration
+import NodeSettings
 import StorageNode
 import Telemetry
 
@@ -42,14 +43,10 @@ enum StorageAssembly {
             node: directory.identity.node, label: configuration.label,
             address: configuration.advertiseAddress.description, zone: configuration.zone,
             version: BuildInfo.version, directory: directory.path,
-            capacityBytes: configuration.capacityBytes)
+            capacityBytes: configuration.capacityBytes, settings: configuration.settings)
         if sharesCatalogueDisk {
             settings.keptFreeBytes = CatalogueBudget(directory: directory.path).reservedBytes
         }
-        settings.sweepAge = configuration.sweepAge
-        settings.repairBytesPerSecond = configuration.maintenance.repairBytesPerSecond
-        settings.care?.scrubInterval = configuration.maintenance.scrubInterval
-        settings.care?.scrubBytesPerSecond = configuration.maintenance.scrubBytesPerSecond
         var foundation = StorageNode.Foundation(
             pool: base.pool, server: base.server, addresses: base.addresses,
             clocks: base.clocks, logger: base.logger, seeds: base.seeds,
@@ -64,7 +61,7 @@ enum StorageAssembly {
 
     private static func registerMetrics(of node: StorageNode, on base: NodeBase) {
         NodeMetrics.register(base)
-        if let interval = base.configuration.maintenance.scrubInterval {
+        if let interval = base.configuration.settings[.data.scrubInterval] {
             base.metrics.add {
                 [MetricRegistry.Sample("scrub.interval.seconds", [], interval / .seconds(1))]
             }

@@ -2,6 +2,7 @@ import ClusterView
 import Core
 import Foundation
 import NodeConfiguration
+import NodeSettings
 
 /// The places of an `all` node that can hold a catalogue replica, and the files that accompany each
 /// replica: the stored secrets and the gateway's identity. With them, the node starts from any one.
@@ -76,7 +77,8 @@ struct ReplicaSite: Sendable {
     func copyNodeFiles(to place: String, replaces: Bool) throws {
         let layout = AllInOneLayout(path: place)
         for (setting, keys) in [
-            (Setting.clusterSecret, node.clusterSecrets), (.encryptionKey, node.encryptionKeys),
+            (Setting.node.clusterSecret, node.clusterSecrets),
+            (.keys.encryptionKey, node.encryptionKeys),
         ] {
             try ShadowCopy.synchronize(layout.path(of: setting))
             guard let written = node.storedSecrets[setting] else { continue }

@@ -5,6 +5,7 @@ import Logging
 import Messages
 import NIOCore
 import NodeConfiguration
+import NodeSettings
 import ServiceLifecycle
 
 /// Runs the catalogue replicas of an `all` node with `DATA_PATHS`: restarts those that fail, and
@@ -95,7 +96,8 @@ actor ReplicaSupervisor: Service {
             // Also before the first heartbeat of a new node, which must not look healthy yet.
             let isUpgrading: Bool = cluster?.featureVersion ?? 0 >= FeatureVersion.firstRelease
             lacksRedundancy =
-                !isUpgrading && site.node.isStandalone && site.node.disks.replicatesCatalogue
+                !isUpgrading && site.node.isStandalone
+                && site.node.settings[.node.replicateCatalogue]
                 && site.placeCount >= ReplicaPlan.replicaCount
         }
         publish()
@@ -327,7 +329,7 @@ actor ReplicaSupervisor: Service {
             voters: running.lazy.compactMap { $0.coordinator?.currentVoters }.first, up: up,
             machineCount: Set(others.map(\.address) + ["\(site.node.advertiseAddress)"]).count,
             placeCount: site.placeCount, sparePlaces: site.disks.hasStarted ? spare : [],
-            mayGrow: site.node.disks.replicatesCatalogue)
+            mayGrow: site.node.settings[.node.replicateCatalogue])
     }
 
     private func perform(_ step: ReplicaPlan.Step, in cluster: ClusterState) async {

@@ -1,4 +1,5 @@
 import Foundation
+import NodeSettings
 
 /// The data directory of a MinIO service, and its buckets.
 extension MinIOSettings {
@@ -21,15 +22,15 @@ extension MinIOSettings {
                 place, "'\(paths.joined(separator: " "))' names several servers",
                 "give this machine's directories, and add nodes as in docs/operate/grow.md")
         } else if paths.count > 1 || paths.contains(where: { $0.contains("{") }) {
-            map(.dataPaths, (paths.map(absolute).joined(separator: ","), place))
+            map(.node.dataPaths, (paths.map(absolute).joined(separator: ","), place))
         } else if let path = paths.first.map(absolute) {
-            map(.dataPath, (path, place))
+            map(.node.dataPath, (path, place))
             if let volume = volumes.first, !machine.isOnVolume(path) {
                 refuse(
                     place, "\(path) is outside the volume at \(volume)",
                     "name that directory, or mount the volume at \(path)")
             }
-        } else if isSet(.dataPath) || isSet(.dataPaths) {
+        } else if isSet(.node.dataPath) || isSet(.node.dataPaths) {
             return
         } else if arguments != nil {
             refuse(place, "has no directory", "give one, as in `server /data`")
@@ -39,7 +40,7 @@ extension MinIOSettings {
                 "set it to the one for the data")
         } else if isBitnami {
             let path = volumes.first ?? "/bitnami/minio/data"
-            set(Setting.dataPath.name, (path, "default of a MinIO service"))
+            set(Setting.node.dataPath.name, (path, "default of a MinIO service"))
         }
     }
 
@@ -58,7 +59,7 @@ extension MinIOSettings {
             text?.replacing(";", with: ",").listItems ?? []
         }
         let variable = take("DEFAULT_BUCKETS")
-        let given = entries(own(.defaultBuckets))
+        let given = entries(own(.s3.defaultBuckets))
         var added = entries(variable?.text).filter { !given.contains($0) }
         var places = variable.map { [$0.place] } ?? []
         if let variable, added.contains(where: { $0.hasSuffix(":public") }) {
@@ -66,8 +67,8 @@ extension MinIOSettings {
                 variable.place, ":public allows anonymous downloads, but no uploads as in MinIO",
                 "write :download, or allow uploads with a bucket policy")
         }
-        if arguments != nil, origins[Setting.dataPath.name] != nil || isSet(.dataPath),
-            let path = own(.dataPath)
+        if arguments != nil, origins[Setting.node.dataPath.name] != nil || isSet(.node.dataPath),
+            let path = own(.node.dataPath)
         {
             let named = (given + added).map { String($0.prefix { $0 != ":" }) }
             let directories = BucketDirectories.names(in: path).filter { !named.contains($0) }
@@ -76,7 +77,7 @@ extension MinIOSettings {
         }
         guard !added.isEmpty else { return }
         set(
-            Setting.defaultBuckets.name,
+            Setting.s3.defaultBuckets.name,
             ((given + added).joined(separator: ","), places.joined(separator: " and ")))
     }
 }

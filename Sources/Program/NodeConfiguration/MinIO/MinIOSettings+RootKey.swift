@@ -1,11 +1,12 @@
 import Foundation
+import NodeSettings
 
 extension MinIOSettings {
     private static let secretsDirectory = "/run/secrets/"
 
     /// - Returns: Whether MinIO's variables give the root key.
     mutating func translateRootKey() -> Bool {
-        let hasOwn = isSet(.rootAccessKey) || isSet(.rootSecretKey)
+        let hasOwn = isSet(.keys.rootAccessKey) || isSet(.keys.rootSecretKey)
         var user = credential("ROOT_USER")
         var password = credential("ROOT_PASSWORD")
         // Beside another root key, the old names are usually an application's, from a shared file.
@@ -13,8 +14,8 @@ extension MinIOSettings {
             user = credential("ACCESS_KEY") ?? defaultSecret("access_key")
             password = credential("SECRET_KEY") ?? defaultSecret("secret_key")
         }
-        map(.rootAccessKey, user)
-        map(.rootSecretKey, password)
+        map(.keys.rootAccessKey, user)
+        map(.keys.rootSecretKey, password)
         if let password, password.text.utf8.count >= 8,
             password.text.count < 16 || Set(password.text).count < 6 || password.text == user?.text
                 || ["minio", "password"].contains(where: password.text.lowercased().contains)
@@ -25,7 +26,9 @@ extension MinIOSettings {
         }
         let isGiven = user != nil || password != nil
         if isGiven || arguments != nil, problems.isEmpty {
-            for (setting, name) in [(Setting.rootAccessKey, "USER"), (.rootSecretKey, "PASSWORD")]
+            for (setting, name) in [
+                (Setting.keys.rootAccessKey, "USER"), (.keys.rootSecretKey, "PASSWORD"),
+            ]
             where !isSet(setting) {
                 refuse(
                     "MINIO_ROOT_\(name)", "is not set, and there is no default such as minioadmin",

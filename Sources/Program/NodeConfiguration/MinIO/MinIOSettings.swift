@@ -1,5 +1,6 @@
 import Core
 import Foundation
+import NodeSettings
 
 /// Translates the command and variables of a MinIO service into variables of a node that runs all
 /// roles. A single-role node ignores them: it may share its environment with a MinIO.
@@ -29,7 +30,7 @@ struct MinIOSettings {
         unread = MinIOVariables.names(in: environment)
         guard arguments != nil || !unread.isEmpty else { return }
         let type =
-            own(.nodeType) ?? (arguments == nil ? environment[NodeType.defaultVariable] : "all")
+            own(.node.type) ?? (arguments == nil ? environment[NodeType.defaultVariable] : "all")
         guard type?.lowercased() == "all" else {
             if arguments != nil {
                 refuse("server", "runs all roles, but NODE_TYPE differs", "use `dstnode start`")
@@ -49,18 +50,18 @@ struct MinIOSettings {
         // Bitnami's image runs without a command, and has defaults of its own.
         let isBitnami =
             hasRootKey && arguments == nil && sources.machine.isImage
-        if arguments != nil { set(Setting.nodeType.name, ("all", "server")) }
-        if let json = flag("json") { set(Setting.logFormat.name, ("json", json.place)) }
-        map(.s3Region, take("SITE_REGION", "REGION", "REGION_NAME"))
-        map(.s3Domain, take("DOMAIN"))
-        map(.console, take("BROWSER"))
+        if arguments != nil { set(Setting.node.type.name, ("all", "server")) }
+        if let json = flag("json") { set(Setting.log.format.name, ("json", json.place)) }
+        map(.s3.region, take("SITE_REGION", "REGION", "REGION_NAME"))
+        map(.s3.domain, take("DOMAIN"))
+        map(.http.console, take("BROWSER"))
         translateAddresses(isBitnami: isBitnami)
         translateCertificates()
         translateDataPath(isBitnami: isBitnami)
         translateBuckets()
         for name in unread {
             let refusal = MinIOVariables.refusal(
-                of: name, in: environment, hasMetricsToken: isSet(.metricsToken))
+                of: name, in: environment, hasMetricsToken: isSet(.http.metricsToken))
             if let refusal {
                 refuse("environment \(name)", refusal.text, refusal.advice)
             } else {
@@ -71,12 +72,13 @@ struct MinIOSettings {
 
     private mutating func translateAddresses(isBitnami: Bool) {
         translateAddress(
-            .listenAddress, flag: "address", take("ADDRESS", "API_PORT_NUMBER", "PORT_NUMBER"))
+            .node.listenAddress, flag: "address", take("ADDRESS", "API_PORT_NUMBER", "PORT_NUMBER"))
         translateAddress(
-            .consoleAddress, flag: "console-address",
+            .http.consoleAddress, flag: "console-address",
             take("CONSOLE_ADDRESS", "CONSOLE_PORT_NUMBER"))
-        if isBitnami, !isSet(.nodeType), !isSet(.consoleAddress), !isSet(.listenAddress) {
-            set(Setting.consoleAddress.name, ("0.0.0.0:9001", "default of a MinIO service"))
+        if isBitnami, !isSet(.node.type), !isSet(.http.consoleAddress), !isSet(.node.listenAddress)
+        {
+            set(Setting.http.consoleAddress.name, ("0.0.0.0:9001", "default of a MinIO service"))
         }
     }
 
@@ -86,7 +88,7 @@ struct MinIOSettings {
         guard var address = flag(name) ?? variable else { return }
         if Int(address.text) != nil { address.text = ":" + address.text }
         // MinIO picks a free port, which no client can depend on.
-        if setting == .consoleAddress, address.text.hasSuffix(":0") { return }
+        if setting == .http.consoleAddress, address.text.hasSuffix(":0") { return }
         if address.text.hasPrefix(":") { address.text = "0.0.0.0" + address.text }
         if flag(name) == nil { map(setting, address) } else { set(setting.name, address) }
     }
@@ -95,10 +97,10 @@ struct MinIOSettings {
     private mutating func translateCertificates() {
         var directory = flag("certs-dir")
         if let scheme = take("SCHEME"), scheme.text.lowercased() != "http" {
-            if isSet(.tlsCertFile) { return requireTLS(scheme.place) }
+            if isSet(.http.tlsCertFile) { return requireTLS(scheme.place) }
             directory = directory ?? take("CERTS_DIR") ?? ("/certs", scheme.place)
         }
-        if directory == nil, arguments != nil, !isSet(.tlsCertFile) {
+        if directory == nil, arguments != nil, !isSet(.http.tlsCertFile) {
             let home = sources.machine.isImage ? "/root" : environment["HOME"]
             let parent = flag("config-dir")?.text ?? home.map { $0 + "/.minio" }
             // A mounted directory that this user cannot search may hold a certificate too.
@@ -109,13 +111,13 @@ struct MinIOSettings {
             }
         }
         guard let directory else { return }
-        map(.tlsCertFile, (absolute(directory.text) + "/public.crt", directory.place))
-        map(.tlsKeyFile, (absolute(directory.text) + "/private.key", directory.place))
+        map(.http.tlsCertFile, (absolute(directory.text) + "/public.crt", directory.place))
+        map(.http.tlsKeyFile, (absolute(directory.text) + "/private.key", directory.place))
         requireTLS(directory.place)
     }
 
     private mutating func requireTLS(_ place: String) {
-        if own(.tlsRequired) == nil { set(Setting.tlsRequired.name, ("true", place)) }
+        if own(.http.tlsRequired) == nil { set(Setting.http.tlsRequired.name, ("true", place)) }
     }
 
     // MARK: Reading and recording

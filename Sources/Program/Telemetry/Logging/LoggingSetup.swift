@@ -1,7 +1,7 @@
 import Core
 import Foundation
 import Logging
-import NodeConfiguration
+import NodeSettings
 
 /// Sends all logs of the process to standard error.
 package enum LoggingSetup {
@@ -16,7 +16,7 @@ package enum LoggingSetup {
     package static var droppedLineCount: Int { queue.droppedLineCount }
 
     /// Once per process, before the first logger is made.
-    package static func bootstrap(level: Logger.Level, format: NodeConfiguration.LogFormat) {
+    package static func bootstrap(level: Logger.Level, format: LogDeclarations.Format) {
         // Inspected now, before the node opens a file that could take a closed descriptor's number.
         _ = (LineStream.standardOutput, LineStream.standardError)
         // A closed pipe or a file size limit is a write error, not the end of the process.
@@ -36,7 +36,7 @@ package enum LoggingSetup {
     package static func flush() { queue.flush(within: .seconds(2)) }
 
     private static func lineFormat(
-        _ format: NodeConfiguration.LogFormat
+        _ format: LogDeclarations.Format
     ) -> LineLogHandler.Format {
         switch format {
         case .text: return .text

@@ -2,6 +2,7 @@ import HTTPServer
 import HTTPTypes
 import Core
 import Messages
+import NodeSettings
 import ObjectStore
 import S3
 
@@ -15,7 +16,7 @@ extension S3Application {
         if headers.asksForKMS { _ = try await requireKMS() }
         guard headers.hasKey else { return headers }
         try await access.require("A customer-provided encryption key")
-        guard request.exchange.isSecure || configuration.allowsCustomerKeysOverHTTP else {
+        guard request.exchange.isSecure || configuration.settings[.http.customerKeysOverHTTP] else {
             throw S3Error(
                 .invalidArgument,
                 "Requests specifying Server Side Encryption with Customer provided keys must be "

@@ -9,6 +9,7 @@ import HTTPTypes
 import Logging
 import Migration
 import NIOCore
+import NodeSettings
 import Notifications
 import OIDC
 import ObjectStore
@@ -18,17 +19,16 @@ import Synchronization
 /// Answers S3's requests: who is it, may it be, what is asked for, do it, say so.
 final class S3Application: HTTPApplication {
     struct Configuration: Sendable {
+        let settings: NodeSettings
         /// Clients must sign for it, and make buckets there; `nil`: any will do.
-        var region: String?
+        let region: String?
         func isRegion(_ name: String) -> Bool { region == nil || name == region }
         /// Where buckets are said to be.
         var location: String { region ?? "us-east-1" }
         /// `S3_DOMAIN`; empty: path style only.
-        var domain = ""
+        let domain: String
         /// `WEBSITE_DOMAIN`; empty: no websites.
-        var websiteDomain = ""
-        /// `SSE_C_ALLOW_HTTP`.
-        var allowsCustomerKeysOverHTTP = false
+        let websiteDomain: String
         /// `nil` without Vault.
         var kms: KMSService?
         var requestsInFlightMax = GatewayLimits.requestsInFlight
@@ -37,13 +37,22 @@ final class S3Application: HTTPApplication {
         var accessLogLevel = Logger.Level.debug
         var audit: AuditLog?
         /// `CONSOLE`.
-        var servesConsole = true
+        let servesConsole: Bool
         var traffic: TrafficCounters?
         var refusals: RefusalReporter?
         var limiter: AccountLimiter?
         var cluster: @Sendable () -> ClusterID? = { nil }
         var delivery: DeliveryService?
         var listeners: Listeners?
+
+        /// Keeps the values that every request needs, to save their look-up.
+        init(_ settings: NodeSettings) {
+            self.settings = settings
+            region = settings[.s3.region]
+            domain = settings[.s3.domain] ?? ""
+            websiteDomain = settings[.s3.websiteDomain] ?? ""
+            servesConsole = settings[.http.console]
+        }
     }
 
     private static let statusRequestsReserved = 4

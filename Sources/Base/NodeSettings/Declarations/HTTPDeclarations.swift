@@ -1,0 +1,40 @@
+import Core
+
+/// HTTPS, proxies, the console and `/metrics`.
+package struct HTTPDeclarations: Sendable {
+    package let tlsCertFile = TypedSetting<String?>(
+        "TLS_CERT_FILE", .text, roles: [.gateway],
+        "PEM file with the certificate chain for HTTPS on the node's port. It is reloaded when it "
+            + "changes.")
+    package let tlsKeyFile = TypedSetting<String?>(
+        "TLS_KEY_FILE", .text, roles: [.gateway], "PEM file with the private key of TLS_CERT_FILE.")
+    package let tlsRequired = TypedSetting<Bool>(
+        "TLS_REQUIRED", .boolean, default: "false", roles: [.gateway],
+        "true refuses S3 and admin requests that did not come over HTTPS.")
+    package let tlsCAFile = TypedSetting<String?>(
+        "TLS_CA_FILE", .text,
+        "PEM file with the certificates of a private CA that dstnode's commands trust.")
+    package let trustedProxies = Setting(
+        "TRUSTED_PROXIES", roles: [.gateway], traits: [.list],
+        "Addresses or CIDR ranges, separated by commas, of the proxies whose X-Forwarded-For and "
+            + "X-Forwarded-Proto headers are believed.")
+    package let customerKeysOverHTTP = TypedSetting<Bool>(
+        "SSE_C_ALLOW_HTTP", .boolean, default: "false", roles: [.gateway],
+        "true accepts customer-provided encryption keys (SSE-C) in requests that did not come "
+            + "over HTTPS.")
+    package let signatureV2 = TypedSetting<Bool>(
+        "S3_ALLOW_SIGV2", .boolean, default: "false", roles: [.gateway],
+        "true accepts Signature Version 2 in the Authorization header, which covers neither the "
+            + "body nor all parameters.")
+    package let console = TypedSetting<Bool>(
+        "CONSOLE", .boolean, default: "true", roles: [.gateway],
+        "false turns off the web console at /-/console/, and the sandbox that keeps stored pages "
+            + "from running on its origin.")
+    package let consoleAddress = Setting(
+        "CONSOLE_ADDRESS",
+        "A second host:port of a node with all roles, where / redirects to the console. It also "
+            + "serves the S3 and admin APIs, which the console calls. Default: none.")
+    package let metricsToken = Setting(
+        "METRICS_TOKEN", traits: [.secret],
+        "Bearer token that /metrics requires. Default: /metrics is open.")
+}
