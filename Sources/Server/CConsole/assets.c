@@ -280,54 +280,57 @@ static const unsigned char file91[] = {
 #embed "Assets/pages/overview/index.js"
 };
 static const unsigned char file92[] = {
-#embed "Assets/pages/overview/maintenance.js"
+#embed "Assets/pages/overview/machine.js"
 };
 static const unsigned char file93[] = {
-#embed "Assets/pages/overview/nodes.js"
+#embed "Assets/pages/overview/maintenance.js"
 };
 static const unsigned char file94[] = {
-#embed "Assets/pages/overview/rates.js"
+#embed "Assets/pages/overview/nodes.js"
 };
 static const unsigned char file95[] = {
-#embed "Assets/pages/overview/redundancy.js"
+#embed "Assets/pages/overview/rates.js"
 };
 static const unsigned char file96[] = {
-#embed "Assets/pages/overview/refresh.js"
+#embed "Assets/pages/overview/redundancy.js"
 };
 static const unsigned char file97[] = {
-#embed "Assets/pages/overview/traffic.js"
+#embed "Assets/pages/overview/refresh.js"
 };
 static const unsigned char file98[] = {
-#embed "Assets/pages/sign-in/authenticate.js"
+#embed "Assets/pages/overview/traffic.js"
 };
 static const unsigned char file99[] = {
-#embed "Assets/pages/sign-in/index.js"
+#embed "Assets/pages/sign-in/authenticate.js"
 };
 static const unsigned char file100[] = {
-#embed "Assets/pages/sign-in/sso.js"
+#embed "Assets/pages/sign-in/index.js"
 };
 static const unsigned char file101[] = {
-#embed "Assets/styles/access.css"
+#embed "Assets/pages/sign-in/sso.js"
 };
 static const unsigned char file102[] = {
-#embed "Assets/styles/base.css"
+#embed "Assets/styles/access.css"
 };
 static const unsigned char file103[] = {
-#embed "Assets/styles/buckets.css"
+#embed "Assets/styles/base.css"
 };
 static const unsigned char file104[] = {
-#embed "Assets/styles/components.css"
+#embed "Assets/styles/buckets.css"
 };
 static const unsigned char file105[] = {
-#embed "Assets/styles/controls.css"
+#embed "Assets/styles/components.css"
 };
 static const unsigned char file106[] = {
-#embed "Assets/styles/objects.css"
+#embed "Assets/styles/controls.css"
 };
 static const unsigned char file107[] = {
-#embed "Assets/styles/overview.css"
+#embed "Assets/styles/objects.css"
 };
 static const unsigned char file108[] = {
+#embed "Assets/styles/overview.css"
+};
+static const unsigned char file109[] = {
 #embed "Assets/styles/shell.css"
 };
 
@@ -424,23 +427,24 @@ static const dst_console_asset assets[] = {
     {"pages/overview/chart.js", file89, sizeof file89},
     {"pages/overview/health.js", file90, sizeof file90},
     {"pages/overview/index.js", file91, sizeof file91},
-    {"pages/overview/maintenance.js", file92, sizeof file92},
-    {"pages/overview/nodes.js", file93, sizeof file93},
-    {"pages/overview/rates.js", file94, sizeof file94},
-    {"pages/overview/redundancy.js", file95, sizeof file95},
-    {"pages/overview/refresh.js", file96, sizeof file96},
-    {"pages/overview/traffic.js", file97, sizeof file97},
-    {"pages/sign-in/authenticate.js", file98, sizeof file98},
-    {"pages/sign-in/index.js", file99, sizeof file99},
-    {"pages/sign-in/sso.js", file100, sizeof file100},
-    {"styles/access.css", file101, sizeof file101},
-    {"styles/base.css", file102, sizeof file102},
-    {"styles/buckets.css", file103, sizeof file103},
-    {"styles/components.css", file104, sizeof file104},
-    {"styles/controls.css", file105, sizeof file105},
-    {"styles/objects.css", file106, sizeof file106},
-    {"styles/overview.css", file107, sizeof file107},
-    {"styles/shell.css", file108, sizeof file108},
+    {"pages/overview/machine.js", file92, sizeof file92},
+    {"pages/overview/maintenance.js", file93, sizeof file93},
+    {"pages/overview/nodes.js", file94, sizeof file94},
+    {"pages/overview/rates.js", file95, sizeof file95},
+    {"pages/overview/redundancy.js", file96, sizeof file96},
+    {"pages/overview/refresh.js", file97, sizeof file97},
+    {"pages/overview/traffic.js", file98, sizeof file98},
+    {"pages/sign-in/authenticate.js", file99, sizeof file99},
+    {"pages/sign-in/index.js", file100, sizeof file100},
+    {"pages/sign-in/sso.js", file101, sizeof file101},
+    {"styles/access.css", file102, sizeof file102},
+    {"styles/base.css", file103, sizeof file103},
+    {"styles/buckets.css", file104, sizeof file104},
+    {"styles/components.css", file105, sizeof file105},
+    {"styles/controls.css", file106, sizeof file106},
+    {"styles/objects.css", file107, sizeof file107},
+    {"styles/overview.css", file108, sizeof file108},
+    {"styles/shell.css", file109, sizeof file109},
 };
 
 const dst_console_asset *dst_console_assets(size_t *count) {

@@ -5,6 +5,7 @@ import re
 import pytest
 from playwright.sync_api import expect
 
+from all_in_one import AllInOneCluster
 from cluster import Cluster, wait_until
 from console_case import ASSETS, CONSOLE, ConsoleCase
 
@@ -117,6 +118,46 @@ class Overview(ConsoleCase):
         expect(self.node("s1")).not_to_contain_text("free of")
         self.open("#/buckets")
         expect(self.page.get_by_role("alert")).to_contain_text("lost its quorum", timeout=180_000)
+
+
+class SingleMachineCase(ConsoleCase):
+    def check_machine(self, size, redundancy, disks):
+        self.sign_in()
+        main = self.page.get_by_role("main")
+        expect(main).to_contain_text("This machine is healthy")
+        expect(main).to_contain_text(size)
+        expect(main.get_by_role("group", name="Redundancy")).to_contain_text(redundancy, timeout=180_000)
+        expect(main.get_by_role("listitem").filter(has_text="free of")).to_contain_text(disks)
+        expect(main.get_by_role("group", name="Scrub")).to_contain_text(re.compile("round|% done"))
+        expect(main).not_to_contain_text(re.compile(r"\d nodes?|Nodes|None can fail|range|quorum|[Cc]oordinator"))
+        self.assert_accessible()
+        self.assert_fits_phone()
+        self.open("#/operations")
+        rows = main.get_by_role("table", name="Disks").locator("tbody tr")
+        expect(rows).to_have_count(len(disks))
+        expect(rows).to_contain_text(disks)
+
+
+class OverviewOfOneContainer(SingleMachineCase):
+    @classmethod
+    def make_cluster(cls):
+        return AllInOneCluster("console-single")
+
+    @pytest.mark.ci
+    def test_one_disk_has_no_redundancy(self):
+        self.check_machine("1 machine · 1 disk", "No redundancy", ["Data directory"])
+
+
+class OverviewOfOneMachineWithDisks(SingleMachineCase):
+    @classmethod
+    def make_cluster(cls):
+        cluster = AllInOneCluster("console-single-disks")
+        node = cluster.nodes[0]
+        node.environment.update(DATA_PATHS=f"{node.data}-disk{{1...3}}", REQUIRE_MOUNTS="false")
+        return cluster
+
+    def test_the_catalogue_limits_three_copies_to_one_failure(self):
+        self.check_machine("1 machine · 3 disks", "1 disk can fail", ["disk1", "disk2", "disk3"])
 
 
 class OverviewWithDisks(ConsoleCase):

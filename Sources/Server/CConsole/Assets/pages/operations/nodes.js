@@ -9,28 +9,40 @@ import {
 	confirmAction,
 	count,
 	div,
+	h,
 	notice,
 	strong,
 	table,
 	toast,
 	userText
 } from '../../lib/index.js'
+import {diskName, disksOfSingleMachine} from '../overview/machine.js'
 import {STATE_TONES} from '../overview/nodes.js'
 import {live} from './live.js'
 
 /** @type {(signal: AbortSignal) => HTMLElement} */
 export function nodesCard(signal) {
+	const [title, subtitle] = [h('span', null, 'Nodes'), h('span')]
 	const {element, refresh} = live(signal, '/status', view)
 
 	/** @type {(status: Status) => Child} */
-	function view({nodes, isStale}) {
-		if (isStale) {
+	function view(status) {
+		const nodes = status.nodes.filter(node => node.membership !== 'left')
+		const isSingle = disksOfSingleMachine(status) !== undefined
+		title.textContent = isSingle ? 'Disks' : 'Nodes'
+		subtitle.textContent = isSingle
+			? 'To retire a disk, drain it onto the others first.'
+			: 'To retire a node: drain it if it stores data, stop its process, then remove it.'
+		if (isSingle && status.isStale)
+			return notice('danger', 'Disks cannot be changed now', 'The overview says why.')
+		if (isSingle) return disksTable(nodes, refresh)
+		if (status.isStale) {
 			const text = 'Nodes cannot be changed without a quorum. The overview says how to restore it.'
 			return notice('danger', 'The cluster has no leader', text)
 		}
 		return table({
 			caption: 'Nodes',
-			rows: nodes.filter(node => node.membership !== 'left'),
+			rows: nodes,
 			columns: [
 				['Node', node => strong(userText(node.label))],
 				['Role', node => node.role, 'secondary'],
@@ -46,8 +58,24 @@ export function nodesCard(signal) {
 		})
 	}
 
-	const subtitle = 'To retire a node: drain it if it stores data, stop its process, then remove it.'
-	return card({title: 'Nodes', subtitle}, element)
+	return card({title, subtitle}, element)
+}
+
+/**
+ * Another role is listed only while it is not up, so that it can be removed.
+ * @type {(nodes: ClusterNode[], refresh: Reload) => Child}
+ */
+function disksTable(nodes, refresh) {
+	const rows = nodes.filter(node => node.role === 'storage' || node.state !== 'up')
+	return table({
+		caption: 'Disks',
+		rows,
+		columns: [
+			['Disk', node => strong(userText(node.role === 'storage' ? diskName(node) : node.label))],
+			['State', state],
+			['', node => rows.length > 1 && actions(node, refresh)]
+		]
+	})
 }
 
 /** @type {(node: ClusterNode) => HTMLElement} */

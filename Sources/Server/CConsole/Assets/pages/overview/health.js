@@ -12,21 +12,37 @@ import {
 	TONE_ICONS,
 	withCommands
 } from '../../lib/index.js'
+import {disksOfSingleMachine} from './machine.js'
+
+/** @typedef {Record<'healthy' | 'unavailable' | 'unreadable', [title: string, text: string]>} Verdicts */
+
+/** @type {Verdicts} */
+const CLUSTER = {
+	healthy: ['The cluster is healthy', 'Every range has a leader, and every partition is complete.'],
+	unavailable: [
+		'The cluster has no quorum',
+		'Requests fail until this gateway reaches a majority of the coordinators.'
+	],
+	unreadable: [
+		'Some objects cannot be read',
+		'Too many storage nodes are down. Start them again, with their disks.'
+	]
+}
+
+/** @type {Verdicts} */
+const MACHINE = {
+	healthy: ['This machine is healthy', 'No problem is reported.'],
+	unavailable: ['This machine cannot serve requests', 'Check its disks and its log.'],
+	unreadable: ['Some objects cannot be read', 'Bring back the disks that are down.']
+}
 
 /** @type {(status: Status) => [tone: Tone, title: string, text: string]} */
-function verdict({health, isStale, failuresTolerated: spare}) {
-	if (health.isHealthy) {
-		const text = 'Every range has a leader, and every partition is complete.'
-		return ['ok', 'The cluster is healthy', text]
-	}
-	if (isStale || (spare?.coordinators ?? 0) < 0) {
-		const text = 'Requests fail until this gateway reaches a majority of the coordinators.'
-		return ['danger', 'The cluster has no quorum', text]
-	}
-	if ((spare?.storageNodes ?? 0) < 0) {
-		const text = 'Too many storage nodes are down. Start them again, with their disks.'
-		return ['danger', 'Some objects cannot be read', text]
-	}
+function verdict(status) {
+	const {health, isStale, failuresTolerated: spare} = status
+	const verdicts = disksOfSingleMachine(status) ? MACHINE : CLUSTER
+	if (health.isHealthy) return ['ok', ...verdicts.healthy]
+	if (isStale || (spare?.coordinators ?? 0) < 0) return ['danger', ...verdicts.unavailable]
+	if ((spare?.storageNodes ?? 0) < 0) return ['danger', ...verdicts.unreadable]
 	const title = `${plural(health.problems.length, 'problem needs', 'problems need')} attention`
 	return ['warn', title, '']
 }
@@ -62,6 +78,17 @@ function tolerance(label, spare, consequence) {
 	return stat(label, value, `without ${consequence}`, spare ? undefined : 'warn')
 }
 
+/** @param {Status} status */
+function diskTolerance({mayFail}) {
+	const label = 'Redundancy'
+	const spare = mayFail?.overall.disks
+	if (spare === undefined || spare < 0) return tolerance(label, spare, '')
+	if (spare > 0) return stat(label, `${plural(spare, 'disk')} can fail`, 'but not the machine')
+	const hasCopies = (mayFail?.chunks.disks ?? 0) > 0
+	const risk = hasCopies ? 'The catalogue has no spare copy' : 'A failed disk loses data'
+	return stat(label, 'No redundancy', risk, 'warn')
+}
+
 /** @type {(backup: Status['backup']) => HTMLElement} */
 function lastBackup(backup) {
 	const label = 'Last backup'
@@ -79,7 +106,14 @@ function lastBackup(backup) {
 }
 
 /** @type {(status: Status) => HTMLElement[]} */
-export function figures({usage, space, failuresTolerated, backup}) {
+export function figures(status) {
+	const {usage, space, failuresTolerated, backup} = status
+	const tolerances = disksOfSingleMachine(status)
+		? [diskTolerance(status)]
+		: [
+				tolerance('Storage nodes', failuresTolerated?.storageNodes, 'losing data'),
+				tolerance('Coordinators', failuresTolerated?.coordinators, 'losing the quorum')
+			]
 	return [
 		stat(
 			'Stored',
@@ -91,8 +125,7 @@ export function figures({usage, space, failuresTolerated, backup}) {
 			space ? bytes(space.usableBytes) : '—',
 			space ? `${bytes(space.freeBytes)} free on disks` : 'Not known now'
 		),
-		tolerance('Storage nodes', failuresTolerated?.storageNodes, 'losing data'),
-		tolerance('Coordinators', failuresTolerated?.coordinators, 'losing the quorum'),
+		...tolerances,
 		lastBackup(backup)
 	]
 }

@@ -18,8 +18,9 @@ import {
 } from '../../lib/index.js'
 import {targetLine} from '../operations/delivery.js'
 import {figures, healthPanel} from './health.js'
+import {disksOfSingleMachine} from './machine.js'
 import {maintenanceCard} from './maintenance.js'
-import {nodesCard} from './nodes.js'
+import {disksCard, nodesCard} from './nodes.js'
 import {redundancyCard} from './redundancy.js'
 import {redraw, TIMEOUT_MILLISECONDS} from './refresh.js'
 import {trafficCard} from './traffic.js'
@@ -48,7 +49,7 @@ function notes({migration, targets}) {
 
 /** @type {(main: HTMLElement, route: Route) => void} */
 export function render(main, {signal}) {
-	const subtitle = h('span', null, 'Cluster status')
+	const subtitle = h('span', null, 'Status')
 	const health = h('div', {'aria-live': 'polite'}, loadingState())
 	const stats = div('stats')
 	const nodes = h('div')
@@ -64,11 +65,15 @@ export function render(main, {signal}) {
 			const present = status.nodes.filter(node => node.membership !== 'left')
 			const copies = plural(status.replicationFactor, 'copy', 'copies')
 			const layout = status.erasure ? 'or erasure coding' : 'of each object'
-			const summary = ` · ${plural(present.length, 'node')} · ${copies} ${layout}`
+			const disks = disksOfSingleMachine(status)
+			const size = disks
+				? `1 machine · ${plural(disks.length, 'disk')}`
+				: plural(present.length, 'node')
+			const summary = ` · ${size} · ${copies} ${layout}`
 			redraw(subtitle, userText(status.name), summary)
 			redraw(health, healthPanel(status))
 			redraw(stats, figures(status))
-			redraw(nodes, nodesCard(present, status))
+			redraw(nodes, disks ? disksCard(disks) : nodesCard(present, status))
 			redraw(redundancy, notes(status), redundancyCard(status))
 			details.hidden = false
 		} catch (error) {

@@ -58,13 +58,13 @@ function scrubSummary({nodes}) {
 	]
 	if (running.length > 0) {
 		const percent = sum(running.map(node => node.percent ?? 0)) / running.length
-		const line = `${count(percent)}% done on ${plural(running.length, 'node')}.`
+		const line = `${count(percent)}% done on ${plural(running.length, 'disk')}.`
 		return {state: 'running', tone: 'info', percent, lines: [line, ...findings]}
 	}
 	const line =
 		finished.length > 0 && finished.length === reporting.length
 			? `The oldest complete round ended ${ago(Math.min(...finished))}.`
-			: `${finished.length} of ${plural(nodes.length, 'node')} have completed a round.`
+			: `${finished.length} of ${plural(nodes.length, 'disk has', 'disks have')} completed a round.`
 	const state = corrupt > 0 ? 'corruption found' : 'idle'
 	return {state, tone: corrupt > 0 ? 'warn' : 'neutral', lines: [line, ...findings]}
 }

@@ -1,4 +1,4 @@
-// The nodes, grouped by zone and machine.
+// The nodes, grouped by zone and machine, or the disks of a single machine.
 
 import {
 	badge,
@@ -14,6 +14,7 @@ import {
 	userText,
 	visible
 } from '../../lib/index.js'
+import {diskName} from './machine.js'
 
 const ROLES = ['coordinator', 'storage', 'gateway']
 /** @type {Record<string, Tone>} */
@@ -36,17 +37,16 @@ function freeSpace({label, state, capacityBytes, freeBytes}) {
 	)
 }
 
-/** @type {(node: ClusterNode, isLeader: boolean) => HTMLElement} */
-function nodeRow(node, isLeader) {
+/** @type {(node: ClusterNode, name: string, ...details: Child[]) => HTMLElement} */
+function nodeRow(node, name, ...details) {
 	return h(
 		'li',
-		{class: 'row node', 'aria-label': visible(node.label)},
+		{class: 'row node', 'aria-label': visible(name)},
 		h(
 			'div',
 			{class: 'node-name', title: visible(`${node.address}, version ${node.version}`)},
-			strong(userText(node.label)),
-			muted('span', node.role, isLeader && ', leader'),
-			node.disk && muted('span', userText(node.disk))
+			strong(userText(name)),
+			details
 		),
 		div(
 			'row node-marks',
@@ -58,6 +58,18 @@ function nodeRow(node, isLeader) {
 		),
 		// A node in the state `unknown` is reported with no free space.
 		node.capacityBytes > 0 && node.state !== 'unknown' && freeSpace(node)
+	)
+}
+
+/** @type {(disks: ClusterNode[]) => HTMLElement} */
+export function disksCard(disks) {
+	const rows = disks
+		.toSorted((a, b) => byName(diskName(a), diskName(b)))
+		.map(node => nodeRow(node, diskName(node)))
+	const up = disks.filter(node => node.state === 'up').length
+	return card(
+		{title: 'Disks', subtitle: `${up} of ${disks.length} up`},
+		div('zone', h('h3', null, 'This machine'), h('ul', null, rows))
 	)
 }
 
@@ -75,7 +87,14 @@ export function nodesCard(nodes, {ranges, isStale}) {
 			h('h3', null, zone ? userText(zone) : 'No zone'),
 			[...new Set(members.map(node => node.machine ?? ''))].sort(byName).map(machine => {
 				const own = members.filter(node => (node.machine ?? '') === machine)
-				const rows = own.map(node => nodeRow(node, node.id === leader))
+				const rows = own.map(node =>
+					nodeRow(
+						node,
+						node.label,
+						muted('span', node.role, node.id === leader && ', leader'),
+						node.disk && muted('span', userText(node.disk))
+					)
+				)
 				return [machine && h('h4', null, 'Machine ', userText(machine)), h('ul', null, rows)]
 			})
 		)

@@ -1,6 +1,7 @@
 // What may fail, the erasure profile and the progress of conversion.
 
 import {bytes, card, group, plural} from '../../lib/index.js'
+import {disksOfSingleMachine} from './machine.js'
 import {taskView} from './maintenance.js'
 
 /** @type {(title: string, state: string, warns: boolean, ...lines: (string | false)[]) => Child} */
@@ -14,19 +15,22 @@ const domains = ({disks, machines, zones}) =>
 		: 'no disk'
 
 /** @param {Status} status */
-export function redundancyCard({mayFail, erasure, conversion}) {
-	if (!mayFail) return null
+export function redundancyCard(status) {
+	const {mayFail, erasure, conversion} = status
+	const disks = disksOfSingleMachine(status)
+	if (!mayFail || disks?.length === 1) return null
 	const {overall, chunks} = mayFail
 	const fallback = erasure?.fallbackProfiles ?? []
 	return card(
 		{title: 'Redundancy'},
-		part(
-			'May fail',
-			plural(Math.max(0, overall.disks), 'disk'),
-			overall.disks < 1,
-			`Catalogue included: ${domains(overall)}.`,
-			`Chunks alone: ${domains(chunks)}.`
-		),
+		!disks &&
+			part(
+				'May fail',
+				plural(Math.max(0, overall.disks), 'disk'),
+				overall.disks < 1,
+				`Catalogue included: ${domains(overall)}.`,
+				`Chunks alone: ${domains(chunks)}.`
+			),
 		part(
 			'Erasure coding',
 			erasure?.profile ?? 'off',
