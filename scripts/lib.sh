@@ -20,6 +20,8 @@ BUILD=(env SWIFT_DETERMINISTIC_HASHING=1 GLIBC_TUNABLES=glibc.malloc.hugetlb=1
 PREFIX_HEADER=$ROOT/.build/precompiled/prefix.h
 # Needs precompile_headers.
 OPTIMIZED=("${BUILD[@]}" -c release -Xcxx -include -Xcxx "$PREFIX_HEADER")
+# Without it, a module can import any other that happens to be built already.
+CHECK_IMPORTS=(--explicit-target-dependency-import-check error)
 FIRST_BUILD='the first time takes 15 to 25 minutes on two cores'
 
 say() { printf '\033[1m== [%3ds] %s\033[0m\n' $((SECONDS - STARTED)) "$*"; }

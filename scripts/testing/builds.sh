@@ -30,7 +30,7 @@ mutation_build() {
 
 # compile OPTION...: fails on warnings about our Swift code. A flag for that would be another configuration,
 # or let a newer compiler stop a user's scripts/up.
-compile() { compile_optimized "$@" 2>&1 | fail_on_warnings; }
+compile() { compile_optimized "${CHECK_IMPORTS[@]}" "$@" 2>&1 | fail_on_warnings; }
 
 # Touches the files with warnings, so that the next build reports them again.
 fail_on_warnings() {
