@@ -75,12 +75,3 @@ package struct AdminCatalogue: Sendable {
         }
     }
 }
-
-extension S3Error {
-    package static func needsVersion(_ version: Int, for feature: String) -> S3Error {
-        S3Error(
-            .invalidRequest,
-            "\(feature) needs feature version \(version), which is not active yet: finish the "
-                + "upgrade. See `dstnode upgrade status`.")
-    }
-}

@@ -87,7 +87,8 @@ package enum ObjectStoreError: Error, Hashable, Sendable {
     case damaged(String)
 
     /// A command's version is no longer the one that was read. The operation reads it again.
-    static let versionChanged = Self.preconditionFailed(condition: "the version as it was read")
+    package static let versionChanged = Self.preconditionFailed(
+        condition: "the version as it was read")
 
     /// The text of ``slowDown(_:)`` when too few storage nodes have free space; clients get it too.
     package static let clusterFull =

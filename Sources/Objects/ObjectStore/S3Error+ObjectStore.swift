@@ -63,6 +63,13 @@ extension S3Error {
         case .uncertain, .damaged: self.init(.internalError)
         }
     }
+
+    package static func needsVersion(_ version: Int, for feature: String) -> S3Error {
+        S3Error(
+            .invalidRequest,
+            "\(feature) needs feature version \(version), which is not active yet: finish the "
+                + "upgrade. See `dstnode upgrade status`.")
+    }
 }
 
 extension ObjectStoreError {

@@ -75,7 +75,11 @@ package struct DeleteResult: Hashable, Sendable {
     /// The version that was named, or else the delete marker that was added.
     package var version: VersionID?
     /// A delete marker was added, or the version that was named was one.
-    package var isDeleteMarker = false
+    package var isDeleteMarker: Bool
+
+    package init(version: VersionID? = nil, isDeleteMarker: Bool = false) {
+        (self.version, self.isDeleteMarker) = (version, isDeleteMarker)
+    }
 }
 
 /// ListObjectVersions.
