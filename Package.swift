@@ -15,10 +15,11 @@ let groups: KeyValuePairs<String, [Target]> = [
         .target(name: "CTasks", dependencies: ["CCore"]),
         .systemLibrary(name: "CZlib", providers: [.apt(["zlib1g-dev"])]),
         module("Core", uses: "CCore", "CLibCrypto"),
+        module("NodeSettings", .unoptimized, uses: "Core", "Logging"),
         module("SQLite", uses: "CSQLite", "Core"),
     ],
     "Protocols": [
-        module("AdminAPI", .unoptimized),
+        module("AdminAPI", .unoptimized, uses: "Core", "S3"),
         module("MessageTypes", uses: "SwiftProtobuf"),
         module(
             "Messages", excluding: ["Protos"], uses: "Core", "MessageTypes", "SystemMessageTypes",
@@ -56,14 +57,14 @@ let groups: KeyValuePairs<String, [Target]> = [
         module("ErasureCoding", uses: "CISAL", "Core", "NIOCore"),
         module(
             "StorageNode", uses: "ChunkStore", "ClusterView", "Core", "ErasureCoding", "Messages",
-            "Placement", "SQLite", "Wire", "Logging", "NIOCore", "ServiceLifecycle"),
+            "NodeSettings", "Placement", "SQLite", "Wire", "Logging", "NIOCore", "ServiceLifecycle"),
     ],
     "Metadata": [
         module("Catalogue", uses: "CSQLite", "Core", "Messages", "SQLite", "SwiftProtobuf"),
         module(
-            "Coordinator", uses: "Catalogue", "ClusterView", "Core", "Messages", "Placement",
-            "Raft", "RaftLog", "S3Base", "S3Lifecycle", "SQLite", "Wire", "Logging", "NIOCore",
-            "ServiceLifecycle", "SwiftProtobuf"),
+            "Coordinator", uses: "Catalogue", "ClusterView", "Core", "Messages", "NodeSettings",
+            "Placement", "Raft", "RaftLog", "S3Base", "S3Lifecycle", "SQLite", "Wire", "Logging",
+            "NIOCore", "ServiceLifecycle", "SwiftProtobuf"),
         module("Raft", uses: "Core", "DequeModule"),
         module("RaftLog", uses: "Core", "Raft"),
     ],
@@ -95,7 +96,7 @@ let groups: KeyValuePairs<String, [Target]> = [
             "BackupJobs", "Catalogue", "ClusterView", "Core", "Messages", "MigrationJobs",
             "ObjectStore", "S3", "NIOCore"),
         module(
-            "Delivery/Delivery", uses: "ClusterClient", "ClusterView", "Core", "Messages",
+            "Delivery/Delivery", uses: "ClusterClient", "ClusterView", "Core", "Jobs", "Messages",
             "ObjectStore", "DequeModule", "Logging"),
         module(
             "Delivery/DeliveryJobs", .unoptimized, uses: "Access", "ClusterClient", "ClusterView",
@@ -103,7 +104,7 @@ let groups: KeyValuePairs<String, [Target]> = [
             "S3"),
         module(
             "Jobs", .unoptimized, uses: "Access", "ClusterClient", "ClusterView", "Core",
-            "ObjectStore", "Wire", "Logging"),
+            "Messages", "ObjectStore", "Wire", "Logging"),
         module(
             "Maintenance", .unoptimized, uses: "AdminAPI", "ClusterClient", "ClusterView", "Core",
             "Jobs", "Messages", "ObjectStore", "Placement", "S3", "Logging", "NIOCore"),
@@ -150,10 +151,10 @@ let groups: KeyValuePairs<String, [Target]> = [
         module(
             "Gateway", uses: "Access", "AdminAPI", "AdminServer", "Audit", "BackupJobs", "CConsole",
             "ClusterClient", "ClusterView", "Core", "Delivery", "DeliveryJobs", "HTTPServer",
-            "HTTPTransport", "IAM", "IAMAPI", "Jobs", "Messages", "Migration", "Notifications",
-            "OIDC", "ObjectStore", "Placement", "Provisioning", "Replication", "S3", "S3Lifecycle",
-            "Vault", "Wire", "HTTPTypes", "Logging", "Metrics", "NIOCore", "NIOHTTP1",
-            "ServiceLifecycle"),
+            "HTTPTransport", "IAM", "IAMAPI", "Jobs", "Messages", "Migration", "NodeSettings",
+            "Notifications", "OIDC", "ObjectStore", "Placement", "Provisioning", "Replication",
+            "S3", "S3Lifecycle", "Vault", "Wire", "HTTPTypes", "Logging", "Metrics", "NIOCore",
+            "NIOHTTP1", "ServiceLifecycle"),
         module(
             "HTTPServer", uses: "Access", "Core", "ObjectStore", "S3", "Wire", "HTTPTypes",
             "HummingbirdCore", "Logging", "Metrics", "NIOCore", "NIOHTTP1", "NIOHTTPTypes"),
@@ -162,9 +163,9 @@ let groups: KeyValuePairs<String, [Target]> = [
         module(
             "Simulation", .uncheckedAccess, uses: "CCore", "CSQLite", "CTasks", "Catalogue",
             "ChunkStore", "ClusterClient", "ClusterView", "Coordinator", "Core", "Delivery",
-            "Messages", "Migration", "ObjectStore", "Placement", "Raft", "RaftLog", "SQLite",
-            "StorageNode", "Wire", "DequeModule", "Logging", "NIOCore", "ServiceLifecycle",
-            "SwiftProtobuf")
+            "Messages", "Migration", "NodeSettings", "ObjectStore", "Placement", "Raft", "RaftLog",
+            "SQLite", "StorageNode", "Wire", "DequeModule", "Logging", "NIOCore",
+            "ServiceLifecycle", "SwiftProtobuf")
     ],
     "Program": [
         .target(name: "CAllocator"),
@@ -176,22 +177,22 @@ let groups: KeyValuePairs<String, [Target]> = [
             "CLI", .unoptimized, uses: "AdminAPI", "AdminServer", "Backup", "BackupJobs",
             "BackupRestore", "Benchmark", "CTasks", "Catalogue", "ChunkStore", "Cloud",
             "ClusterView", "Coordinator", "Core", "Discovery", "EventSinks", "HTTPTransport", "IAM",
-            "Messages", "MinIO", "NodeAssembly", "NodeConfiguration", "ObjectStore", "Provisioning",
-            "Replication", "S3", "S3Base", "S3Client", "Simulation", "Telemetry", "Vault", "Wire",
-            "ArgumentParser", "AsyncHTTPClient", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix",
-            "NIOSSL", "UnixSignals"),
+            "Messages", "MinIO", "NodeAssembly", "NodeConfiguration", "NodeSettings", "ObjectStore",
+            "Provisioning", "Replication", "S3", "S3Base", "S3Client", "Simulation", "Telemetry",
+            "Vault", "Wire", "ArgumentParser", "AsyncHTTPClient", "Logging", "NIOCore", "NIOHTTP1",
+            "NIOPosix", "NIOSSL", "UnixSignals"),
         module(
             "NodeAssembly", .unoptimized, uses: "AdminAPI", "Audit", "Backup", "BackupJobs",
             "CAllocator", "CLibCrypto", "CSQLite", "Catalogue", "ChunkStore", "Cloud",
             "ClusterView", "Coordinator", "Core", "Delivery", "DeliveryJobs", "Discovery",
-            "Gateway", "HTTPServer", "Messages", "NodeConfiguration", "S3", "SQLite", "StorageNode",
-            "Telemetry", "Vault", "Wire", "Logging", "NIOCore", "NIOPosix", "NIOSSL",
-            "ServiceLifecycle", "UnixSignals"),
+            "Gateway", "HTTPServer", "Messages", "NodeConfiguration", "NodeSettings", "S3",
+            "SQLite", "StorageNode", "Telemetry", "Vault", "Wire", "Logging", "NIOCore", "NIOPosix",
+            "NIOSSL", "ServiceLifecycle", "UnixSignals"),
         module(
             "NodeConfiguration", .unoptimized, uses: "Backup", "Cloud", "Core", "HTTPTransport",
-            "Provisioning", "Vault", "Wire", "Configuration", "Logging", "Yams"),
+            "NodeSettings", "Provisioning", "Vault", "Wire", "Yams"),
         module(
-            "Telemetry", uses: "Audit", "Core", "HTTPTransport", "NodeConfiguration",
+            "Telemetry", uses: "Audit", "Core", "HTTPTransport", "NodeSettings", "S3Base",
             "AsyncHTTPClient", "CoreMetrics", "Logging", "NIOCore", "NIOSSL"),
         executable(
             "dstnode", uses: "CAllocator", "CBuild", "CLI", "CSQLite", "NodeAssembly", "Telemetry"),
@@ -206,7 +207,10 @@ let withoutS3 = ["Coordinator", "StorageNode", "Cloud", "Backup", "S3Client"]
 /// The folders of Tests/Unit.
 let unitTests: [Target] = [
     .target(name: "CTestDefaults"),
-    module("ObjectStoreModel", .unoptimized, uses: "Core", "Messages", "ObjectStore", "NIOCore"),
+    module(
+        "ObjectStoreModel", .unoptimized, uses: "Core", "Messages", "Migration", "ObjectStore",
+        "NIOCore"),
+    tests("AdminAPI", uses: "AdminAPI", "Core", "IAM", "S3"),
     tests(
         "Backup", uses: "AdminAPI", "Backup", "BackupJobs", "Core", "HTTPTransport", "Jobs",
         "S3Client", "NIOCore"),
@@ -228,7 +232,7 @@ let unitTests: [Target] = [
     tests("EventSinks", uses: "Delivery", "EventSinks", "Messages"),
     tests(
         "Gateway", uses: "Access", "AdminAPI", "AdminServer", "Audit", "Backup", "BackupJobs",
-        "ClusterClient", "ClusterView", "Core", "Gateway", "HTTPServer", "IAM", "Messages",
+        "ClusterClient", "ClusterView", "Core", "Gateway", "HTTPServer", "Messages", "NodeSettings",
         "ObjectStore", "ObjectStoreModel", "Placement", "S3", "Wire", "HTTPTypes", "Logging",
         "NIOCore", "NIOEmbedded", "NIOHTTP1", "NIOPosix"),
     tests("IAMAPI", uses: "Core", "IAM", "IAMAPI", "Messages", "S3"),
@@ -241,10 +245,12 @@ let unitTests: [Target] = [
     tests("MinIO", uses: "AdminAPI", "Catalogue", "Core", "IAM", "Messages", "MinIO", "S3"),
     tests(
         "Node", uses: "AdminAPI", "Benchmark", "CLI", "ChunkStore", "Cloud", "ClusterView",
-        "Coordinator", "Core", "Discovery", "NodeAssembly", "NodeConfiguration", "RaftLog", "S3",
-        "Telemetry", "Wire", "ArgumentParser", "CoreMetrics", "Logging", "NIOCore", "NIOHTTP1",
-        "NIOPosix"),
-    tests("NodeConfiguration", uses: "Backup", "Core", "NodeConfiguration", "Vault", "Logging"),
+        "Coordinator", "Core", "Discovery", "NodeAssembly", "NodeConfiguration", "NodeSettings",
+        "RaftLog", "S3", "Telemetry", "Wire", "ArgumentParser", "CoreMetrics", "Logging", "NIOCore",
+        "NIOHTTP1", "NIOPosix"),
+    tests(
+        "NodeConfiguration", uses: "Backup", "Core", "NodeConfiguration", "NodeSettings", "Vault",
+        "Logging"),
     tests("Notifications", uses: "EventSinks", "Messages", "Notifications", "S3"),
     tests("OIDC", uses: "Core", "HTTPTransport", "OIDC", "Crypto", "Logging"),
     tests(
@@ -277,9 +283,9 @@ let unitTests: [Target] = [
 let fuzzed: [Target.Dependency] = [
     "Catalogue", "ChunkStore", "Cloud", "Coordinator", "Core", "Discovery", "EventSinks",
     "HTTPTransport", "IAM", "IAMAPI", "Messages", "Migration", "MinIO", "NodeConfiguration",
-    "Notifications", "OIDC", "ObjectStore", "Provisioning", "Raft", "RaftLog", "Replication", "S3",
-    "S3Client", "S3Lifecycle", "SQLite", "Vault", "Wire", "Logging", "NIOCore", "NIOEmbedded",
-    "NIOTLS", "SwiftProtobuf",
+    "NodeSettings", "Notifications", "OIDC", "ObjectStore", "Provisioning", "Raft", "RaftLog",
+    "Replication", "S3", "S3Client", "S3Lifecycle", "SQLite", "Vault", "Wire", "Logging", "NIOCore",
+    "NIOEmbedded", "NIOTLS", "SwiftProtobuf",
 ]
 
 // MARK: Libraries
