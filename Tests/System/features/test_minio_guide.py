@@ -105,7 +105,10 @@ class Names(unittest.TestCase):
         self.assertEqual(set(scripts()), {*COPY_FIRST, *SWITCH_FIRST})
 
     def test_commands_and_flags_exist(self):
-        pieces = re.split(r"(?m)^#+ `?(dstnode[^`\n]*)`?$", (DOCS / "reference/cli.md").read_text())
+        reference = (DOCS / "reference/cli.md").read_text()
+        for group, flags in re.findall(r"(?m)^#+ (.+ flags)\n((?:(?!#).*\n)*)", reference):
+            reference = reference.replace(f"[{group.lower()}]", flags)
+        pieces = re.split(r"(?m)^#+ `?(dstnode[^`\n]*)`?$", reference)
         helps = dict(zip(pieces[1::2], pieces[2::2]))
         spans = self.spans(PAGE + (DOCS / "reference/migration.md").read_text())
         commands = [span for span in spans if span.startswith("dstnode ")]
