@@ -46,7 +46,7 @@ struct KeyCommand: AsyncParsableCommand {
         }
 
         static func show(_ created: CreatedAccessKey, json: Bool) throws {
-            if options.json {
+            if json {
                 try Terminal.sayJSON(created)
             } else {
                 Terminal.say("export AWS_ACCESS_KEY_ID=\(created.id)")
