@@ -3,7 +3,7 @@ import Foundation
 import Messages
 
 extension Identifier128 {
-    package var data: Data { Data(bytes) }
+    var data: Data { Data(bytes) }
 }
 
 // Commands and questions, with the catalogue's refusals translated.

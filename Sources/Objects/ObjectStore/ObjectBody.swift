@@ -11,7 +11,7 @@ package struct ObjectBody: AsyncSequence, Sendable {
     private let first: ByteBuffer?
     private let rest: Rest?
     /// In place of ``rest``, for a version that a migration has not copied yet.
-    private let download: (any RemoteBody)?
+    private let download: (any RemoteStream)?
     /// Of memory, for as long as somebody has the body: a slow client may take long with its bytes.
     private let reservation: MemoryBudget.Reservation?
 
@@ -33,7 +33,7 @@ package struct ObjectBody: AsyncSequence, Sendable {
     }
 
     package init(
-        length: Int, first: ByteBuffer?, download: (any RemoteBody)?,
+        length: Int, first: ByteBuffer?, download: (any RemoteStream)?,
         reservation: MemoryBudget.Reservation
     ) {
         (self.length, self.first, rest) = (length, first, nil)
@@ -46,7 +46,7 @@ package struct ObjectBody: AsyncSequence, Sendable {
     package struct AsyncIterator: AsyncIteratorProtocol {
         private var first: ByteBuffer?
         private let reader: BodyReader?
-        private let download: (any RemoteBody)?
+        private let download: (any RemoteStream)?
         /// Held as long as the reader reads.
         private let reservation: MemoryBudget.Reservation?
 

@@ -54,7 +54,7 @@ package protocol RemoteObject: AnyObject, Sendable {
 }
 
 /// The rest of a body that streams from the source. It has one reader.
-package protocol RemoteBody: AnyObject, Sendable {
+package protocol RemoteStream: AnyObject, Sendable {
     func next() async throws(ObjectStoreError) -> ByteBuffer?
 }
 

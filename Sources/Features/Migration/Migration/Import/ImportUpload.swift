@@ -15,6 +15,7 @@ struct ImportUpload: Sendable {
 
     private var objects: ObjectService { copy.objects }
     private var bucket: BucketInfo { copy.context.bucket }
+    private var id: Data { Data(address.upload.bytes) }
     private var algorithm: ObjectChecksum.Algorithm? {
         ObjectChecksum(object.head.checksum)?.algorithm
     }
@@ -42,7 +43,7 @@ struct ImportUpload: Sendable {
         if id == nil {
             var command = ProtoCreateUpload()
             command.bucket = bucket.rawValue
-            (command.upload.id, command.upload.key) = (address.upload.data, copy.key.data)
+            (command.upload.id, command.upload.key) = (Data(address.upload.bytes), copy.key.data)
             (command.upload.owner, command.upload.isImport) = (owner, true)
             command.upload.head = try await copy.newEncryption(for: object).encrypt(.init())
             _ = try await objects.commit(.createUpload(command), bucket: bucket)
@@ -94,7 +95,7 @@ struct ImportUpload: Sendable {
     private func stored(_ number: Int, withBody: Bool = false) async throws -> ProtoPart? {
         var query = ProtoListParts()
         (query.bucket, query.key) = (bucket.id.rawValue, copy.key.data)
-        (query.upload, query.withBodies) = (address.upload.data, withBody)
+        (query.upload, query.withBodies) = (id, withBody)
         (query.afterNumber, query.limit) = (UInt32(number - 1), 1)
         let list = try await objects.ask(.listParts(query), bucket: bucket.id).parts
         guard list.hasUpload else { throw ImportFault.overtaken }
@@ -148,7 +149,7 @@ struct ImportUpload: Sendable {
         if hidesParts, command.head.checksum.isComposite { command.head.clearChecksum() }
         if object.head.hasKms { command.head.kms = object.head.kms }
         command.head = encryption.encrypt(command.head)
-        command.body.multipart.upload = address.upload.data
+        command.body.multipart.upload = id
         command.body.multipart.partCount = UInt32(parts.count)
         command.parts = parts.map { part in
             .with { ($0.number, $0.etag) = (UInt32(part.number), part.etag) }
@@ -157,6 +158,6 @@ struct ImportUpload: Sendable {
     }
 
     func abort() async throws(ObjectStoreError) {
-        try await objects.abortImportUpload(address.upload.data, of: copy.key.data, in: bucket.id)
+        try await objects.abortImportUpload(id, of: copy.key.data, in: bucket.id)
     }
 }

@@ -77,7 +77,7 @@ final class RemoteVersion: RemoteObject {
 }
 
 /// The rest of a body that streams from the source.
-final class RemoteDownload: RemoteBody {
+final class RemoteDownload: RemoteStream {
     let service: ObjectService
     let body: any SourceBody
     private let left: Atomic<Int>
