@@ -111,7 +111,9 @@ struct MinIOSettingTests {
         )
         let node = loaded.configuration
         #expect(loaded.warnings.contains { "\($0)".contains("only a node with NODE_TYPE=all") })
-        #expect(node.rootKey == nil && node.region == nil && node.dataPath == "/var/lib/dstorage")
+        #expect(
+            node.rootKey == nil && node.settings[.s3.region] == nil
+                && node.dataPath == "/var/lib/dstorage")
     }
 
     @Test func `old names, files and equivalents are read`() throws {
@@ -124,7 +126,7 @@ struct MinIOSettingTests {
                 + "MINIO_REGION_NAME=eu-1 MINIO_DOMAIN=s3.test"
         ).configuration
         #expect(node.rootKey == .init(accessKey: "old", secretKey: Redacted("from a file")))
-        #expect(node.region == "eu-1" && node.domain == "s3.test")
+        #expect(node.settings[.s3.region] == "eu-1" && node.settings[.s3.domain] == "s3.test")
         #expect(!node.settings[.http.console] && node.http.consoleAddress == nil)
     }
 

@@ -52,7 +52,8 @@ struct DevCommand: AsyncParsableCommand {
         let secrets = try DevSecrets(in: home)
         let configurations = try configurations(plan, home, secrets, environment)
         LoggingSetup.bootstrap(
-            level: configurations[0].logLevel, format: configurations[0].logFormat)
+            level: configurations[0].settings[.log.level],
+            format: configurations[0].settings[.log.format])
         // The directories first: their locks tell a cluster that runs already from a foreign
         // process on a port.
         let bases: [NodeBase]
@@ -143,7 +144,7 @@ struct DevCommand: AsyncParsableCommand {
     private func write(
         _ home: DevHome, _ plan: DevPlan, _ secrets: DevSecrets, gateway: NodeConfiguration
     ) throws {
-        let region = gateway.region ?? "us-east-1"
+        let region = gateway.settings[.s3.region] ?? "us-east-1"
         let certificate = gateway.settings[.http.tlsRequired] ? gateway.http.certificate : nil
         let endpoint = plan.nodes.first { $0.role == .gateway }.map {
             "\(certificate == nil ? "http" : "https")://127.0.0.1:\($0.port)"
