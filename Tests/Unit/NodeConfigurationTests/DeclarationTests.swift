@@ -34,7 +34,9 @@ struct DeclarationTests {
     @Test(
         arguments: Setting.all.filter { $0 is any FormattedSetting && !$0.name.hasSuffix("_FILE") })
     func `a bad value of a typed setting is one problem`(setting: Setting) {
-        let error = #expect(throws: ConfigurationProblems.self) { try load([setting.name: "? ?"]) }
+        var environment = [setting.name: "? ?"]
+        if setting == .node.joinToken { environment["CLUSTER_SECRET"] = "" }
+        let error = #expect(throws: ConfigurationProblems.self) { try load(environment) }
         #expect(error?.problems.map(\.place) == ["environment \(setting.name)"])
     }
 }
