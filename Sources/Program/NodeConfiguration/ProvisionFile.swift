@@ -51,7 +51,7 @@ package struct ProvisionFile {
             try resolve("ca_certificates", in: &providers[index], at: place, directory, environment)
             guard var console = providers[index]["console"] else { continue }
             try resolve(
-                "client_secret", in: &console, at: place + ".http.console", directory, environment)
+                "client_secret", in: &console, at: place + ".console", directory, environment)
             providers[index]["console"] = console
         }
         document["iam"]?["providers"]?.content = .list(providers)
