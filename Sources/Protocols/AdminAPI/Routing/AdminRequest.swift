@@ -73,8 +73,8 @@ package struct AdminRequest: Sendable {
             guard let bytes = PercentCoding.decode(segments[parameter].utf8) else { return false }
             argument = String(decoding: bytes, as: UTF8.self)
             pattern[parameter] = Self.placeholder
-            // A slash may follow a final parameter.
-            if pattern.dropFirst(parameter + 1) == [""] { pattern.removeLast() }
+            // Earlier releases accept a trailing slash on such routes.
+            if pattern.last == "" { pattern.removeLast() }
         }
         let name: String = "\(head.method) /\(pattern.joined(separator: "/"))"
         guard let found = Self.table[name] else { return false }
