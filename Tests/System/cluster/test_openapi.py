@@ -127,7 +127,8 @@ class OpenAPI(ClusterCase):
         node = self.cluster.of("storage")[0].name
         for name in ("scrub_start", "scrub_show", "cluster_drain", "cluster_undrain"):
             call(name, node=node)
-        call("cluster_remove", error="InvalidRequest", node=node)
-        call("cluster_remove", node=node, force="")
+        for value in ("", "false"):
+            call("cluster_remove", error="InvalidRequest", node=node, force=value)
+        call("cluster_remove", node=node, force="true")
         call("repair_show")
         call("cluster_status")

@@ -17,7 +17,7 @@ import Testing
         "GET /buckets/../encryption/ring", "POST /keys//disable", "POST /users/disable/keys",
         "POST /users/a/keys/disable", "POST /nodes/é/drain", "POST /nodes/a/remove?force",
         "POST /nodes/a/remove?chunks-only&force", "POST /nodes/a/remove?force&",
-        "POST /erasure?force=",
+        "POST /erasure?force=true",
     ]) func `a request that is not listed needs an administrator`(request: String) {
         #expect(action(request) == .administer)
     }

@@ -80,7 +80,7 @@ struct OpenAPIDocument {
             switch $0 {
             case .text(let name): ["name": name, "in": "query", "schema": ["type": "string"]]
             case .flag(let name):
-                ["name": name, "in": "query", "schema": ["type": "string", "enum": [""]]]
+                ["name": name, "in": "query", "schema": ["type": "boolean"]]
             }
         }
         if path.contains("{"), let name = operation.pathParameter {

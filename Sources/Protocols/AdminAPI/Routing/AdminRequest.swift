@@ -37,9 +37,9 @@ package struct AdminRequest: Sendable {
 
     package var isForced: Bool { has(flag: "force") }
 
-    /// Clients that are generated from the OpenAPI file send `name=`.
+    /// Clients that are generated from the OpenAPI file send `name=true`.
     package func has(flag name: String) -> Bool {
-        head.query.split(separator: "&").contains { $0 == name || $0 == name + "=" }
+        head.query.split(separator: "&").contains { $0 == name || $0 == name + "=true" }
     }
 
     package func has(_ trait: AdminOperation.Trait) -> Bool {
