@@ -67,6 +67,46 @@ import Testing
         #expect(!text.contains("wait") && !text.contains("REPAIR_DELAY"))
     }
 
+    @Test func `the summary puts a failed disk first, and does not ask for a replaced one`() {
+        var report = report
+        (report.nodes[0].machine, report.nodes[0].disk) = ("m", "/one")
+        var failed = report.nodes[0]
+        (failed.label, failed.disk, failed.state, failed.partitions) = ("s2", "/two", "down", 9)
+        report.nodes.append(failed)
+        report.problems = ["a", "b", "c"]
+        report.nodes[0].problems = ["disk m:/two is out of service"]
+        let text = StatusSummary(of: report).text
+        #expect(text.contains("problems\n  disk m:/two is") && !text.contains("Bring back"))
+        #expect(text.contains("Next:        For m: Mount or replace the disk"))
+        report.nodes[0].problems = []
+        #expect(StatusSummary(of: report).text.contains("Bring back s2"))
+        report.nodes[0].disk = "/two"
+        #expect(!StatusSummary(of: report).text.contains("Bring back"))
+    }
+
+    @Test func `the summary counts neither advice nor a hold's explanation as problems`() {
+        var report = report
+        let hold = HoldReport(cause: "operator", reason: "", setMilliseconds: 0)
+        report.hold = hold
+        report.problems = hold.explanation + ["the restore is unfinished", "next: run it again"]
+        let text = StatusSummary(of: report).text
+        #expect(text.hasPrefix("Needs attention: 2 problems\n  the restore is unfinished\n"))
+        #expect(text.hasSuffix("Next:        Run it again.") && !text.contains("hold release"))
+    }
+
+    @Test func `one copy with a backup of only the catalogue leaves something to do`() {
+        var report = report
+        let none = ClusterReport.FailureDomains(disks: 0, machines: 0, zones: 0)
+        report.mayFail = .init(catalogue: none, chunks: none)
+        let last = BackupReport(
+            id: "1", target: "/b", isScheduled: true, state: "complete", createdMilliseconds: 0)
+        report.backup = .init(
+            summary: "", lastGood: last, ageSeconds: 1, pinnedBytes: 0, problems: [])
+        #expect(StatusSummary(of: report).text.contains("No backup has the objects' data"))
+        report.backup?.dataAgeSeconds = 1
+        #expect(StatusSummary(of: report).text.hasSuffix("Nothing to do."))
+    }
+
     @Test func `totals are shown as far as they are known`() {
         var report = report
         #expect(!StatusText.text(of: report).contains("stored:"))

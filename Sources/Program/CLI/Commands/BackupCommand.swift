@@ -12,7 +12,7 @@ import UnixSignals
 struct BackupCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "backup",
-        abstract: "Create, list, verify and delete backups.",
+        abstract: "Create, list, verify, restore and delete backups.",
         discussion: """
             A backup holds the catalogue, which includes small objects. With --with-data it also \
             holds the chunks on the storage nodes. It is encrypted under the cluster's key ring.

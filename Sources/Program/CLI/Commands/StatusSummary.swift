@@ -7,11 +7,29 @@ struct StatusSummary {
     private static let problemsShownMax = 3
 
     private let report: ClusterReport
+    /// Causes first, without the lines that only explain another.
     private let problems: [HealthReport.Problem]
+    /// The lines among the cluster's problems that say what to do.
+    private let advice: [String]
+    private let failedDisks: [HealthReport.Problem]
 
     init(of report: ClusterReport) {
         self.report = report
-        problems = HealthReport(of: report).problems
+        let all: [HealthReport.Problem] = HealthReport(of: report).problems
+        let hold: [String] = report.hold?.explanation ?? []
+        let advice: [String] = report.problems.filter {
+            !hold.contains($0) && ($0.hasPrefix("next: ") || $0.hasPrefix("if "))
+        }
+        let disks: [HealthReport.Problem] = all.filter { problem in
+            report.nodes.contains { $0.concernsAnotherDisk(problem.text) }
+        }
+        let others: [HealthReport.Problem] = all.filter {
+            !disks.contains($0) && !(hold + advice).contains($0.text)
+        }
+        let causes: [HealthReport.Problem] = disks + others + all.filter { $0.text == hold.first }
+        // The verdict must agree with the exit code, whatever another release's lines look like.
+        problems = causes.isEmpty ? all : causes
+        (self.advice, failedDisks) = (advice, disks)
     }
 
     var text: String {
@@ -61,26 +79,53 @@ struct StatusSummary {
 
     private var steps: [String] {
         if problems.isEmpty { return [routineStep] }
-        let absent = report.nodes.filter { node in
+        let absent: [ClusterReport.Node] = report.nodes.filter { node in
             node.role == "storage" && node.state != "up" && node.partitions > 0
                 && problems.contains { $0.node == node.label }
+        }
+        // A failed disk explains the other problems of its machine.
+        let explained: [ClusterReport.Node] = report.nodes.filter { node in
+            failedDisks.contains { $0.node == node.machine }
+        }
+        var steps: [String] = StatusText.remedies(for: failedDisks).map { "For " + $0 }
+        let needed: [String] = absent.filter {
+            lacksData || !explained.contains($0) && !isReplaced($0)
         }.map(\.label)
-        var steps: [String] = []
-        if !absent.isEmpty {
+        if !needed.isEmpty {
             steps.append(
-                "Bring back \(absent.joined(separator: ", ")): check the process, disk and network."
+                "Bring back \(needed.joined(separator: ", ")): check the process, disk and network."
             )
         }
-        if !lacksQuorum, !absent.isEmpty || report.partitions.underReplicated > 0 {
+        if lacksQuorum {
+            steps += report.nodes.compactMap { node in
+                guard node.role == "coordinator", node.state != "up", node.membership == "member",
+                    let machine = node.machine, let disk = node.disk
+                else { return nil }
+                return "Check the disk \(machine):\(disk), which holds a catalogue replica."
+            }
+        } else if !absent.isEmpty || report.partitions.underReplicated > 0 {
             steps.append(repairStep)
         }
+        steps += advice.map { $0.trimmingPrefix("next: ") }.map {
+            $0.prefix(1).uppercased() + $0.dropFirst() + "."
+        }
         // The remedies for storage nodes and partitions assume that repair is possible.
-        let others = problems.filter { $0.node.map { !absent.contains($0) } ?? false }
-        steps += StatusText.remedies(for: others).map { "For " + $0 }
-        if steps.isEmpty || !report.problems.isEmpty {
-            steps.append("Follow each problem's advice, or see docs/operate/troubleshooting.md.")
+        let covered: [String?] = (absent + explained).map(\.label) + failedDisks.map(\.node) + [nil]
+        steps += StatusText.remedies(for: problems.filter { !covered.contains($0.node) }).map {
+            "For " + $0
+        }
+        if steps.isEmpty || advice.isEmpty && !report.problems.isEmpty {
+            steps.append("Follow the advice at the end, or see docs/operate/troubleshooting.md.")
         }
         return steps
+    }
+
+    private func isReplaced(_ node: ClusterReport.Node) -> Bool {
+        report.nodes.contains {
+            $0.role == node.role && $0.state == "up"
+                && ($0.label == node.label
+                    || $0.disk != nil && ($0.machine, $0.disk) == (node.machine, node.disk))
+        }
     }
 
     private var repairStep: String {
@@ -100,6 +145,9 @@ struct StatusSummary {
         }
         if let backup = report.backup, backup.lastGood == nil {
             return "No backup has completed: see `dstnode help backup`."
+        }
+        if report.mayFail?.overall.disks == 0, report.backup?.dataAgeSeconds == nil {
+            return "No backup has the objects' data: see docs/operate/complete-backups.md."
         }
         return "Nothing to do."
     }
