@@ -1,11 +1,13 @@
 package struct SettingsRoutes: Sendable {
     package let show = AdminRoute<NoBody, ClusterSettings>(
         "GET /settings", .getSettings, "Show the cluster-wide settings")
-    /// The other settings decide who can access objects.
+    /// The other settings decide who can access objects, and `force` deletes copies.
     package let set = AdminRoute<SettingChange, ClusterSettings>(
         "POST /settings", .setRedundancy, "Change a cluster-wide setting",
         lenient: #"The body must be {"name": TEXT, "value": TEXT}."#,
-        rightCovers: { ["REPAIR_DELAY", "REPLICATION_FACTOR"].contains($0.canonicalName) })
+        rightCovers: {
+            ["REPAIR_DELAY", "REPLICATION_FACTOR"].contains($0.canonicalName) && $0.force != true
+        })
 }
 
 /// The settings that are stored in the catalogue, and so apply to the whole cluster.

@@ -27,6 +27,9 @@ import Testing
             action("POST /settings", body: #"{"name": "\#(name)", "value": "1"}"#)
         }
         #expect(setting("repair_delay") == .setRedundancy)
+        let forced = #"{"name": "REPLICATION_FACTOR", "value": "1", "force": true}"#
+        #expect(setting("REPLICATION_FACTOR") == .setRedundancy)
+        #expect(action("POST /settings", body: forced) == .administer)
         #expect(setting("BLOCK_PUBLIC_ACCESS") == .administer && setting("NEW") == .administer)
         #expect(action("POST /backups/1/finish", body: #"{"failure": "x"}"#) == .startBackup)
         #expect(action("POST /backups/1/finish", body: #"{"bytes": 1}"#) == .administer)

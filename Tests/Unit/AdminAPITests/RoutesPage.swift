@@ -24,7 +24,8 @@ enum RoutesPage {
             The routes of the [admin API](admin-api.md), below `\(AdminRoutes.root)`, with the
             [right](../access/admin-rights.md) that each needs. [openapi.json](openapi.json) has
             their parameters and bodies. Leave out a segment such as `{node?}` to select all. A
-            request's body has up to \(limit) unless noted.
+            request's body has up to \(limit) unless noted. `force` needs `Administer`, as do
+            some [settings](admin-api.md#settings-and-encryption-keys) and completing a backup.
 
             | route | `admin:` action | purpose |
             |---|---|---|
