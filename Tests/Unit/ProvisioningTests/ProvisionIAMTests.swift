@@ -104,7 +104,7 @@ import Testing
         (", groups: [dev]", "", "grants nothing"),
         ("hunter22", "'${X}'", "use client_secret_env"),
         (": hunter22", ":hunter22", "console: unknown field"),
-        (": hunter22", "_env: UNSET", "[0].console.client_secret_env: the variable UNSET"),
+        (": hunter22", "_env: UNSET", "[1].console.client_secret_env: the variable UNSET"),
     ]) func `a mistake is named with its place`(old: String, new: String, text: String) throws {
         let error = try #require(throws: ConfigurationProblems.self) {
             try readFile(Self.file.replacing(old, with: new))
