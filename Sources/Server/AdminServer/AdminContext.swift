@@ -62,7 +62,8 @@ package struct AdminContext: JobContext {
 extension AdminRouter {
     package init(
         _ context: AdminContext, keys: AccessKeys, jobs: BackgroundJobs, traffic: TrafficCounters,
-        keyRing: KeyRingController, provisioner: Provisioner
+        keyRing: KeyRingController, provisioner: Provisioner,
+        localProblems: @escaping @Sendable () -> [String]
     ) {
         let follower = context.follower
         let monitor = DeliveryMonitor(jobs.delivery, follower: follower, clocks: context.clocks)
@@ -101,6 +102,7 @@ extension AdminRouter {
         ])
         on(adminAPI.cluster.status) { _ in
             var report = await StatusReport.ask(context.pool, follower)
+            StatusReport.add(localProblems(), of: traffic.current.id, to: &report)
             report.problems += AdminRestore.problems(in: follower.state)
             await jobs.backups.describe(in: &report)
             if report.backup?.lastGood != nil, let warning = context.secretsWarning {

@@ -178,7 +178,7 @@ package final class Gateway: Service {
             audit: configuration.audit)
         let admin = AdminRouter(
             context, keys: keys, jobs: jobs, traffic: traffic,
-            keyRing: keyRing, provisioner: provisioner)
+            keyRing: keyRing, provisioner: provisioner, localProblems: base.problems)
         listeners = Self.listeners(configuration, context, jobs)
         var settings = Self.settings(configuration, traffic, refusals, kms, limiter, follower)
         (settings.delivery, settings.listeners) = (jobs.delivery, listeners)

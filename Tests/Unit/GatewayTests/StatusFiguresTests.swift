@@ -107,6 +107,17 @@ import Testing
         }
     }
 
+    @Test func `a gateway's own problems count before its heartbeat arrives`() {
+        let gateway = ClusterReport.Node(
+            id: "g", label: "g1", role: "gateway", address: "", zone: "", state: "up",
+            membership: "member")
+        var report = ClusterReport(
+            cluster: "", name: "", epoch: 1, replicationFactor: 1, nodes: [gateway], ranges: [],
+            partitions: .init(total: 0, moving: 0, underReplicated: 0), problems: [])
+        for _ in 0..<2 { StatusReport.add(["one replica"], of: "g", to: &report) }
+        #expect(HealthReport(of: report).problems.map(\.text) == ["g1: one replica"])
+    }
+
     @Test func `only cluster-wide settings can be set, each within its range`() throws {
         func change(_ name: String, _ value: String) throws -> AdminSettings.Change {
             try AdminSettings.change(

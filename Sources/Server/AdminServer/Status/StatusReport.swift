@@ -187,3 +187,14 @@ package enum StatusReport {
             + "that should have them are down or full, or no good copy is left"
     }
 }
+
+extension StatusReport {
+    /// The leader learns of a node's problems from its heartbeats. The answering gateway knows its
+    /// own, and must not report health while the next heartbeat is outstanding.
+    static func add(_ problems: [String], of node: String, to report: inout ClusterReport) {
+        guard let index = report.nodes.firstIndex(where: { $0.id == node }),
+            report.nodes[index].problems.isEmpty
+        else { return }
+        report.nodes[index].problems = problems
+    }
+}
